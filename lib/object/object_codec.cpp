@@ -29,7 +29,7 @@ std::uint32_t object_codec::number_of(writer_id const& w) const {
 
 std::uint32_t object_codec::slot_of(std::uint64_t number) const {
     if (!file_) return std::uint32_t(number);
-    if (number > name_number_max) return writers::none;
+    if (number > greatest_number(name_kind::writer)) return writers::none;
     auto bytes = file_->name(name_kind::writer, std::uint32_t(number));
     decoder in(bytes);
     auto w = read_writer(in);

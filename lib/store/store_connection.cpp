@@ -37,6 +37,7 @@ int store_connection::prepare_all() {
         {object_at, "SELECT h, type, key, upto, sum, parts, tail, state FROM object WHERE h = ?"},
         {space_put, "INSERT OR REPLACE INTO space VALUES(?,?,?,?,?)"},
         {name_put, "INSERT OR REPLACE INTO name VALUES(?,?,?)"},
+        {name_erase, "DELETE FROM name WHERE k = ?"},
         {meta_put, "INSERT OR REPLACE INTO meta VALUES(?,?,?)"},
         {pages, "SELECT page_count - freelist_count FROM pragma_page_count, pragma_freelist_count"},
         {quarantine_put, "INSERT INTO quarantine VALUES(?,?,?,?,?,?)"},

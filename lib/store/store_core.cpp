@@ -1,4 +1,4 @@
-// The steps of the storage thread: open, read, commit, checkpoint, close.
+// The steps of the storage thread: read, commit, checkpoint, close.
 #include "store_core.hpp"
 #include <algorithm>
 
@@ -12,50 +12,6 @@ std::size_t entries_of(store_write const& write) {
 
 } // namespace
 
-/// Passes everything on to the owner's sink, and keeps the names.
-class store::core::naming_sink final : public passing_sink {
-    core& core_;
-
-    /// Called after the last name. From now on the sink may call intern(), because all numbers in the file are known.
-    void names_done() {
-        std::lock_guard lock(core_.mutex_);
-        core_.scanning_ = true;
-    }
-
-public:
-    store_names of_file;
-    naming_sink(core& core, store_sink& to) : passing_sink(to), core_(core) {}
-    void on_name(name_kind kind, std::uint32_t number, bytes_view bytes) override {
-        {
-            std::lock_guard lock(core_.mutex_);
-            core_.names_.add(kind, number, bytes);
-        }
-        of_file.add(kind, number, bytes);
-        to_.on_name(kind, number, bytes);
-    }
-    void on_damage(store_damage const& damage) override {
-        auto kind = name_kind(damage.number >> 32);
-        auto number = std::uint32_t(damage.number);
-        if (damage.where == store_damage::place::name && store_names::known_kind(kind) && number <= name_number_max) {
-            std::lock_guard lock(core_.mutex_);
-            core_.names_.reserve(kind, number);
-        }
-        to_.on_damage(damage);
-    }
-    void on_meta(std::uint32_t key, bytes_view value) override {
-        names_done();
-        to_.on_meta(key, value);
-    }
-    void on_space(std::uint32_t space, std::uint64_t at, bytes_view vector, bytes_view heads) override {
-        names_done();
-        to_.on_space(space, at, vector, heads);
-    }
-    void on_log_heads(std::uint64_t row, std::vector<entry_span> const& spans, std::size_t bytes) override {
-        names_done();
-        to_.on_log_heads(row, spans, bytes);
-    }
-};
-
 store::core::nanoseconds store::core::step() {
     answer_refused();
     if (run_control()) return nanoseconds(0);
@@ -65,40 +21,6 @@ store::core::nanoseconds store::core::step() {
     }
     writes_next_ = false;
     return run_writes();
-}
-
-bool store::core::run_control() {
-    std::optional<opening> now;
-    {
-        std::lock_guard lock(mutex_);
-        now = std::exchange(opening_, std::nullopt);
-    }
-    if (!now) return false;
-    store_sink nobody;
-    naming_sink sink(*this, now->sink ? *now->sink : nobody);
-    store_summary summary;
-    error_code error = store_errc::stopped;
-    if (state_ != store_state::stopped) error = opener_.open(now->options, sink, summary);
-    if (error) {
-        std::lock_guard lock(mutex_);
-        scanning_ = false;
-        file_.close();
-    } else {
-        std::lock_guard lock(mutex_);
-        for (auto kind : {name_kind::space, name_kind::type, name_kind::writer})
-            for (std::uint32_t n = 1; n < names_.size(kind); ++n)
-                if (auto bytes = names_.name(kind, n); !bytes.empty() && sink.of_file.name(kind, n).empty())
-                    waiting_.push_back({name_write{kind, n, std::string(bytes)}, {}, 0});
-        first_row_ = file_.first_row();
-        named_ = true;
-        scanning_ = false;
-    }
-    note_sizes();
-    learnt_ = -1;
-    if (!error) set_state(store_state::open, {});
-    deliver([done = std::move(now->done), error, summary] { done(error, summary); }, 1);
-    last_commit_ = clock_.steady_now();
-    return true;
 }
 
 boost::system::error_code store::core::why_closed() const {
@@ -175,21 +97,18 @@ store::core::nanoseconds store::core::run_writes() {
             make_room();
             if (!file_.is_open()) return nanoseconds(0);
         }
-        if (learnt_ != all_learnt) learn_rows(); // also between commits: a busy node needs the filter most
+        read_in_background(); // also between commits: a busy node needs the filter most
         if (!file_.is_open()) return nanoseconds(0);
         bool full = !commit_some();
         gives_up_ = full && stopping;
         return nanoseconds(0);
     }
-    if (stopping) {
-        finish_stop();
+    if (stopping) { // else a node that only runs for moments would never erase a name
+        collector_.is_reading() && last_pages_-- > 0 ? collect_names() : finish_stop();
         return nanoseconds(0);
     }
     if (more) return nanoseconds(0);
-    if (learnt_ != all_learnt) {
-        learn_rows();
-        return nanoseconds(0);
-    }
+    if (read_in_background()) return nanoseconds(0);
     if (!file_.wal_frames()) return rest(now);
     if (now < last_commit_ + idle_before_checkpoint) return last_commit_ + idle_before_checkpoint - now;
     checkpoint(true);
@@ -287,26 +206,6 @@ void store::core::after_commit(commit_result const& result, std::size_t count) {
 void store::core::note_sizes() {
     file_bytes_ = file_.bytes();
     log_bytes_ = file_.log_bytes();
-}
-
-/// Adds the objects that have a row to the filter, a few in each step. When all are in it, new objects are opened
-/// without reading the file.
-void store::core::learn_rows() {
-    std::vector<std::int64_t> windows;
-    std::uint32_t types;
-    {
-        std::lock_guard lock(mutex_);
-        types = std::uint32_t(names_.size(name_kind::type));
-    }
-    bool sure = file_.next_windows(learnt_, types, windows);
-    {
-        std::lock_guard lock(mutex_);
-        for (auto w : windows) rows_.add(std::uint64_t(w));
-        if (!sure) rows_.give_up();
-        if (!rows_.is_learning()) learnt_ = all_learnt;
-        if (learnt_ == all_learnt) rows_.now_whole();
-    }
-    if (file_.broken()) give_up(file_.broken_reason());
 }
 
 /// Each of these steps may free some room: pages in the database, or a WAL that can be overwritten.

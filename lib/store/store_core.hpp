@@ -2,6 +2,7 @@
 //
 // The mutex protects what several threads use. All else is used by the steps only, of which one runs at a time.
 #pragma once
+#include "name_collector.hpp"
 #include "row_filter.hpp"
 #include "store.hpp"
 #include "store_opener.hpp"
@@ -76,7 +77,9 @@ private:
     void after_commit(commit_result const& result, std::size_t count);
     void make_room();
     void checkpoint(bool resting = false);
+    bool read_in_background();
     void learn_rows();
+    void collect_names();
     void note_sizes();
     void give_up(error_code error);
     void finish_stop();
@@ -111,6 +114,8 @@ private:
 
     store_file file_; // from here on: used by steps only
     store_opener opener_{file_};
+    name_collector collector_;
+    int last_pages_ = 64; // that the collector may still read when the store stops
     std::deque<queued> waiting_;
     std::vector<write_result> results_;
     commit_result committed_;    // of the first `unanswered_` writes in waiting_

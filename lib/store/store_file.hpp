@@ -54,6 +54,7 @@ public:
     static constexpr std::size_t part_bytes_max = 1 << 20;
     static constexpr std::size_t cut_rows_max = 100;
     static constexpr std::size_t log_bytes_least = 2 << 20; // kept even if the objects are small
+    static constexpr std::size_t log_writers_max = 1024;    // a start reads the names of them all
     static constexpr std::size_t page_bytes = 4096;
     static constexpr std::size_t quarantine_rows_max = 1024;
     static constexpr std::size_t quarantine_bytes_max = 1 << 20;
@@ -180,7 +181,9 @@ private:
     boost::system::error_code set_up();
     boost::system::error_code read_positions();
     bool scan_small_tables(store_sink& sink, store_summary& summary);
-    bool scan_log(store_sink& sink, store_summary& summary);
+    template <class F> bool each_log_row(char const* sql, F f);
+    bool scan_old_log(store_sink& sink, store_summary& summary, std::vector<std::uint64_t>& dropped);
+    bool scan_new_log(store_sink& sink, store_summary& summary);
     bool is_newer_than_its_heads(std::uint64_t row, std::vector<entry_span> const& spans) const;
 
     write_result apply(log_write const& w);
@@ -247,6 +250,7 @@ private:
     std::map<std::uint32_t, std::uint64_t> heads_at_;       // while scanning: up to which log row a space's heads go
     bool quarantine_changed_ = false;
     bool index_is_wrong_ = false; // it has rows that the table does not show
+    std::uint64_t first_row_wanted_ = 0; // earlier rows are from before the last `log_writers_max` writers
     std::int64_t next_mark_ = 1;
     std::int64_t now_ms_ = 0;
     bool in_batch_ = false, scanned_ = false, fresh_ = false;

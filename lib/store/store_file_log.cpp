@@ -61,8 +61,9 @@ std::uint64_t store_file::log_bytes_kept() {
 /// Cuts the oldest rows while the log is above its budget, or while they are too old. Never cuts above the checkpoint
 /// row.
 void store_file::cut(std::uint64_t budget_bytes, std::int64_t oldest_ms, std::size_t rows_max) {
-    if (now_.first_row > now_.checkpoint_row || (now_.log_bytes <= budget_bytes && now_.first_at_ms >= oldest_ms))
-        return;
+    auto is_old = [&](std::uint64_t row, std::int64_t at_ms) { return at_ms < oldest_ms || row < first_row_wanted_; };
+    if (now_.first_row > now_.checkpoint_row) return;
+    if (now_.log_bytes <= budget_bytes && !is_old(now_.first_row, now_.first_at_ms)) return;
     std::uint64_t bytes = now_.log_bytes, last = 0, next = now_.next_row;
     std::int64_t next_at_ms = now_ms_;
     int rc;
@@ -72,7 +73,7 @@ void store_file::cut(std::uint64_t budget_bytes, std::int64_t oldest_ms, std::si
         for (std::size_t n = 0; (rc = step(q)) == SQLITE_ROW; ++n) {
             auto id = std::uint64_t(q.integer(0));
             bool may_go = id <= now_.checkpoint_row;
-            bool goes = may_go && n < rows_max && (bytes > budget_bytes || q.integer(1) < oldest_ms);
+            bool goes = may_go && n < rows_max && (bytes > budget_bytes || is_old(id, q.integer(1)));
             if (!goes) {
                 next = id;
                 next_at_ms = q.integer(1);

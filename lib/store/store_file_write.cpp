@@ -315,6 +315,11 @@ write_result store_file::apply(name_write const& w) {
     write_result result;
     if (w.bytes.size() > key_bytes_max) return result.error = store_errc::too_large, result;
     auto k = std::uint64_t(w.kind) << 32 | w.number;
+    if (w.bytes.empty()) {
+        step(use(connection_->name_erase).bind(1, k));
+        return result;
+    }
+    if (w.number > name_number_max) raise_format();
     auto sum = sum_of_name(k, w.bytes);
     step(use(connection_->name_put).bind(1, k).bind(2, view_of(sum)).bind(3, w.bytes));
     return result;
@@ -322,7 +327,7 @@ write_result store_file::apply(name_write const& w) {
 
 write_result store_file::apply(meta_write const& w) {
     write_result result;
-    BOOST_ASSERT(w.key >= 16);
+    BOOST_ASSERT(w.key >= 16 || w.key == meta_writers_kept);
     if (w.value.size() > log_write_bytes_max) return result.error = store_errc::too_large, result;
     auto sum = sum_of_meta(w.key, w.value);
     step(use(connection_->meta_put).bind(1, w.key).bind(2, view_of(sum)).bind(3, w.value));

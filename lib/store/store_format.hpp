@@ -68,6 +68,7 @@ row_sum sum_of_part(std::uint64_t id, std::int64_t h, bytes_view bytes);
 row_sum sum_of_name(std::uint64_t k, bytes_view bytes);
 row_sum sum_of_meta(std::uint64_t k, bytes_view value);
 constexpr std::uint64_t meta_checkpoint = 1; // the k of the checkpoint row
+constexpr std::uint32_t meta_writers_kept = 2; // see name_collector.hpp
 row_sum sum_of_space(std::uint64_t n, std::uint64_t at, bytes_view vector, bytes_view heads);
 
 /// A copy of a damaged row, for the quarantine.

@@ -57,6 +57,10 @@ struct entry_span {
 
 constexpr std::uint32_t name_number_max = (1u << 20) - 1;
 enum class name_kind : std::uint8_t { space = 1, type = 2, writer = 3 };
+/// Each start of a node needs a new number for its writer, so there are more of these.
+constexpr std::uint32_t greatest_number(name_kind kind) {
+    return kind == name_kind::writer ? 0xFFFF'FFFE : name_number_max;
+}
 
 // ---- what can be written
 
@@ -94,7 +98,7 @@ struct space_write {
 struct name_write {
     name_kind kind{};
     std::uint32_t number = 0;
-    std::string bytes;
+    std::string bytes; // empty: erases the row
 };
 /// A small value of the caller. Keys below 16 are reserved for the store.
 struct meta_write {

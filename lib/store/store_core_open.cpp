@@ -1,0 +1,137 @@
+// The steps of the storage thread that learn what a file holds: it is opened, and then read in the background.
+#include "store_core.hpp"
+#include "store_format.hpp"
+
+namespace dunlin {
+
+/// Passes everything on to the owner's sink, and keeps the names.
+class store::core::naming_sink final : public passing_sink {
+    core& core_;
+
+    /// Called after the last name. From now on the sink may call intern(), because all numbers in the file are known.
+    void names_done() {
+        std::lock_guard lock(core_.mutex_);
+        core_.scanning_ = true;
+    }
+
+public:
+    store_names of_file;
+    std::uint64_t writers_kept = 0;
+    naming_sink(core& core, store_sink& to) : passing_sink(to), core_(core) {}
+    void on_name(name_kind kind, std::uint32_t number, bytes_view bytes) override {
+        {
+            std::lock_guard lock(core_.mutex_);
+            core_.names_.add(kind, number, bytes);
+        }
+        of_file.add(kind, number, bytes);
+        to_.on_name(kind, number, bytes);
+    }
+    void on_damage(store_damage const& damage) override {
+        auto kind = name_kind(damage.number >> 32);
+        auto number = std::uint32_t(damage.number);
+        if (damage.where == store_damage::place::name && store_names::known_kind(kind)) {
+            std::lock_guard lock(core_.mutex_);
+            core_.names_.reserve(kind, number);
+        }
+        to_.on_damage(damage);
+    }
+    void on_meta(std::uint32_t key, bytes_view value) override {
+        names_done();
+        if (key != meta_writers_kept) return to_.on_meta(key, value);
+        writers_kept = decoder(value).u();
+    }
+    void on_space(std::uint32_t space, std::uint64_t at, bytes_view vector, bytes_view heads) override {
+        names_done();
+        to_.on_space(space, at, vector, heads);
+    }
+    void on_log_heads(std::uint64_t row, std::vector<entry_span> const& spans, std::size_t bytes) override {
+        names_done();
+        {
+            std::lock_guard lock(core_.mutex_);
+            for (auto& span : spans) core_.names_.keep_writer(span.writer);
+        }
+        to_.on_log_heads(row, spans, bytes);
+    }
+};
+
+bool store::core::run_control() {
+    std::optional<opening> now;
+    {
+        std::lock_guard lock(mutex_);
+        now = std::exchange(opening_, std::nullopt);
+    }
+    if (!now) return false;
+    collector_.give_up();
+    store_sink nobody;
+    naming_sink sink(*this, now->sink ? *now->sink : nobody);
+    store_summary summary;
+    error_code error = store_errc::stopped;
+    if (state_ != store_state::stopped) error = opener_.open(now->options, sink, summary);
+    if (error) {
+        std::lock_guard lock(mutex_);
+        scanning_ = false;
+        file_.close();
+    } else {
+        std::lock_guard lock(mutex_);
+        for (auto& row : names_.rows_missing_in(sink.of_file)) waiting_.push_back({std::move(row), {}, 0});
+        bool is_sound = !named_ && !summary.damaged_rows; // a file that has failed waits for the next start
+        if (is_sound && name_collector::is_due(names_.count(name_kind::writer), sink.writers_kept))
+            collector_.begin(names_.last(name_kind::space));
+        first_row_ = file_.first_row();
+        named_ = true;
+        scanning_ = false;
+    }
+    note_sizes();
+    learnt_ = -1;
+    if (!error) set_state(store_state::open, {});
+    deliver([done = std::move(now->done), error, summary] { done(error, summary); }, 1);
+    last_commit_ = clock_.steady_now();
+    return true;
+}
+
+/// Does a little of what has to read the whole file. False: all of that is done.
+bool store::core::read_in_background() {
+    if (learnt_ != all_learnt)
+        learn_rows();
+    else if (collector_.is_reading())
+        collect_names();
+    else
+        return false;
+    return true;
+}
+
+/// Adds the objects that have a row to the filter, a few in each step. When all are in it, new objects are opened
+/// without reading the file.
+void store::core::learn_rows() {
+    std::vector<std::int64_t> windows;
+    std::uint32_t types;
+    {
+        std::lock_guard lock(mutex_);
+        types = names_.last(name_kind::type) + 1;
+    }
+    bool sure = file_.next_windows(learnt_, types, windows);
+    {
+        std::lock_guard lock(mutex_);
+        for (auto w : windows) rows_.add(std::uint64_t(w));
+        if (!sure) rows_.give_up();
+        if (!rows_.is_learning()) learnt_ = all_learnt;
+        if (learnt_ == all_learnt) rows_.now_whole();
+    }
+    if (file_.broken()) give_up(file_.broken_reason());
+}
+
+/// Names are erased through the queue, under the lock of intern(). So a name that is used again is written again later.
+void store::core::collect_names() {
+    auto named = collector_.step(file_);
+    if (file_.broken()) return give_up(file_.broken_reason());
+    if (!named) return;
+    std::lock_guard lock(mutex_);
+    for (auto number : *named) names_.keep_writer(number);
+    auto unused = names_.take_unused_writers();
+    for (auto number : unused) arrived_.push_back({name_write{name_kind::writer, number, {}}, {}, 0});
+    encoder kept;
+    kept.u(names_.count(name_kind::writer) - unused.size());
+    arrived_.push_back({meta_write{meta_writers_kept, kept.take()}, {}, 0});
+}
+
+} // namespace dunlin
