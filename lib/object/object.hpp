@@ -5,7 +5,7 @@
 // A ref, a watch and the running turn pin an object: it stays in memory. Of the others the least recently used is
 // evicted first. `dirty`: changed since its state was last queued for the file. `since`: the first entry that is not in
 // its stored state.
-// Size    about 130 bytes before the struct.   Threads  the executor of its space.
+// Size    200 bytes before the struct.   Threads  the executor of its space.
 //
 // Folder lib/object/: objects in memory and as bytes, and deltas for those that are not in memory. Read next:
 // object_cache.hpp (who leaves the memory), pending_deltas.hpp (deltas that wait) and object_state.hpp (the bytes).
@@ -98,21 +98,22 @@ public:
     order_hook place;          // in the order of its type
     std::uint64_t hash;        // object_hash(type name, key)
     hook used;                 // in the list of unpinned objects (object_cache.hpp)
-    hook unsaved;              // in the list of dirty objects, oldest `since` first
+    hook unsaved;              // in unsaved_objects, while it is dirty
     std::uint64_t since = 0;   // log position of the first entry that the stored state lacks
     std::uint64_t changed = 0; // fields that watches have yet to be notified of
-    std::uint32_t pins = 0;
-    bool in_turn = false;
-    bool dirty = false;
-    bool leaving = false;       // evicted as soon as its queued state is saved
-    std::uint32_t unpinned = 0; // how often it was unpinned
-    std::uint32_t writing = 0;  // queued states without an answer: a load would not see them yet
     std::size_t counted_bytes = 0;
     boost::intrusive_ptr<watch_group> watches; // null: none
     std::unique_ptr<undeclared_fields> undeclared;
     std::unique_ptr<undo_log> past;       // undoes begin_anew()
-    bool past_kept = false;               // erased after begin_anew(): a change, even if it is empty
     std::unique_ptr<std::string> records; // large objects: deltas to write instead of the whole state
+    std::uint32_t pins = 0;
+    std::uint32_t unpinned = 0; // how often it was unpinned
+    std::uint32_t writing = 0;  // queued states without an answer: a load would not see them yet
+    bool in_turn = false;
+    bool dirty = false;
+    bool leaving = false;       // evicted as soon as its queued state is saved
+    bool was_changed : 1 = false; // since it came into memory
+    bool past_kept : 1 = false; // erased after begin_anew(): a change, even if it is empty
 
     static object* make(object_host& h, object_type& t, std::string_view key);
     static void destroy(object* o);
@@ -146,7 +147,7 @@ public:
     writers const* writer_ids(header& of) override;
 
 private:
-    bool beginning_ = false;
+    bool beginning_ : 1 = false;
 
     object(object_host& h, object_type& t, std::string_view k);
     ~object() = default;

@@ -36,6 +36,7 @@ public:
     std::uint32_t number_of(object_type& type) const;
     object_type& type_of(std::uint32_t number) const;
     object_name name_of(object_type& type, std::string_view key) const;
+    object_name name_of(object const& o) const { return {space_, number_of(*o.type), o.hash, o.key}; }
 
     // ---- objects and rows
     /// A new object, which belongs to the caller: it is not in the space.

@@ -9,7 +9,7 @@
 // many wait, they are appended to the object's row, unread. Whoever loads the object applies its row, the deltas in the
 // row, and these, in that order. A replayed record is skipped then if the stored state has its log row already; so it
 // must not be appended unread. Objects lie here in the order of listings, so a page of a listing finds them quickly.
-// Size    the records, and about 160 bytes an object. The space limits it: it writes the oldest to their rows.
+// Size    the records, and about 160 bytes an object. The space limits it: it writes some to their rows.
 #pragma once
 #include "../../crdt/type/ops_context.hpp"
 #include <deque>

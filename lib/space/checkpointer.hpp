@@ -1,15 +1,16 @@
 // Checkpointer: writes the states of changed objects to their rows. Then the checkpoint row rises, the log can be cut,
 // and the next start reads less of it.
 //
-//   idle ── begin() ─▶ running: up to 64 objects, in the order in which they were changed ─▶ again, or idle
+//   idle ── begin() ─▶ running: up to 64 objects, in the order of their rows ─▶ again, or idle
 //                        │ also deltas that wait for objects that are not in memory
 //                        └─ the disk is behind, or something has to be loaded first: goes on later
 //
 // A checkpoint is due when the log above the last one has become long. It writes all changed objects: that should be at
-// most a quarter of what was written to the log.
+// most a quarter of what was written to the log. It is also due when many objects were changed for the first time
+// since they came into memory. Else eviction would soon have to write them one by one, in random order.
 // Threads  the executor of the space.
 #pragma once
-#include "../object/object.hpp"
+#include "../object/unsaved_objects.hpp"
 #include <functional>
 
 namespace dunlin {
@@ -21,13 +22,15 @@ public:
     virtual bool may_checkpoint() const = 0;
     virtual void end_running_turn() = 0;
     virtual void save_state(object& o) = 0;
-    /// Writes the deltas that have waited longest for an object that is not in memory, if that was before this position
-    /// of the log. False: there are none, or it cannot be done now.
+    /// Writes the deltas of an object that is not in memory, if any from before this position of the log wait.
+    /// False: there are none, or it cannot be done now.
     virtual bool save_waiting_deltas(std::uint64_t before) = 0;
     /// Loads an object with deltas from earlier runs. False: there is none.
     virtual bool load_replayed() = 0;
     /// The disk is not behind.
     virtual bool has_queue_room() const = 0;
+    /// So many rows are being written that more would delay the changes of users.
+    virtual bool is_writing_much() const = 0;
     virtual std::size_t resident_bytes() const = 0;
     /// A checkpoint has ended: raises the checkpoint row as far as possible.
     virtual void raise_checkpoint_row() = 0;
@@ -49,11 +52,15 @@ public:
     /// The row of the object lacks the entries from this position of the log on.
     void add(object& o, std::uint64_t position);
     /// The object whose row lacks the oldest entry; null: all rows are up to date.
-    object* oldest() { return unsaved_.empty() ? nullptr : &unsaved_.front(); }
+    object* oldest() { return unsaved_.oldest(); }
+    /// Writes at once all objects that were changed before this position.
+    void save_all(std::uint64_t before);
 
     // ---- when
     void log_has_grown(std::size_t bytes) { log_bytes_ += bytes; }
-    bool is_due() const { return log_bytes_ > log_bytes_wanted(); }
+    bool is_due() const { return log_bytes_ > log_bytes_wanted() || has_many_new(); }
+    /// New objects come faster than they are written.
+    bool is_behind() const { return running_ && has_many_new(); }
     /// Writes all objects that were changed before this position. Does nothing if a checkpoint is running.
     void begin(std::uint64_t until);
     /// At a stop: writes all changed objects, if that is worth it and they are few. False: it was not done.
@@ -62,11 +69,12 @@ public:
 private:
     checkpoint_host& host_;
     std::size_t log_bytes_max_;
-    unsaved_list unsaved_; // by `since`
-    std::size_t log_bytes_ = 0;
+    unsaved_objects unsaved_;
+    std::size_t log_bytes_ = 0, new_bytes_ = 0; // since the last checkpoint began
     bool running_ = false;
 
     std::size_t log_bytes_wanted() const;
+    bool has_many_new() const;
     void step(std::uint64_t until);
 };
 

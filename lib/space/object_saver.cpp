@@ -34,20 +34,21 @@ void object_saver::write_whole(object& o, std::function<void(write_result const&
     auto state = codec_.encode(o);
     if (state.size() > o.counted_bytes) objects_.measure(o); // it has grown while it was pinned
     let_pack(o, state);
-    file_->write(state_write{codec_.name_of(*o.type, o.key), std::move(state), first_deadline(o)}, std::move(answer));
+    file_->write(state_write{codec_.name_of(o), std::move(state), first_deadline(o)}, std::move(answer));
 }
 
 void object_saver::save(object& o) {
     o.dirty = false;
     if (o.unsaved.is_linked()) o.unsaved.unlink();
     ++o.writing;
+    ++writes_;
     type_and_key name{o.type, o.key};
     auto answer = answer_.to([this, name](write_result const& r) { state_saved(name, r); });
     if (o.fields().vacant(o.value())) {
         host_.row_is_queued(0);
-        file_->write(erase_write{codec_.name_of(*o.type, o.key)}, std::move(answer));
+        file_->write(erase_write{codec_.name_of(o)}, std::move(answer));
     } else if (auto records = std::exchange(o.records, nullptr))
-        file_->write(delta_write{codec_.name_of(*o.type, o.key), std::move(*records), 0, first_deadline(o)},
+        file_->write(delta_write{codec_.name_of(o), std::move(*records), 0, first_deadline(o)},
                      std::move(answer));
     else
         write_whole(o, std::move(answer));
@@ -61,19 +62,19 @@ void object_saver::state_saved(type_and_key const& name, write_result const& r) 
     if (r.error) host_.state_not_saved(name, r);
     // During a join the object stays in memory: the join relies on what was in memory when it read the page.
     if (o) objects_.saved(*o, !host_.rebuilding());
+    if (--writes_ == writes_wanted / 2) rows_.moved();
     host_.check_room();
 }
 
 /// What came as state is in no entry, so a new start could not find it in the log.
 void object_saver::save_joined() {
-    if (!host_.readable_space()) return;
-    for (auto o = checkpointer_.oldest(); o && o->since == 0; o = checkpointer_.oldest()) save(*o);
+    if (host_.readable_space()) checkpointer_.save_all(1);
 }
 
 // ---- objects that are not in memory
 
 void object_saver::write_state(object const& o, std::string state) {
-    auto name = codec_.name_of(*o.type, o.key);
+    auto name = codec_.name_of(o);
     if (state.empty()) {
         host_.row_is_queued(0);
         return write_row({o.type, o.key}, erase_write{std::move(name)});
@@ -102,13 +103,29 @@ bool object_saver::write_deltas(pending_deltas::place const& where) {
     return true;
 }
 
+/// Goes round in the order of the rows, for the reason in unsaved_objects.hpp.
+bool object_saver::write_next_deltas() {
+    std::optional<std::pair<std::uint64_t, pending_deltas::place>> next;
+    auto take = [&](std::uint64_t hash, pending_deltas::place const& where) {
+        next.emplace(hash, where);
+        return false;
+    };
+    cold_.received.each_after(last_hash_, take);
+    if (!next) cold_.received.each_after(-1, take);
+    if (!next || !write_deltas(next->second)) return false;
+    last_hash_ = std::int64_t(next->first);
+    return true;
+}
+
 /// While the row is written nobody may load the object, because a load overtakes queued writes.
 void object_saver::write_row(type_and_key const& name, store_write write) {
     rows_.begin(name);
+    ++writes_;
     file_->write(std::move(write), answer_.to([this, name](write_result const& r) { row_written(name, r); }));
 }
 
 void object_saver::row_written(type_and_key const& name, write_result const& r) {
+    if (--writes_ == writes_wanted / 2) rows_.moved();
     if (r.error) host_.row_not_written(name, r);
     auto is = rows_.end(name);
     if (is == row_writes::row::being_written) return;
@@ -124,10 +141,10 @@ void object_saver::load_replayed(pending_deltas::place const& where) {
     if (objects_.load({&type, where.key})) host_.load(type, where.key);
 }
 
-void object_saver::write_oldest(std::size_t bytes_max) {
+void object_saver::write_some_deltas(std::size_t bytes_max) {
     pending_deltas::place where;
     std::uint64_t since;
-    while (cold_.received.bytes() > bytes_max / 2 && cold_.received.oldest(where, since) && write_deltas(where)) {}
+    while (cold_.received.bytes() > bytes_max / 2 && write_next_deltas()) {}
     if (cold_.replayed.bytes() > bytes_max && cold_.replayed.oldest(where, since)) load_replayed(where);
 }
 
@@ -138,7 +155,7 @@ bool object_saver::has_queue_room() const { return !file_->half_full(); }
 bool object_saver::save_waiting_deltas(std::uint64_t before) {
     pending_deltas::place where;
     std::uint64_t since = 0;
-    return cold_.received.oldest(where, since) && since < before && write_deltas(where);
+    return cold_.received.oldest(where, since) && since < before && write_next_deltas();
 }
 
 bool object_saver::load_replayed() {

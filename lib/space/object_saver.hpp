@@ -81,14 +81,15 @@ public:
     // ---- objects that are not in memory
     /// Writes the row of the object. `state` empty: deletes it.
     void write_state(object const& o, std::string state);
-    /// Keeps the deltas that wait in memory below this limit. Those that have waited longest go first.
+    /// Keeps the deltas that wait in memory below this limit.
     void limit_deltas(std::size_t bytes_max) {
-        if (cold_.received.bytes() > bytes_max / 2 || cold_.replayed.bytes() > bytes_max) write_oldest(bytes_max);
+        if (cold_.received.bytes() > bytes_max / 2 || cold_.replayed.bytes() > bytes_max) write_some_deltas(bytes_max);
     }
 
     // ---- checkpoints
     void log_has_grown(std::size_t bytes) { checkpointer_.log_has_grown(bytes); }
     bool is_checkpoint_due() const { return checkpointer_.is_due(); }
+    bool is_behind() const { return checkpointer_.is_behind(); }
     void checkpoint() { checkpointer_.begin(log_.next_position()); }
     /// At a stop: writes all that is not in rows yet, if it is little. False: it was not done.
     bool finish();
@@ -103,15 +104,19 @@ private:
     object_rows& rows_;
     entry_log const& log_;
     checkpointer checkpointer_;
+    static constexpr std::size_t writes_wanted = 4096;
+    std::size_t writes_ = 0;      // that the store has not answered
+    std::int64_t last_hash_ = -1; // of the object whose deltas were written last
 
     void write_whole(object& o, std::function<void(write_result const&)> answer);
     void state_saved(type_and_key const& name, write_result const& r);
     std::int64_t first_deadline(object const& o);
     bool write_deltas(pending_deltas::place const& where);
+    bool write_next_deltas();
     void write_row(type_and_key const& name, store_write write);
     void row_written(type_and_key const& name, write_result const& r);
     void load_replayed(pending_deltas::place const& where);
-    void write_oldest(std::size_t bytes_max);
+    void write_some_deltas(std::size_t bytes_max);
 
     bool may_checkpoint() const override { return host_.may_checkpoint(); }
     void end_running_turn() override { host_.end_running_turn(); }
@@ -119,6 +124,7 @@ private:
     bool save_waiting_deltas(std::uint64_t before) override;
     bool load_replayed() override;
     bool has_queue_room() const override;
+    bool is_writing_much() const override { return writes_ >= writes_wanted; }
     std::size_t resident_bytes() const override { return objects_.bytes(); }
     void raise_checkpoint_row() override;
     void later(std::function<void()> f) override { host_.later(std::move(f)); }

@@ -151,21 +151,32 @@ store::core::nanoseconds store::core::rest(nanoseconds now) {
     return file_.is_open() ? store_runner::until_woken : nanoseconds(0);
 }
 
+/// Reads, and callers that need room, wait for a transaction. So it ends early if there is a read. But on a slow disk
+/// it has to be worth its sync.
+bool store::core::is_long_enough(nanoseconds transaction) const {
+    using std::chrono::milliseconds;
+    if (transaction > milliseconds(20)) return true;
+    if (transaction < std::max<nanoseconds>(milliseconds(2), commit_took_ / 2)) return false;
+    std::lock_guard lock(mutex_);
+    return !reads_.empty();
+}
+
 bool store::core::commit_from_queue() {
     results_.clear();
     std::size_t bytes = 0, entries = 0;
-    auto const until = clock_.steady_now() + std::chrono::milliseconds(20); // callers that wait for room wait as long
+    auto const begun = clock_.steady_now();
     file_.begin(clock_.wall_now().count());
     for (auto& one : waiting_) {
         bytes += one.bytes;
         entries += entries_of(one.write);
-        if (!results_.empty() &&
-            (bytes > batch_bytes_max || entries > batch_entries_max || clock_.steady_now() > until))
-            break;
+        if (!results_.empty() && (bytes > batch_bytes_max || entries > batch_entries_max)) break;
+        if (results_.size() % 16 == 15 && is_long_enough(clock_.steady_now() - begun)) break;
         results_.push_back(file_.add(one.write));
     }
+    auto const filled = clock_.steady_now();
     auto result = file_.commit();
     last_commit_ = clock_.steady_now();
+    commit_took_ = last_commit_ - filled;
     if (result.outcome == commit_outcome::unknown) {
         give_up(result.error);
         return true;

@@ -71,6 +71,7 @@ private:
     nanoseconds run_writes();
     void take_arrived();
     bool commit_some();
+    bool is_long_enough(nanoseconds transaction) const;
     bool commit_from_queue();
     bool keep_place();
     nanoseconds rest(nanoseconds now);
@@ -122,7 +123,7 @@ private:
     std::size_t unanswered_ = 0; // committed, but not answered before keep_place() finds the file at its path
     bool writes_next_ = false;   // the last step ran loads
     bool gives_up_ = false;      // a write did not fit at the end. Later ones may rely on it, so they fail too
-    nanoseconds last_commit_{}, retry_at_{}, checkpoint_at_{}, look_at_{}, read_until_{};
+    nanoseconds last_commit_{}, commit_took_{}, retry_at_{}, checkpoint_at_{}, look_at_{}, read_until_{};
 };
 
 } // namespace dunlin

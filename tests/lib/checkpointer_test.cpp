@@ -23,7 +23,7 @@ struct changed_rows : testing::Test, checkpoint_host {
     std::vector<std::string> saved;
     std::vector<std::uint64_t> waiting; // positions of deltas for objects that are not in memory
     int replayed = 0, floors = 0;
-    bool may = true, has_room = true;
+    bool may = true, has_room = true, writes_much = false;
     std::vector<std::function<void()>> posted, after_rows;
 
     bool may_checkpoint() const override { return may; }
@@ -40,6 +40,7 @@ struct changed_rows : testing::Test, checkpoint_host {
     }
     bool load_replayed() override { return replayed && replayed--; }
     bool has_queue_room() const override { return has_room; }
+    bool is_writing_much() const override { return writes_much; }
     std::size_t resident_bytes() const override { return 0; }
     void raise_checkpoint_row() override { ++floors; }
     void later(std::function<void()> f) override { posted.push_back(std::move(f)); }
@@ -58,7 +59,7 @@ struct changed_rows : testing::Test, checkpoint_host {
     }
 };
 
-TEST_F(changed_rows, are_written_in_the_order_of_the_log) {
+TEST_F(changed_rows, are_written_up_to_a_position_of_the_log) {
     change("b", 5);
     change("c", 7);
     change("a", 2); // loaded with an older entry
@@ -69,6 +70,7 @@ TEST_F(changed_rows, are_written_in_the_order_of_the_log) {
     all.begin(8);
     EXPECT_EQ(saved, keys{}) << "not in the middle of a change";
     run();
+    std::sort(saved.begin(), saved.end());
     EXPECT_EQ(saved, (keys{"a", "b", "c"}));
     EXPECT_EQ(waiting, std::vector<std::uint64_t>{8});
     EXPECT_EQ(floors, 1);
@@ -86,6 +88,26 @@ TEST_F(changed_rows, are_written_some_at_a_time) {
     EXPECT_EQ(saved.size(), 100);
     EXPECT_EQ(floors, 1);
     EXPECT_EQ(run(), 0);
+}
+
+TEST_F(changed_rows, are_written_near_their_neighbours_in_the_file) {
+    for (std::uint64_t n = 0; n < 1000; ++n) change(std::to_string(n), n);
+    all.begin(1000);
+    while (run()) {}
+    ASSERT_EQ(saved.size(), 1000);
+    auto range = [](std::string const& key) { return object_hash("written lamp", key) >> (hash_bits - 7); };
+    EXPECT_TRUE(std::is_sorted(saved.begin(), saved.end(), [&](auto& a, auto& b) { return range(a) < range(b); }));
+}
+
+TEST_F(changed_rows, do_not_fill_the_queue_before_changes_of_users) {
+    for (std::uint64_t n = 0; n < 100; ++n) change(std::to_string(n), n);
+    writes_much = true;
+    all.begin(1000);
+    while (run()) {}
+    EXPECT_EQ(saved.size(), 64);
+    ASSERT_EQ(after_rows.size(), 1);
+    after_rows[0]();
+    EXPECT_EQ(saved.size(), 100);
 }
 
 TEST_F(changed_rows, wait_while_the_disk_is_behind) {

@@ -1,0 +1,53 @@
+// Unsaved objects: those in memory whose rows lack changes, nearly in the order of these rows in the file.
+//
+// SQLite writes whole pages. If many rows are written in random order, each costs a page of the table and one of its
+// index. In the order of the file, they share these pages. So there is a list for each range of hashes, and next() goes
+// from one range to the next.
+// Size  4 KiB.   Threads  the executor of the space.
+#pragma once
+#include "../store/store_rows.hpp"
+#include "object.hpp"
+#include <array>
+
+namespace dunlin {
+
+class unsaved_objects {
+public:
+    /// The object stays until its hook `unsaved` is unlinked.
+    void add(object& o) {
+        auto& list = ranges_[o.hash >> (hash_bits - range_bits)];
+        auto it = !list.empty() && o.since <= list.front().since ? list.begin() : list.end();
+        while (it != list.begin() && std::prev(it)->since > o.since) --it;
+        list.insert(it, o);
+    }
+    /// The next object to write of those that were changed before this position of the log; null: there is none.
+    object* next(std::uint64_t before) {
+        for (std::size_t tried = 0; tried < ranges_.size(); ++tried) {
+            if (auto& list = ranges_[at_]; !list.empty() && list.front().since < before) return &list.front();
+            at_ = (at_ + 1) % ranges_.size();
+        }
+        return nullptr;
+    }
+    /// The object whose row lacks the oldest entry; null: there is none.
+    object* oldest() {
+        object* found = nullptr;
+        for (auto& list : ranges_)
+            if (!list.empty() && (!found || list.front().since < found->since)) found = &list.front();
+        return found;
+    }
+    bool are_at_most(std::size_t objects, std::size_t bytes) const {
+        for (auto& list : ranges_)
+            for (auto& o : list) {
+                if (objects-- == 0 || o.counted_bytes > bytes) return false;
+                bytes -= o.counted_bytes;
+            }
+        return true;
+    }
+
+private:
+    static constexpr unsigned range_bits = 8;
+    std::array<unsaved_list, 1 << range_bits> ranges_; // each sorted by `since`
+    std::size_t at_ = 0;
+};
+
+} // namespace dunlin
