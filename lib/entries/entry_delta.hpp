@@ -6,7 +6,7 @@
 // The schema object comes first: it names the fields of the objects that follow.
 #pragma once
 #include "../../crdt/bytes/codec.hpp"
-#include <vector>
+#include <boost/container/small_vector.hpp>
 
 namespace dunlin {
 
@@ -17,7 +17,7 @@ struct object_delta {
 /// Calls f(object_delta) -> bool for each object. False if f returned false or the bytes are not a delta.
 template <class F> bool each_object_delta(bytes_view delta, F f) {
     decoder in(delta);
-    std::vector<bytes_view> types;
+    boost::container::small_vector<bytes_view, 4> types;
     while (in.ok() && !in.done()) {
         auto t = in.u();
         if (t == 0) {

@@ -67,11 +67,12 @@ bool cold_objects::is_named(list_item const& row) const {
 
 std::vector<type_and_key> cold_objects::with_deltas() const {
     std::vector<type_and_key> names;
-    auto add = [&](pending_deltas::place const& where, pending_deltas::waiting const&) {
+    auto add = [&](std::uint64_t, pending_deltas::place const& where) {
         names.push_back({&type_of(where.type), where.key});
+        return true;
     };
-    received.each(add);
-    replayed.each(add);
+    received.each_after(-1, add);
+    replayed.each_after(-1, add);
     return names;
 }
 

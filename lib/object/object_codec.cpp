@@ -24,7 +24,10 @@ object_name object_codec::name_of(object_type& type, std::string_view key) const
 }
 
 std::uint32_t object_codec::number_of(writer_id const& w) const {
-    return file_ ? file_->intern(name_kind::writer, view_of_writer(w)) : table_.intern(w);
+    if (!file_) return table_.intern(w);
+    auto& number = numbers_[w];
+    if (!number) number = file_->intern(name_kind::writer, view_of_writer(w));
+    return number;
 }
 
 std::uint32_t object_codec::slot_of(std::uint64_t number) const {
@@ -93,6 +96,7 @@ std::string object_codec::record_of(entry const& e, entry_body const& body, byte
     pending_deltas::record r{row, number_of(e.writer), e.number, e.stamp, {}, delta};
     for (auto& w : body.writers) r.writers.push_back(number_of(w));
     encoder out;
+    out.buffer().reserve(delta.size() + 24);
     pending_deltas::write(out, r);
     return out.take();
 }

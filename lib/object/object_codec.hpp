@@ -35,6 +35,9 @@ public:
     /// A type without a number gets one.
     std::uint32_t number_of(object_type& type) const;
     object_type& type_of(std::uint32_t number) const;
+    std::uint32_t number_of(writer_id const& w) const;
+    /// writers::none: the number names no writer.
+    std::uint32_t slot_of(std::uint64_t number) const;
     object_name name_of(object_type& type, std::string_view key) const;
     object_name name_of(object const& o) const { return {space_, number_of(*o.type), o.hash, o.key}; }
 
@@ -63,12 +66,10 @@ private:
     writers& table_;
     object_host& host_;
     std::uint32_t self_ = writers::none, space_ = 0;
+    mutable boost::unordered_flat_map<writer_id, std::uint32_t> numbers_; // to ask the file takes a lock
 
     /// How states in rows name writers.
     writer_names names() const;
-    std::uint32_t number_of(writer_id const& w) const;
-    /// writers::none: the number names no writer.
-    std::uint32_t slot_of(std::uint64_t number) const;
 };
 
 } // namespace dunlin

@@ -15,6 +15,7 @@ std::size_t pending_deltas::part_of(std::uint64_t hash) const { return std::size
 /// Splits each part in two.
 void pending_deltas::grow() {
     std::vector<items> twice(parts_.size() * 2);
+    for (auto& p : twice) p.reserve(part_items);
     ++part_bits_;
     for (auto& p : parts_)
         for (auto& i : p) twice[part_of(i.hash)].push_back(std::move(i));
@@ -25,13 +26,13 @@ pending_deltas::item const* pending_deltas::find(std::uint32_t type, bytes_view 
     if (!size_) return nullptr;
     auto hash = hash_of(type, key);
     for (auto& i : parts_[part_of(hash)])
-        if (i.hash == hash && i.where.type == type && i.where.key == key) return &i;
+        if (i.hash == hash && i.of->where.type == type && i.of->where.key == key) return &i;
     return nullptr;
 }
 
 pending_deltas::item const* pending_deltas::find(std::pair<std::uint64_t, std::uint64_t> const& since_and_hash) const {
     for (auto& i : parts_[part_of(since_and_hash.second)])
-        if (i.hash == since_and_hash.second && i.held.since == since_and_hash.first) return &i;
+        if (i.hash == since_and_hash.second && i.of->held.since == since_and_hash.first) return &i;
     return nullptr;
 }
 
@@ -41,9 +42,9 @@ void pending_deltas::add(std::uint32_t type, bytes_view key, bytes_view bytes, s
     auto& in = parts_[part_of(hash)];
     auto at = in.begin();
     for (; at != in.end() && at->hash <= hash; ++at)
-        if (at->hash == hash && at->where.type == type && at->where.key == key)
-            return void(at->held.records.append(bytes));
-    in.insert(at, item{hash, {type, std::string(key)}, {std::string(bytes), position}});
+        if (at->hash == hash && at->of->where.type == type && at->of->where.key == key)
+            return void(at->of->held.records.append(bytes));
+    in.insert(at, item{hash, std::make_unique<content>(content{{type, std::string(key)}, {std::string(bytes), position}})});
     order_.emplace_back(position, hash);
     bytes_ += overhead + key.size();
     if (++size_ > parts_.size() * part_items) grow();
@@ -54,7 +55,7 @@ bool pending_deltas::contains(std::uint32_t type, bytes_view key) const { return
 
 bytes_view pending_deltas::look(std::uint32_t type, bytes_view key) const {
     auto i = find(type, key);
-    return i ? bytes_view(i->held.records) : bytes_view();
+    return i ? bytes_view(i->of->held.records) : bytes_view();
 }
 
 pending_deltas::waiting pending_deltas::take(std::uint32_t type, bytes_view key) {
@@ -62,7 +63,7 @@ pending_deltas::waiting pending_deltas::take(std::uint32_t type, bytes_view key)
     if (!i) return {};
     auto& in = parts_[part_of(i->hash)];
     auto at = in.begin() + (i - in.data());
-    auto taken = std::move(at->held);
+    auto taken = std::move(at->of->held);
     in.erase(at);
     --size_;
     bytes_ -= overhead + key.size() + taken.records.size();
@@ -79,8 +80,8 @@ bool pending_deltas::oldest(place& where, std::uint64_t& since) const {
     for (; !order_.empty(); order_.pop_front()) {
         auto i = find(order_.front());
         if (!i) continue;
-        where = i->where;
-        since = i->held.since;
+        where = i->of->where;
+        since = i->of->held.since;
         return true;
     }
     return false;

@@ -14,6 +14,7 @@
 #include "../../crdt/type/ops_context.hpp"
 #include <deque>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -54,15 +55,11 @@ public:
     std::size_t bytes() const { return bytes_; }
     std::size_t size() const { return size_; }
     void clear();
-    template <class F> void each(F f) const {
-        for (auto& part : parts_)
-            for (auto& i : part) f(i.where, i.held);
-    }
     /// Calls f(hash, place) in the order of hashes, for those above `after`, until f returns false.
     template <class F> void each_after(std::int64_t after, F f) const {
         for (auto p = part_of(std::uint64_t(after < 0 ? 0 : after)); p < parts_.size(); ++p)
             for (auto& i : parts_[p])
-                if (std::int64_t(i.hash) > after && !f(i.hash, i.where)) return;
+                if (std::int64_t(i.hash) > after && !f(i.hash, i.of->where)) return;
     }
 
     /// Calls f for each record. False if f returned false or the bytes are not records.
@@ -70,10 +67,13 @@ public:
     static void write(encoder& out, record const& r);
 
 private:
-    struct item {
-        std::uint64_t hash; // object_hash(type name, key)
+    struct content {
         place where;
         waiting held;
+    };
+    struct item { // small, so that a search reads little memory
+        std::uint64_t hash; // object_hash(type name, key)
+        std::unique_ptr<content> of;
     };
     using items = std::vector<item>;              // by rising hash
     static constexpr std::size_t overhead = 160;  // an item, its place in order_, free places in its part

@@ -140,14 +140,15 @@ bool object_pages::add_cold_states(std::int64_t after, list_page const& rows, st
         if (!objects_.find(*name.type, name.key) && !add_cold_state(name, row.object, to)) return false;
     }
     bool whole = true;
-    auto add = [&](pending_deltas::place const& where, pending_deltas::waiting const&) {
+    auto add = [&](std::uint64_t hash, pending_deltas::place const& where) {
+        if (std::int64_t(hash) > to.last) return false;
         type_and_key name{&cold_.type_of(where.type), where.key};
-        auto hash = std::int64_t(object_hash(name.type->name, name.key));
-        bool is_here = hash > after && hash <= to.last && !objects_.find(*name.type, name.key);
-        if (is_here && seen.insert({where.type, where.key}).second) whole = whole && add_cold_state(name, {}, to);
+        if (!objects_.find(*name.type, name.key) && seen.insert({where.type, where.key}).second)
+            whole = whole && add_cold_state(name, {}, to);
+        return whole;
     };
-    cold_.received.each(add);
-    cold_.replayed.each(add);
+    cold_.received.each_after(after, add);
+    cold_.replayed.each_after(after, add);
     return whole;
 }
 

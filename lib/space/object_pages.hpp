@@ -6,7 +6,7 @@
 //
 // A page never ends between two objects of one hash, so a hash is enough to go on.
 // These functions only compute: the space reads the rows, after all deltas that were being written are on disk.
-// Cost     O(objects of the page); states() also looks at all objects for which deltas wait.
+// Cost     O(objects of the page).
 // Threads  the executor of the space.
 #pragma once
 #include "../object/cold_objects.hpp"

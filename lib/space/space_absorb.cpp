@@ -32,10 +32,10 @@ bool space_body::absorb(entry const& e, entry_body const& body) {
 
 /// `row`: the log row from which the entry is replayed; 0: the entry is new.
 void space_body::join_entry(entry const& e, entry_body const& body, std::uint64_t position, std::uint64_t row) {
-    std::vector<std::uint32_t> slots{table_.intern(e.writer)};
+    boost::container::small_vector<std::uint32_t, 8> slots{table_.intern(e.writer)};
     for (auto& w : body.writers) slots.push_back(table_.intern(w));
     dot const at(slots[0], e.number);
-    std::vector<object*> joined;
+    boost::container::small_vector<object*, 8> joined;
     each_object_delta(body.delta, [&](object_delta const& one) {
         auto& type = types_.named(one.type);
         bool unknown = cold_.needs(type, one.key, at);
@@ -46,7 +46,7 @@ void space_body::join_entry(entry const& e, entry_body const& body, std::uint64_
         if (o) {
             objects_.stay(*o); // its queued state lacks this
             decoder in(one.delta);
-            delta_reader a{in, slots, at, e.stamp, self_, &types_.kinds(), &table_};
+            delta_reader a{in, {slots.data(), slots.size()}, at, e.stamp, self_, &types_.kinds(), &table_};
             type.ops->join_delta(o->value(), a);
             o->changed |= type.ops->touched_by(one.delta);
             bool was_dirty = o->dirty;

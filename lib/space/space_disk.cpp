@@ -14,8 +14,9 @@ void space_body::write_entry(writer_id const& w, entry_log::item const& i, std::
     one.prior = i.prior;
     one.add(i.body);
     encoder bytes;
+    bytes.buffer().reserve(i.body.size() + 64);
     one.write(bytes);
-    auto writer = store_->intern(name_kind::writer, view_of_writer(w));
+    auto writer = codec_.number_of(w);
     saver_.log_has_grown(bytes.size());
     store_->write(log_write{entry_span{store_space_, writer, one.first, one.first}, bytes.take()},
                   answers_.to([this, position](write_result const& r) { entry_saved(position, r); }));
