@@ -80,12 +80,22 @@ std::shared_ptr<space_body> node_body::make_space(std::string const& name, any_i
     setup.memory_bytes = options_.memory();
     setup.log_bytes = options_.log_budget();
     setup.alone = alone();
-    // A space may call these on another executor, and when the node is gone.
+    if (outside_ && outside_->closes_runs)
+        setup.closing = {outside_->closes_runs, outside_->closes_every, 16 * outside_->closes_runs};
+    route_to_node(setup);
+    auto s = std::make_shared<space_body>(std::move(setup));
+    spaces_[name] = s;
+    if (!store_) s->own(writer_);
+    return s;
+}
+
+/// Sets the functions by which a space calls its node. It may do so on another executor, and when the node is gone.
+void node_body::route_to_node(space_setup& setup) {
+    auto& name = setup.name;
+    auto& executor = setup.executor;
     auto on_node = [to = executor_, weak = weak_from_this()](auto f) {
         boost::asio::post(to, while_alive(weak, std::move(f)));
     };
-    if (outside_ && outside_->closes_runs)
-        setup.closing = {outside_->closes_runs, outside_->closes_every, 16 * outside_->closes_runs};
     if (store_)
         setup.run_has_ended = [this, on_node, store = std::weak_ptr(store_)](std::uint32_t run, bool is_file_spoilt) {
             encoder number;
@@ -123,10 +133,6 @@ std::shared_ptr<space_body> node_body::make_space(std::string const& name, any_i
             on_node([this, name, to, content = std::move(content)]() mutable { send(name, to, std::move(content)); });
         };
     }
-    auto s = std::make_shared<space_body>(std::move(setup));
-    spaces_[name] = s;
-    if (!store_) s->own(writer_);
-    return s;
 }
 
 space node_body::space_named(std::string const& name, any_io_executor executor) {

@@ -17,6 +17,7 @@
 #include "../node.hpp"
 #include "../space/space_body.hpp"
 #include "../store/store.hpp"
+#include "file_content.hpp"
 #include <atomic>
 
 namespace dunlin {
@@ -109,6 +110,7 @@ private:
     alarm_lines lines_;
     node_figures figures_;
 
+    void route_to_node(space_setup& setup);
     std::shared_ptr<space_body> make_space(std::string const& name, any_io_executor executor);
     void report(node_alarm const& a);
     node_alarm started_event() const;
@@ -119,9 +121,6 @@ private:
     boost::system::error_code about_data(boost::system::error_code ec) const;
     void read_keys();
     // Keys in the file's table `meta`:
-    static constexpr std::uint32_t meta_run = 16;      // u: the number of this node's latest run
-    static constexpr std::uint32_t meta_removed = 17;  // this node was removed
-    static constexpr std::uint32_t meta_outdated = 18; // the file has changes that no other node accepts
     void read_identity();
     bool made_identity_ = false; // this start has created the identity file
     void take_back_identity(boost::system::error_code ec);
@@ -129,7 +128,6 @@ private:
     void begin_empty(std::uint32_t run, std::string const& moved_to);
     boost::system::error_code removed_error() const;
     // node_file.cpp
-    struct file_content;
     void open_file();
     void read_file();
     void opened(std::shared_ptr<file_content> const& found, boost::system::error_code ec, std::string const& moved_to);

@@ -3,8 +3,6 @@
 //   thread of the store   scan ──> file_content
 //   node's executor                    └─ opened: spaces are made, and each is posted its part
 //   space's executor                                └─ heads, rows, series above the checkpoint row; own; start
-//
-// Spaces have no locks: only their own executor may call them. So the scan fills file_content, and calls no space.
 #include "../../net/explain.hpp"
 #include "../entries/log_row.hpp"
 #include "node_body.hpp"
@@ -37,104 +35,18 @@ bool write_if_gone(std::string const& file, std::string const& text) {
     if (!written) ::unlink(fresh.c_str());
     return written;
 }
+
+/// Replays one row and posts the next one: there may be many rows, and the executor has other work too.
+void replay_log(std::shared_ptr<space_body> const& s, std::shared_ptr<stored_space> const& held,
+                std::function<void()> const& then) {
+    if (s->stopped()) return; // and the file may be gone
+    if (held->replay.empty()) return then();
+    auto row = std::move(held->replay.front());
+    held->replay.pop_front();
+    each_series(row.spans, row.bytes, [&](std::uint32_t, series const& one) { s->replay(row.row, one); });
+    boost::asio::post(s->executor(), [s, held, then] { replay_log(s, held, then); });
+}
 } // namespace
-
-/// What a scan has found, by space. It takes as much memory as the log above the checkpoint row, and frees it row by
-/// row while the spaces replay the log.
-struct node_body::file_content final : store_sink {
-    struct row_heads {
-        std::uint64_t row;
-        std::vector<entry_span> spans; // of the space
-    };
-    struct of_space {
-        std::string half_joined, heads;
-        std::uint64_t as_of = 0; // the last log row that they include
-        std::vector<row_heads> rows;
-        std::deque<log_row> above; // rows to replay, with their bytes: mostly those above the checkpoint row
-
-        /// Replays one row and posts the next one: there may be many rows, and the executor has other work too.
-        static void replay(std::shared_ptr<space_body> const& s, std::shared_ptr<of_space> const& held,
-                           std::function<void()> const& then) {
-            if (s->stopped()) return; // and the file may be gone
-            if (held->above.empty()) return then();
-            auto row = std::move(held->above.front());
-            held->above.pop_front();
-            each_series(row.spans, row.bytes, [&](std::uint32_t, series const& one) { s->replay(row.row, one); });
-            boost::asio::post(s->executor(), [s, held, then] { replay(s, held, then); });
-        }
-    };
-    bool entries; // false: keep only the heads of rows, not their bytes
-    std::map<std::uint32_t, std::string> names;
-    std::map<std::uint32_t, of_space> spaces;
-    std::uint32_t run = 0;
-    bool is_removed = false;
-    std::vector<store_damage> damage;
-    std::uint64_t checkpoint_row = 0;
-
-    explicit file_content(bool with_entries) : entries(with_entries) {}
-    void on_name(name_kind kind, std::uint32_t number, bytes_view bytes) override {
-        if (kind == name_kind::space && !bytes.starts_with(space_body::staging_prefix)) names[number] = bytes;
-    }
-    void on_meta(std::uint32_t key, bytes_view value) override {
-        if (key == meta_run) run = std::uint32_t(decoder(value).u());
-        is_removed = is_removed || key == meta_removed;
-    }
-    void on_space(std::uint32_t space, std::uint64_t at, bytes_view half_joined, bytes_view heads) override {
-        auto& s = spaces[space];
-        s.half_joined = half_joined;
-        s.heads = heads;
-        s.as_of = at;
-    }
-    void on_log_heads(std::uint64_t row, std::vector<entry_span> const& spans, std::size_t) override {
-        for (auto& r : spans) {
-            auto& of = spaces[r.space].rows;
-            if (of.empty() || of.back().row != row) of.push_back({row, {}});
-            of.back().spans.push_back(r);
-        }
-    }
-    /// Splits a row with entries of several spaces.
-    void on_log_row(std::uint64_t row, std::vector<entry_span> const& spans, bytes_view bytes) override {
-        if (!entries || spans.empty()) return;
-        auto keep = [&](std::uint32_t space, std::string&& of_it) {
-            auto& to = spaces[space];
-            to.above.push_back({row, 0, false, to.rows.back().spans, std::move(of_it)});
-        };
-        auto first = spans.front().space;
-        if (std::all_of(spans.begin(), spans.end(), [&](auto& r) { return r.space == first; }))
-            return keep(first, std::string(bytes));
-        std::map<std::uint32_t, encoder> parts;
-        each_series(spans, bytes, [&](std::uint32_t space, series const& s) { s.write(parts[space]); });
-        for (auto& [space, part] : parts) keep(space, part.take());
-    }
-    void on_damage(store_damage const& d) override { damage.push_back(d); }
-
-    /// The last row at or below the checkpoint row that is newer than the stored heads of the space; 0: there is none.
-    std::uint64_t last_row_without_heads(std::uint32_t space) {
-        auto& s = spaces[space];
-        std::uint64_t last = 0;
-        for (auto& r : s.rows)
-            if (s.as_of && r.row > s.as_of && r.row <= checkpoint_row) last = r.row;
-        return last;
-    }
-
-    /// The last damaged log row whose entries of the space may be in no object either. 1: no such row, but the heads of
-    /// the space or a name is damaged. 0: nothing is lost.
-    std::uint64_t last_hole(std::uint32_t space) {
-        using place = store_damage::place;
-        auto& s = spaces[space];
-        auto folded = std::max(checkpoint_row, join_progress::last_joined_row(s.half_joined, s.as_of));
-        std::uint64_t last = 0;
-        for (auto& d : damage) {
-            bool names_it = d.where == place::name || (d.where == place::space && d.number == space);
-            if (names_it) last = std::max<std::uint64_t>(last, 1);
-            if ((d.where != place::log_heads && d.where != place::log_bytes) || d.number <= folded) continue;
-            bool of_it = d.spans.empty() ||
-                         std::any_of(d.spans.begin(), d.spans.end(), [&](auto& r) { return r.space == space; });
-            if (of_it) last = std::max(last, d.number);
-        }
-        return last;
-    }
-};
 
 store_options node_body::file_options() const {
     store_options o;
@@ -234,37 +146,31 @@ void node_body::begin_empty(std::uint32_t run, std::string const& moved_to) {
 void node_body::start_space(std::shared_ptr<space_body> const& s, std::shared_ptr<file_content> const& found,
                             std::function<void()> done) {
     auto number = store_->intern(name_kind::space, s->name());
-    auto held = std::make_shared<file_content::of_space>();
-    auto hole = found ? found->last_hole(number) : 0;
-    auto objects_hold = found ? found->last_row_without_heads(number) : 0;
-    if (objects_hold)
+    auto held = std::make_shared<stored_space>(found ? found->take(number) : file_content(false).take(number));
+    if (held->objects_hold)
         alarm({"the file " + options_.data() + " lacks the newest heads of space " + s->name() +
                ", which an earlier release could not save: they are made from its log"});
-    if (found) *held = std::move(found->spaces[number]);
     auto then = [s, me = writer_, waits = !alone(), done = std::move(done)] {
         if (waits) s->wait_for_others();
         s->own(me);
         s->start(done);
     };
-    boost::asio::post(s->executor(), [s, number, held, hole, objects_hold, then = std::move(then)] {
+    boost::asio::post(s->executor(), [s, held, then = std::move(then)] {
         if (s->stopped()) return;
-        s->set_store_number(number);
-        s->found(held->half_joined, held->as_of, held->heads, hole > 0, objects_hold);
-        for (auto& r : held->rows) s->row_found(r.row, r.spans);
-        s->row_lost(hole);
-        file_content::of_space::replay(s, held, then);
+        s->found(*held);
+        replay_log(s, held, then);
     });
 }
 
 // ---- after it failed
 
-/// Called when the store has closed the file after an error. Opens it again, with longer pauses each time that fails.
 void node_body::when_written(std::function<void(boost::system::error_code)> then) {
     if (!store_) return then({});
     store_->write(checkpoint_write{0},
                   while_alive(weak_from_this(), [then = std::move(then)](write_result const& r) { then(r.error); }));
 }
 
+/// Called when the store has closed the file after an error. Opens it again, with longer pauses each time that fails.
 void node_body::file_failed(boost::system::error_code ec) {
     if (!writer_.run) return;
     for (auto& [name, s] : spaces_) boost::asio::post(s->executor(), [s = s, ec] { s->file_lost(ec); });
@@ -323,7 +229,6 @@ void node_body::reopened(file_content& found, boost::system::error_code ec, stor
                           " is gone: nothing more is saved; restart this node, it begins empty and its peers refill it",
                       severity::error});
     }
-    auto const checkpoint_row = summary.checkpoint_row, last_row = summary.last_row;
     if (ec) {
         alarm({"the file could not be opened again: " + about_data(ec).message(), severity::error, "the file failed"});
         return file_failed(ec);
@@ -343,13 +248,8 @@ void node_body::reopened(file_content& found, boost::system::error_code ec, stor
     }
     reopen_delay_ = std::chrono::seconds(1);
     for (auto& [name, space] : spaces_) {
-        auto held =
-            std::make_shared<file_content::of_space>(std::move(found.spaces[store_->find(name_kind::space, name)]));
-        boost::asio::post(space->executor(), [space = space, held, checkpoint_row, last_row] {
-            std::vector<entry_log::file_row> here;
-            for (auto& r : held->rows) here.push_back({r.row, space->spans_here(r.spans)});
-            space->reopened(std::move(here), checkpoint_row, last_row, held->half_joined, held->as_of);
-        });
+        auto held = std::make_shared<stored_space>(found.take(store_->find(name_kind::space, name)));
+        boost::asio::post(space->executor(), [space = space, held, summary] { space->reopened(*held, summary); });
     }
     alarm({"the file is open again: what it lacked is being written", severity::note});
 }

@@ -111,9 +111,9 @@ public:
     std::uint32_t writing = 0;  // queued states without an answer: a load would not see them yet
     bool in_turn = false;
     bool dirty = false;
-    bool leaving = false;       // evicted as soon as its queued state is saved
+    bool leaving = false;         // evicted as soon as its queued state is saved
     bool was_changed : 1 = false; // since it came into memory
-    bool past_kept : 1 = false; // erased after begin_anew(): a change, even if it is empty
+    bool past_kept : 1 = false;   // erased after begin_anew(): a change, even if it is empty
 
     static object* make(object_host& h, object_type& t, std::string_view key);
     static void destroy(object* o);

@@ -44,7 +44,8 @@ void pending_deltas::add(std::uint32_t type, bytes_view key, bytes_view bytes, s
     for (; at != in.end() && at->hash <= hash; ++at)
         if (at->hash == hash && at->of->where.type == type && at->of->where.key == key)
             return void(at->of->held.records.append(bytes));
-    in.insert(at, item{hash, std::make_unique<content>(content{{type, std::string(key)}, {std::string(bytes), position}})});
+    in.insert(at,
+              item{hash, std::make_unique<content>(content{{type, std::string(key)}, {std::string(bytes), position}})});
     order_.emplace_back(position, hash);
     bytes_ += overhead + key.size();
     if (++size_ > parts_.size() * part_items) grow();

@@ -71,7 +71,7 @@ private:
         place where;
         waiting held;
     };
-    struct item { // small, so that a search reads little memory
+    struct item {           // small, so that a search reads little memory
         std::uint64_t hash; // object_hash(type name, key)
         std::unique_ptr<content> of;
     };

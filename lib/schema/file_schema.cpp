@@ -32,7 +32,7 @@ class schema_reader final : public store_sink {
     std::map<std::uint32_t, lone_schema> schemas_; // by space
 
     static type_ops const& fields() { return struct_of<schema_object>(); }
-    static bool is_ours(std::string_view name) { return !name.starts_with(space_body::staging_prefix); }
+    static bool is_ours(std::string_view name) { return !name.starts_with(stored_space::staging_prefix); }
     bool slots_of(std::span<std::uint32_t const> numbers, std::vector<std::uint32_t>& slots) {
         for (auto n : numbers) {
             auto it = slots_.find(n);

@@ -5,7 +5,7 @@
 //                                               └─▶ states(): for peers, as bytes
 //
 // A page never ends between two objects of one hash, so a hash is enough to go on.
-// These functions only compute: the space reads the rows, after all deltas that were being written are on disk.
+// These functions only compute: object_lister reads the rows, after all deltas that were being written are on disk.
 // Cost     O(objects of the page).
 // Threads  the executor of the space.
 #pragma once
@@ -35,6 +35,10 @@ public:
                  object_codec const& codec, std::function<void(object&)> fold)
         : types_(types), objects_(objects), cold_(cold), codec_(codec), fold_(std::move(fold)) {}
 
+    /// Which rows objects() needs.
+    list_query rows_for(object_type* type, std::int64_t after, std::size_t limit) const {
+        return {0, type ? codec_.number_of(*type) : 0, after, limit, 1 << 20, true};
+    }
     /// The objects with greater hashes than `after`, of one type or of all (null). Erased ones are included.
     /// `rows`: the next rows.
     objects_page objects(object_type* type, std::int64_t after, std::size_t limit, list_page const& rows) const;

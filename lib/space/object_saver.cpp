@@ -48,8 +48,7 @@ void object_saver::save(object& o) {
         host_.row_is_queued(0);
         file_->write(erase_write{codec_.name_of(o)}, std::move(answer));
     } else if (auto records = std::exchange(o.records, nullptr))
-        file_->write(delta_write{codec_.name_of(o), std::move(*records), 0, first_deadline(o)},
-                     std::move(answer));
+        file_->write(delta_write{codec_.name_of(o), std::move(*records), 0, first_deadline(o)}, std::move(answer));
     else
         write_whole(o, std::move(answer));
 }

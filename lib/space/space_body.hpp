@@ -1,4 +1,3 @@
-// length: one class, whose functions are in the files named below; its state can be seen at once
 // Space body: the implementation of one space on this node: its objects, its running turn, its log, its gossip.
 //
 //   user -> touched() ... -> seal(): one entry -> log, file, machine (net/gossip/replication.hpp) -> links
@@ -13,75 +12,24 @@
 // Files   space_turn: from changes to entries; _absorb: entries of peers; _objects: load, evict; _types: the program's
 //         structs; _disk: save entries; _reopen: after the file has failed; _join: a state from a peer; _list: pages of
 //         objects for programs and peers; _expiry; _ephemerals; _waiting: waits and watches; _rights; _closing: our own
-//         run has ended; space_body.cpp: start, stop, links
+//         run has ended; _start; space_body.cpp: stop, links
 // Threads the executor of the space, which may differ from the node's. The store answers through `on_executor`.
 //
 // Folder lib/space/: the life of a space: turns, entries of peers, saving, and the order of all this. Read next:
 // space_turn.cpp (a change is made here) and space_absorb.cpp (a change comes from a peer).
 #pragma once
-#include "../../net/gossip/replication.hpp"
-#include "../../net/system.hpp"
-#include "../call/thread_check.hpp"
 #include "../call/while_alive.hpp"
-#include "../entries/entry_log.hpp"
-#include "../entries/new_dependencies.hpp"
 #include "../error.hpp"
-#include "../escrow/rights.hpp"
-#include "../expiry/expiry_sweeper.hpp"
-#include "../expiry/leases.hpp"
-#include "../figures/figures.hpp"
-#include "../index/indexes.hpp"
-#include "../members/object_trimmer.hpp"
-#include "../members/removed_nodes.hpp"
-#include "../members/run_closer.hpp"
-#include "../object/object_rows.hpp"
-#include "../schema/space_schema.hpp"
-#include "../store/store.hpp"
-#include "catch_up.hpp"
-#include "entry_maker.hpp"
-#include "ephemeral_exchange.hpp"
-#include "gossip_runner.hpp"
-#include "log_rereader.hpp"
-#include "object_pages.hpp"
-#include "object_saver.hpp"
-#include "peer_checks.hpp"
-#include "space_row.hpp"
-#include "space_setup.hpp"
-#include "space_waits.hpp"
-#include "stamp_clock.hpp"
-#include "state_intake.hpp"
-#include "turn.hpp"
-#include "watch_notifier.hpp"
-#include <boost/asio/any_completion_handler.hpp>
+#include "space_parts.hpp"
 #include <boost/asio/post.hpp>
-#include <boost/json/fwd.hpp>
-#include <map>
-#include <set>
 
 namespace dunlin {
 
 class space_body final : public replica,
                          public object_host,
-                         private answer_host,
-                         private cache_host,
-                         private catch_up_host,
-                         private check_host,
-                         private closing_host,
-                         private expiry_host,
-                         private ephemeral_host,
-                         private index_host,
-                         private intake_host,
-                         private lease_host,
-                         private reread_host,
-                         private rights_host,
-                         private row_host,
-                         private saver_host,
-                         private waits_host,
+                         private host_of_parts,
                          public std::enable_shared_from_this<space_body> {
 public:
-    /// While a state for the space NAME is received, its rows lie in the file as those of a space `dunlin.staged NAME`.
-    static constexpr char const* staging_prefix = "dunlin.staged ";
-
     explicit space_body(space_setup setup);
     ~space_body();
 
@@ -210,20 +158,12 @@ public:
     void finish_state() override;
     void abandon_state() override { intake_.abandon(); }
 
-    // ---- life (space_body.cpp)
+    // ---- start, stop and links (space_start.cpp, space_body.cpp, space_reopen.cpp)
     /// Sets the writer of this run. Must be called before anything is changed.
     void own(writer_id const& w);
     /// Called before the start if there are other nodes: the space is synced only when it has what they have.
     void wait_for_others() { setup_.alone = false; }
-    void set_store_number(std::uint32_t n);
-    /// At start the node passes what the file holds: found() with the heads, row_found() for each log row, replay() for
-    /// each series above the checkpoint row, then start(). `objects_hold`: the objects have all entries of rows up to
-    /// this one, though `heads` lack some; 0: none. `joined`: what the file has for join_progress, written after
-    /// `last_row`.
-    void found(bytes_view joined, std::uint64_t last_row, bytes_view heads, bool damaged,
-               std::uint64_t objects_hold = 0);
-    void row_found(std::uint64_t row, std::vector<entry_span> const& runs);
-    void row_lost(std::uint64_t row); // the last damaged row; it counts if no row follows it
+    void found(stored_space const& held);
     void replay(std::uint64_t row, series const& s) override;
     void start(std::function<void()> done);
     void stop();
@@ -237,13 +177,9 @@ public:
     void file_lost(boost::system::error_code why);
     /// The disk is full: opening an object fails if deltas must be written to its row first.
     void file_full();
-    /// The file is open again and holds these rows. The stored states of objects may lack entries above
-    /// `checkpoint_row`.
-    void reopened(std::vector<entry_log::file_row> rows, std::uint64_t checkpoint_row, std::uint64_t last_row,
-                  bytes_view joined, std::uint64_t row_of_joined);
+    void reopened(stored_space const& held, store_summary const& file);
     /// Calls `then` when all that the file lacked is queued for it, or that has failed; at once if nothing is missing.
     void after_reopening(std::function<void()> then);
-    std::vector<entry_log::span> spans_here(std::vector<entry_span> const& runs);
     /// Another space of the file wants the log to be cut: checkpoints if rows above our checkpoint row hold our
     /// entries.
     void log_is_long();
@@ -308,7 +244,6 @@ private:
     // waiting
     space_waits waits_{*this, setup_.executor, *setup_.clock, threads()};
     bool room_asked_ = false;                      // a write is queued whose answer calls check_room()
-    std::set<std::shared_ptr<object_page>> asked_; // listings without an answer yet
     watch_notifier watches_;
     bool commit_posted_ = false;
     boost::system::error_code store_error_;
@@ -321,7 +256,7 @@ private:
     std::map<type_and_key, std::uint64_t> cold_told_; // objects being loaded for watches, and their changed fields
 
     // disk
-    std::uint64_t objects_hold_ = 0; // see found()
+    std::uint64_t objects_hold_ = 0; // see stored_space
     log_rereader rereader_;
     catch_up catch_up_{*this, store_, answers_, heads_, log_, cold_, *setup_.clock};
     state_intake intake_{*this, store_, answers_, rows_, codec_, cold_, schema_, heads_};
@@ -332,7 +267,8 @@ private:
     // closing runs (space_closing.cpp)
     run_closer closer_{*this, *setup_.clock, *setup_.chance, heads_, setup_.closing};
     object_trimmer trimmer_{heads_};
-    object_pages pages_{types_, objects_, cold_, codec_, [this](object& o) { trimmer_.fold(o); }};
+    object_lister lister_{
+        *this, {types_, objects_, cold_, codec_, [this](object& o) { fold(o); }}, store_ ? &rows_ : nullptr};
     bool hold_entry_ = false; // the next entry is sent when it is on disk
     closing_view view_of_closing(cluster_view const& cluster, bool is_new) const override;
     bool may_close_runs() const override;
@@ -377,10 +313,9 @@ private:
 
     void join_entry(entry const& e, entry_body const& body, std::uint64_t position, std::uint64_t row = 0);
     void see_head(std::uint32_t slot);
-    object& always_in_memory(std::string_view type_name, char const* key, boost::system::error_code ec, object* o);
-    void schema_found(boost::system::error_code ec, object* o);
-    void open_closings(std::function<void()> done);
-    void closings_found(boost::system::error_code ec, object* o);
+    std::vector<entry_log::span> spans_here(std::vector<entry_span> const& runs);
+    template <class F> void open_own(char const* type_name, char const* key, F then);
+    void closings_found(object& o);
     void start_is_complete();
     void end_turn();
     std::uint64_t publish(entry const& e, std::uint64_t prior, bool hold = false);
@@ -414,10 +349,8 @@ private:
     instant now() const { return setup_.clock->steady_now(); }
     void ask_for_room() override;
     void check_room() override { waits_.check_room(); }
-    object_page answered_once(object_page done);
-    void find_objects(object_type* type, std::int64_t after, std::size_t limit, object_page const& done);
-    void give_objects(object_type* type, std::int64_t after, std::size_t limit, list_page const& rows,
-                      object_page const& done);
+    boost::system::error_code rows_error() const override;
+    void want_state() override { gossip_->want_state(); }
     bool can_read_objects() const override;
     void log_is_read(std::uint64_t request, log_range&& range) override;
     void state_is_read(std::uint64_t request, state_piece&& piece) override;
@@ -434,6 +367,7 @@ private:
     bool has_room_for_state() const override { return objects_.bytes() <= 2 * setup_.memory_bytes; }
     std::vector<object*> objects_in_memory() const override { return objects_.all(); }
     void write_joined(object const& o, std::string state) override { saver_.write_state(o, std::move(state)); }
+    std::vector<object*> join_residents(incoming_state const& s);
     void switch_to(incoming_state const& s) override;
     void joined_in_part(std::string const& why) override;
     void state_finished(bool ok) override;

@@ -7,7 +7,7 @@ namespace dunlin {
 
 std::uint32_t space_body::place_of_state(bool in_place) {
     if (!store_) return 0;
-    return in_place ? store_space_ : store_->intern(name_kind::space, staging_prefix + setup_.name);
+    return in_place ? store_space_ : store_->intern(name_kind::space, stored_space::staging_prefix + setup_.name);
 }
 
 void space_body::piece_is_written(bool ok) {
@@ -39,14 +39,12 @@ static void note_rows(incoming_state const& s, type_registry const& types, objec
     }
 }
 
-/// Joins the objects in memory, and raises the vector and the heads, all at once.
-void space_body::switch_to(incoming_state const& s) {
-    seal();
+/// Joins the state with the objects in memory. Returns those that may have changed.
+std::vector<object*> space_body::join_residents(incoming_state const& s) {
     object_joiner joined(heads_, s.heads, self_);
     turn_.begin_applying();
-    auto residents = objects_.all();
     std::vector<object*> changed;
-    for (auto o : residents) {
+    for (auto o : objects_.all()) {
         type_and_key name{o->type, o->key};
         auto it = s.objects.find(name);
         auto other = it == s.objects.end() ? nullptr : codec_.read(*o->type, o->key, it->second);
@@ -68,10 +66,17 @@ void space_body::switch_to(incoming_state const& s) {
             if (!other) continue; // checked when it was received
             auto& o = objects_.make(*name.type, name.key);
             joined.join(o, other.get());
-            residents.push_back(&o);
             changed.push_back(&o);
         }
     turn_.end_applying();
+    return changed;
+}
+
+/// Joins the objects in memory, and raises the vector and the heads, all at once.
+void space_body::switch_to(incoming_state const& s) {
+    seal();
+    auto changed = join_residents(s);
+    auto residents = objects_.all();
     for (std::uint32_t slot = 0; slot < s.heads.size(); ++slot) {
         if (s.heads[slot].number <= heads_[slot].number || heads_.is_closed(slot)) continue;
         log_.raise_last_dropped(slot, s.heads[slot].number);

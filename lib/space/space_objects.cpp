@@ -105,7 +105,8 @@ void space_body::load(object_type& type, std::string const& key) {
     name.space = readable_space();
     // If the disk is behind, this load waits for it. So a program that makes many objects is slowed down, before one of
     // its changes is refused. Loads also wait until the schema is there, which has to describe what is changed.
-    bool behind = !schema_.get() || store_->half_full() || saver_.is_behind() || log_.unsaved_bytes() > setup_.log_bytes / 2;
+    bool behind =
+        !schema_.get() || store_->half_full() || saver_.is_behind() || log_.unsaved_bytes() > setup_.log_bytes / 2;
     store_->load(name,
                  answers_.to([this, &type, key](auto ec, object_state row) { loaded(type, key, ec, std::move(row)); }),
                  behind);

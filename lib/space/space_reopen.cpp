@@ -33,9 +33,11 @@ void space_body::file_lost(boost::system::error_code why) {
     rows_.moved();
 }
 
-void space_body::reopened(std::vector<entry_log::file_row> rows, std::uint64_t checkpoint_row, std::uint64_t last_row,
-                          bytes_view joined, std::uint64_t row_of_joined) {
+void space_body::reopened(stored_space const& held, store_summary const& file) {
     if (stopped_) return;
+    std::vector<entry_log::file_row> rows;
+    rows.reserve(held.rows.size());
+    for (auto& r : held.rows) rows.push_back({r.row, spans_here(r.spans)});
     seal(); // into the tail only: nothing is written yet
     intake_.file_was_lost();
     store_error_ = store_errc::reopen_needed;
@@ -44,15 +46,15 @@ void space_body::reopened(std::vector<entry_log::file_row> rows, std::uint64_t c
     for (; from < log_.saved_position(); ++from) durable_.see(log_.at(from).at);
     // If the file has the write that ends a join, it says at which row the join ended. If not, the join ended after all
     // rows of the file.
-    if (row_.reopened(checkpoint_row)) {
+    if (row_.reopened(file.checkpoint_row)) {
         auto& join = intake_.progress();
-        auto end = join_progress::last_joined_row(joined, row_of_joined);
-        bool is_there = end == row_of_joined && end > join.last_joined_row();
+        auto end = join_progress::last_joined_row(held.joined, held.as_of);
+        bool is_there = end == held.as_of && end > join.last_joined_row();
         join.set_last_joined_row(is_there ? end : log_.last_row());
     }
     cold_.clear_deltas();
     rows_.clear();
-    rereader_.begin(checkpoint_row + 1, last_row, intake_.progress().last_joined_row());
+    rereader_.begin(file.checkpoint_row + 1, file.last_row, intake_.progress().last_joined_row());
 }
 
 void space_body::after_reopening(std::function<void()> then) {

@@ -37,7 +37,8 @@ bool store_file::scan_small_tables(store_sink& sink, store_summary& summary) {
     return rows("SELECT k, sum, bytes FROM name",
                 [&](store_statement::use& q) {
                     auto k = std::uint64_t(q.integer(0));
-                    bool known = k >> 32 >= 1 && k >> 32 <= 3 && std::uint32_t(k) <= greatest_number(name_kind(k >> 32));
+                    bool known =
+                        k >> 32 >= 1 && k >> 32 <= 3 && std::uint32_t(k) <= greatest_number(name_kind(k >> 32));
                     if (!known || !same_sum(sum_of_name(k, q.blob(2)), q.blob(1)))
                         return damaged(store_damage::place::name, q.integer(0));
                     sink.on_name(name_kind(k >> 32), std::uint32_t(k), q.blob(2));

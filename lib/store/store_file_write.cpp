@@ -233,22 +233,17 @@ write_result store_file::apply(delta_write const& w) {
     if (!exists && !w.object.is_new) find_lost(window, w.object.type, taken_, damaged, w.object.key);
     std::string state, old_tail, tail, parts;
     if (exists) { // check the old row first: a new checksum would hide its damage
-        {
-            use q(connection_->object_read);
-            q.bind(1, window);
-            int rc;
-            while ((rc = step(q)) == SQLITE_ROW && q.integer(0) != h) {}
-            if (rc == SQLITE_DONE) checked(SQLITE_CORRUPT);
-            if (rc != SQLITE_ROW) return result; // the batch has failed
-            object_row old{
-                h,        std::uint32_t(q.integer(1)), q.blob(2), std::uint64_t(q.integer(3)), q.blob(5), q.blob(6),
-                q.blob(7)};
-            if (!same_sum(old.sum(), q.blob(4)) || !decode_directory(old.parts, directory))
-                damaged.push_back(old.copy());
-            row.upto = old.upto;
-            state = old.state;
-            old_tail = old.tail;
-        }
+        use q(connection_->object_read);
+        q.bind(1, window);
+        int rc;
+        while ((rc = step(q)) == SQLITE_ROW && q.integer(0) != h) {}
+        if (rc == SQLITE_DONE) checked(SQLITE_CORRUPT);
+        if (rc != SQLITE_ROW) return result; // the batch has failed
+        auto old = object_of(q);
+        if (!is_whole(old, q) || !decode_directory(old.parts, directory)) damaged.push_back(old.copy());
+        row.upto = old.upto;
+        state = old.state;
+        old_tail = old.tail;
     }
     if (!damaged.empty()) return quarantine(damaged), result.error = store_errc::object_damaged, result;
     row.state = state;

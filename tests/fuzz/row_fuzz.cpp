@@ -165,10 +165,8 @@ struct over_file {
         s.alarm = [this](std::string const& text) { alarms.push_back(text); };
         body = std::make_shared<space_body>(std::move(s));
         body->own(lone::writer_of(9));
-        body->set_store_number(f.space);
         (void)body->type_of(struct_of<sampled::every>(), true);
-        body->found(half, 0, heads, false);
-        body->row_found(1, spans);
+        body->found({f.space, std::string(half), std::string(heads), 0, {{1, spans}}, {}});
         each_series(spans, bytes, [&](std::uint32_t n, series const& one) {
             if (n == f.space) body->replay(1, one);
         });

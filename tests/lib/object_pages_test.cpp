@@ -1,7 +1,7 @@
 // Pages of objects in the order of their hashes, wherever the objects are. There is no file: the test has the rows.
 #include "plain_host.hpp"
 #include <dunlin/lib/dunlin.hpp>
-#include <dunlin/lib/space/object_pages.hpp>
+#include <dunlin/lib/space/object_lister.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin {
@@ -114,6 +114,52 @@ TEST_F(paged_objects, are_not_whole_if_a_row_is_damaged) {
     page = pages.objects(nullptr, -1, 100, rows);
     EXPECT_TRUE(page.has_nameless);
     EXPECT_TRUE(page.damaged.empty());
+}
+
+struct listed_objects : paged_objects, lister_host, row_host, answer_host {
+    answers answer{*this, {}};
+    object_rows of_file{nullptr, answer, *this};
+    boost::system::error_code broken;
+    std::vector<boost::system::error_code> answered;
+    std::size_t found = 0;
+
+    void end_running_turn() override {}
+    boost::system::error_code rows_error() const override { return broken; }
+    bool rebuilding() const override { return true; }
+    void make_room() override {}
+    void now_unknown(object_type&, std::string const&) override {}
+    void want_state() override {}
+    bool has_lost_file() const override { return false; }
+    std::uint32_t readable_space() const override { return 1; }
+    void later(std::function<void()> f) override { f(); }
+    bool stopped() const override { return false; }
+    std::weak_ptr<void const> life() const override { return {}; }
+
+    void ask(object_lister& lister) {
+        lister.list(&lamps, -1, 10, [this](auto ec, auto const& objects, auto, bool) {
+            answered.push_back(ec);
+            found = objects.size();
+        });
+    }
+};
+
+TEST_F(listed_objects, come_at_once_if_there_is_no_file) {
+    object_lister lister(*this, pages, nullptr);
+    add_resident("a");
+    ask(lister);
+    EXPECT_EQ(found, 1u);
+    EXPECT_TRUE(lister.stop().empty());
+}
+
+TEST_F(listed_objects, wait_for_a_join_and_are_answered_only_once) {
+    object_lister lister(*this, pages, &of_file);
+    ask(lister);
+    EXPECT_EQ(lister.stop().size(), 1u);
+    ask(lister);
+    EXPECT_TRUE(answered.empty());
+    broken = store_errc::reopen_needed;
+    of_file.moved();
+    EXPECT_EQ(answered, std::vector{broken});
 }
 
 } // namespace

@@ -157,11 +157,12 @@ TEST_F(saved_objects, have_the_deltas_that_waited_for_them) {
     EXPECT_EQ(cold.received.size(), 2u);
     saver.limit_deltas(2 * cold.received.bytes() - 1); // half of this is a little less than what waits
     EXPECT_EQ(cold.received.size(), 1u);
-    EXPECT_FALSE(cold.has_deltas({&books, "a"})) << "it has waited longest";
-    EXPECT_TRUE(rows.load_after({&books, "a"})) << "its row is being written";
+    std::string first = object_hash(books.name, "a") < object_hash(books.name, "b") ? "a" : "b";
+    EXPECT_FALSE(cold.has_deltas({&books, first})) << "its row comes first in the file";
+    EXPECT_TRUE(rows.load_after({&books, first})) << "its row is being written";
     disk.wait([&] { return !loaded.empty(); });
-    EXPECT_EQ(loaded, std::vector<std::string>{"a"});
-    EXPECT_EQ(book(*codec.read(books, "a", row("a"))).read.value(), 1);
+    EXPECT_EQ(loaded, std::vector<std::string>{first});
+    EXPECT_EQ(book(*codec.read(books, first, row(first))).read.value(), 1);
 }
 
 TEST_F(saved_objects, are_all_in_their_rows_after_a_stop) {

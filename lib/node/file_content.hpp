@@ -1,0 +1,44 @@
+// File content: what a scan of the node's file has found, sorted by space.
+//
+// Spaces have no locks: only their own executor may call them. So the thread of the store fills this, and each space
+// gets its part afterwards.
+// Size  that of the log above the checkpoint row. The spaces free it row by row while they replay it.
+#pragma once
+#include "../space/stored_space.hpp"
+
+namespace dunlin {
+
+// The keys of a node in the table `meta`.
+constexpr std::uint32_t meta_run = 16;      // u: the number of this node's latest run
+constexpr std::uint32_t meta_removed = 17;  // this node was removed
+constexpr std::uint32_t meta_outdated = 18; // the file has changes that no other node accepts
+
+class file_content final : public store_sink {
+public:
+    /// `with_entries` false: keeps only the heads of log rows, not their bytes.
+    explicit file_content(bool with_entries) : with_entries_(with_entries) {}
+
+    std::map<std::uint32_t, std::string> names; // of spaces
+    std::uint32_t run = 0;
+    bool is_removed = false;
+    std::vector<store_damage> damage;
+    std::uint64_t checkpoint_row = 0; // set it before take()
+
+    /// Moves out what belongs to the space with this number.
+    stored_space take(std::uint32_t space);
+
+    void on_name(name_kind kind, std::uint32_t number, bytes_view bytes) override;
+    void on_meta(std::uint32_t key, bytes_view value) override;
+    void on_space(std::uint32_t space, std::uint64_t at, bytes_view joined, bytes_view heads) override;
+    void on_log_heads(std::uint64_t row, std::vector<entry_span> const& spans, std::size_t) override;
+    void on_log_row(std::uint64_t row, std::vector<entry_span> const& spans, bytes_view bytes) override;
+    void on_damage(store_damage const& d) override { damage.push_back(d); }
+
+private:
+    bool with_entries_;
+    std::map<std::uint32_t, stored_space> spaces_;
+
+    std::uint64_t last_hole(stored_space const& s) const;
+};
+
+} // namespace dunlin

@@ -1,0 +1,61 @@
+// Space parts: the classes of which a space consists (docs/architecture.md has their jobs).
+//
+// No part knows the space. A part that has to call it declares a small interface, its host, with just these calls. The
+// comments on the functions are there. A function that several hosts have is implemented once.
+#pragma once
+#include "../../net/gossip/replication.hpp"
+#include "../../net/system.hpp"
+#include "../call/thread_check.hpp"
+#include "../entries/entry_log.hpp"
+#include "../entries/new_dependencies.hpp"
+#include "../escrow/rights.hpp"
+#include "../expiry/expiry_sweeper.hpp"
+#include "../expiry/leases.hpp"
+#include "../figures/figures.hpp"
+#include "../index/indexes.hpp"
+#include "../members/object_trimmer.hpp"
+#include "../members/removed_nodes.hpp"
+#include "../members/run_closer.hpp"
+#include "../object/object_rows.hpp"
+#include "../schema/space_schema.hpp"
+#include "../store/store.hpp"
+#include "catch_up.hpp"
+#include "entry_maker.hpp"
+#include "ephemeral_exchange.hpp"
+#include "gossip_runner.hpp"
+#include "log_rereader.hpp"
+#include "object_lister.hpp"
+#include "object_saver.hpp"
+#include "peer_checks.hpp"
+#include "space_row.hpp"
+#include "space_setup.hpp"
+#include "space_waits.hpp"
+#include "stamp_clock.hpp"
+#include "state_intake.hpp"
+#include "stored_space.hpp"
+#include "turn.hpp"
+#include "watch_notifier.hpp"
+
+namespace dunlin {
+
+class host_of_parts : public answer_host,
+                      public cache_host,
+                      public catch_up_host,
+                      public check_host,
+                      public closing_host,
+                      public expiry_host,
+                      public ephemeral_host,
+                      public index_host,
+                      public intake_host,
+                      public lease_host,
+                      public lister_host,
+                      public reread_host,
+                      public rights_host,
+                      public row_host,
+                      public saver_host,
+                      public waits_host {
+protected:
+    ~host_of_parts() = default;
+};
+
+} // namespace dunlin
