@@ -13,4 +13,11 @@ std::string make_key(folder const& in) {
     return path;
 }
 
+double mib_of(std::string const& what) {
+    std::ifstream status("/proc/self/status");
+    for (std::string line; std::getline(status, line);)
+        if (line.starts_with(what + ":")) return std::stod(line.substr(what.size() + 1)) / 1024;
+    return -1;
+}
+
 } // namespace bench

@@ -112,4 +112,7 @@ inline double bare_sync_us(folder const& in, int count = 300) {
 /// A file with a new cluster key.
 std::string make_key(folder const& in);
 
+/// A size in /proc/self/status, such as VmRSS.
+double mib_of(std::string const& what);
+
 } // namespace bench

@@ -84,13 +84,6 @@ struct child {
     }
 };
 
-double mib_of(std::string const& what) {
-    std::ifstream status("/proc/self/status");
-    for (std::string line; std::getline(status, line);)
-        if (line.starts_with(what + ":")) return std::stod(line.substr(what.size() + 1)) / 1024;
-    return -1;
-}
-
 /// The greatest number of an entry that this node has: those of the giver.
 std::uint64_t heard(dunlin::node& node) {
     std::uint64_t n = 0;

@@ -160,7 +160,7 @@ void start_of_a_node(benchmark::State& state) {
     state.counters["first_open_us"] = first.at(0.5);
     state.counters["file_MB"] = double(std::filesystem::file_size(f.file("a.db"))) / 1e6;
 }
-BENCHMARK(start_of_a_node)->Arg(1'000'000)->Iterations(5)->UseManualTime()->Unit(benchmark::kMillisecond);
+BENCHMARK(start_of_a_node)->Arg(100'000)->Arg(1'000'000)->Iterations(3)->UseManualTime()->Unit(benchmark::kMillisecond);
 
 /// The first listing after a start, of 1,000 keys: every object has an entry above the checkpoint.
 void first_list_after_a_start(benchmark::State& state) {

@@ -4,6 +4,8 @@
 #include "bench_node.hpp"
 #include <ctime>
 #include <dunlin/lib/space/space_body.hpp>
+#include <fstream>
+#include <malloc.h>
 
 using namespace bench;
 
@@ -46,6 +48,8 @@ public:
 void reaching_the_limit(benchmark::State& state) {
     auto const count = std::uint64_t(state.range(0)), memory = std::uint64_t(state.range(1)) << 20;
     for (auto _ : state) {
+        ::malloc_trim(0);
+        std::ofstream("/proc/self/clear_refs") << "5"; // the high water mark begins here
         folder f;
         asio::io_context io{1};
         dunlin::node node{io.get_executor(), dunlin::options().data(f.file("a.db")).memory(memory)};
@@ -87,12 +91,13 @@ void reaching_the_limit(benchmark::State& state) {
             co_await node.stop();
         });
         state.counters["pause_ms"] = longest_pause_ms, state.counters["refused"] = double(refused);
+        state.counters["process_MiB"] = mib_of("VmHWM");
         state.counters["most_MiB"] = double(most) / (1 << 20);
     }
 }
 BENCHMARK(reaching_the_limit)
-    ->Args({100'000, 16})
-    ->Args({1'000'000, 160})
+    ->Args({100'000, 26})
+    ->Args({1'000'000, 256})
     ->Iterations(1)
     ->UseRealTime()
     ->Unit(benchmark::kSecond);
