@@ -49,6 +49,13 @@ text      sequence_delta_loses_the_last_erased_run  crdt_tests  sequence.*
 text      sequence_delta_loses_what_had_no_room  crdt_tests  text.*
 text      sequence_join_erases_again_what_it_knows  crdt_tests  sequence.*
 text      sequence_join_revives_what_was_forgotten  crdt_tests  text.*
+text      sequence_walks_along_the_gap           crdt_tests  sequence_cost.*
+text      sequence_climbs_step_by_step           crdt_tests  sequence_cost.*
+text      sequence_walks_along_markers_again     crdt_tests  sequence_cost.*
+text      sequence_passes_over_stable_units      crdt_tests  sequence_shortcuts.*
+text      sequence_passes_over_covered_units     crdt_tests  sequence_shortcuts.*
+text      sequence_keeps_shortcuts_for_ever      crdt_tests  sequence_shortcuts.*
+text      sequence_skips_a_unit_among_markers    crdt_tests  sequence_shortcuts.*
 text      text_counts_three_bytes_as_two_places  crdt_tests  sequence.*
 text      text_cuts_through_a_code_point         crdt_tests  text.*
 text      text_assignment_splits_a_code_point    crdt_tests  text.*

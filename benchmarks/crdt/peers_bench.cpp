@@ -195,15 +195,15 @@ void peers_concurrent(benchmark::State& state) {
 }
 BENCHMARK(peers_concurrent)->Unit(benchmark::kMillisecond);
 
-/// Bytes of an open note that was edited.
-double memory_of_a_note(std::string const& saved) {
+/// Bytes of a note that was opened, and then edited or left idle.
+double memory_of_a_note(std::string const& saved, bool is_edited) {
     constexpr std::size_t count = 20;
     std::deque<peers_replica> all;
     auto before = heap_bytes();
     for (std::size_t n = 0; n < count; ++n) {
         auto& r = all.emplace_back(1);
         r.load(saved);
-        r.body.append(".");
+        if (is_edited) r.body.append(".");
         r.space.seal();
     }
     return double(heap_bytes() - before) / count;
@@ -220,12 +220,13 @@ void peers_load(benchmark::State& state) {
         if (!r.load(saved) || r.body.str() != t->end) state.SkipWithError("the text is not the recorded one");
     }
     state.counters["file"] = double(saved.size());
-    state.counters["memory"] = memory_of_a_note(saved);
+    state.counters["memory"] = memory_of_a_note(saved, true);
     dunlin::version_vector all;
     all.raise(0, last);
     typed.space.type.forget(&*typed.space, all, all);
     expect(state, typed, *t);
     state.counters["collected"] = double(typed.save().size());
+    state.counters["idle"] = memory_of_a_note(typed.save(), false);
 }
 BENCHMARK(peers_load)->Unit(benchmark::kMillisecond);
 

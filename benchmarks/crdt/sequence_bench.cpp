@@ -2,7 +2,7 @@
 //
 // A session is one iteration, so its time is that of all edits. Without the folder of recorded sessions
 // (DUNLIN_CONFORMANCE), those are skipped. Counters: bytes of a delta, of the state, of memory.
-#include "../../tests/crdt/sequence_rig.hpp"
+#include "../../tests/crdt/sequence_crowd.hpp"
 #include <dunlin/crdt/sequence/cell.hpp>
 #include "../common.hpp"
 #include <benchmark/benchmark.h>
@@ -134,6 +134,21 @@ void sequence_people_apart(benchmark::State& state) {
     state.SetItemsProcessed(std::int64_t(all.size()) * state.iterations());
 }
 BENCHMARK(sequence_people_apart)->Arg(3)->Arg(30)->Arg(300)->Unit(benchmark::kMillisecond);
+
+/// 1,000 deltas arrive at a place where others have inserted so many units meanwhile. The time is that of all 1,000.
+void sequence_late(benchmark::State& state, std::uint32_t members, side where) {
+    busy_chat chat;
+    auto late = chat.written_apart(members, 1000 / members, where);
+    chat.talk(std::uint32_t(state.range(0)), where);
+    for (auto _ : state)
+        for (auto& m : late) chat.a.take(m);
+}
+void late_sizes(benchmark::internal::Benchmark* b) {
+    b->Arg(10'000)->Arg(100'000)->Arg(1'000'000)->Iterations(1)->Unit(benchmark::kMillisecond);
+}
+BENCHMARK_CAPTURE(sequence_late, one_appends, 1, side::back)->Apply(late_sizes);
+BENCHMARK_CAPTURE(sequence_late, many_append, 500, side::back)->Apply(late_sizes);
+BENCHMARK_CAPTURE(sequence_late, many_prepend, 500, side::front)->Apply(late_sizes);
 
 /// A replica that has made all changes, and has collected from time to time if every node has them.
 void play(replica<>& r, trace const& t, bool collects) {

@@ -20,6 +20,9 @@ struct insertion {
     std::uint32_t n; // of its first unit; it goes up to the next insertion
     unit_id left, right;
     bool under_right; // the unit at the right was itself inserted right behind the one at the left
+
+    /// The unit on which it hangs (integrate.hpp).
+    unit_id holder() const { return under_right ? right : left; }
 };
 
 struct batch {
@@ -50,10 +53,13 @@ public:
     dot first;                       //  none, until the first turn in which it writes is over
     std::uint32_t end = 0;           // its next unit
     std::uint32_t common = 0;        // every node has its units below
+    std::uint32_t covered = 0;       // a delta has said the same of its units below; not a part of the state
     mutable std::uint32_t index = 0; // in the delta or the state that is being written
     std::vector<insertion> insertions;
     std::vector<batch> batches;
 
+    /// Its units below are old: a delta may stand before one of them without naming it (collect.hpp).
+    std::uint32_t old_end() const { return std::max(common, covered); }
     /// The insertion of a unit, or null if it is not remembered.
     insertion const* find(std::uint32_t n) const {
         auto at = std::upper_bound(insertions.begin(), insertions.end(), n,

@@ -71,7 +71,7 @@ template <class C> std::uint32_t body<C>::insert_some(std::uint32_t position, pi
     bool follows = left == unit_id{me_, me.end - 1} && !me.insertions.empty() && me.insertions.back().right == right;
     bool is_settled = after && after.span().state() == state::settled;
     if (!follows || is_settled) {
-        if (is_settled) skip_settled(after);
+        if (is_settled) turn_->skips.push_back({skip_settled(after), me.end});
         bool under_right = after && !is_settled && (after.offset || after.span().leans());
         me.insertions.push_back({me.end, left, right, under_right});
     }
@@ -83,9 +83,13 @@ template <class C> std::uint32_t body<C>::insert_some(std::uint32_t position, pi
 }
 
 /// The next unit is told to others as if it stood before the first unit that is not settled.
-template <class C> void body<C>::skip_settled(place after) {
-    typename turn::skip s{authors_[me_].end, edge, {}};
-    for (; after && after.span().state() == state::settled; after = tree::next(after)) {
+template <class C> typename body<C>::settled_run body<C>::skip_settled(place after) {
+    auto const first = after.span().at(after.offset);
+    if (shortcuts_ && shortcuts_->runs.contains(first)) return shortcuts_->runs.at(first);
+    settled_run s;
+    std::uint32_t spans = 0;
+    for (; after && after.span().state() == state::settled; after = tree::next(after), ++spans) {
+        tree_.count_step();
         auto last = after.span().at(after.span().length - 1);
         auto same = std::find_if(s.markers.begin(), s.markers.end(), [&](auto& m) { return m.author == last.author; });
         if (same == s.markers.end())
@@ -94,7 +98,8 @@ template <class C> void body<C>::skip_settled(place after) {
             same->n = std::max(same->n, last.n);
     }
     if (after) s.right = after.span().at(after.offset);
-    turn_->skips.push_back(std::move(s));
+    if (spans > short_walk) use_shortcuts().runs.emplace(first, s);
+    return s;
 }
 
 template <class C> void body<C>::erase(std::uint32_t position, std::uint32_t units) {
@@ -161,9 +166,9 @@ template <class C> std::optional<std::uint32_t> body<C>::position(anchor const& 
 }
 
 template <class C> std::optional<unit_id> body<C>::find(dot author, std::uint32_t n) const {
-    for (std::uint32_t k = 0; k < authors_.size(); ++k)
-        if (authors_[k].first == author && n < authors_[k].end) return unit_id{k, n};
-    return {};
+    auto k = author ? by_first_.find(authors_, author) : me_;
+    if (k == none || authors_[k].first != author || n >= authors_[k].end) return {};
+    return unit_id{k, n};
 }
 
 // ---- the rest -------------------------------------------------------------------------------------------------------
@@ -194,10 +199,17 @@ template <class C> void body<C>::each_slot(slot_set& s) const {
     for (auto& e : erasers_) s.add(e.slot);
 }
 
+template <class C> std::size_t body<C>::shortcuts::heap_bytes() const {
+    auto bytes = above.heap_bytes() + runs.bucket_count() * (sizeof(unit_id) + sizeof(settled_run) + 1);
+    for (auto& run : runs) bytes += run.second.markers.capacity() * sizeof(unit_id);
+    return bytes;
+}
+
 template <class C> std::size_t body<C>::heap_bytes() const {
     auto bytes = tree_.heap_bytes() + authors_.capacity() * sizeof(author) + by_first_.heap_bytes();
     for (auto& a : authors_) bytes += a.heap_bytes();
     for (auto& e : erasers_) bytes += sizeof e + (e.settled.capacity() + e.fresh.capacity()) * sizeof(erasure);
+    if (shortcuts_) bytes += sizeof(shortcuts) + shortcuts_->heap_bytes();
     if (turn_) {
         bytes += sizeof(turn) + turn_->typed.heap_bytes() + turn_->removed.heap_bytes();
         for (auto r : {&turn_->erased, &turn_->gone, &turn_->holes}) bytes += r->capacity() * sizeof(range);

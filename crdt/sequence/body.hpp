@@ -22,12 +22,14 @@
 //
 // Size    12 bytes a span of units that were typed together, 20 for each time that somebody began to type elsewhere.
 // Cost    insert, erase O(log n), next to the last one O(1); a delta of one typed letter 6 to 10 bytes.
+//         A unit of another node that competes with others for its place: at most O(log^2 n) look-ups, amortised.
 // Source  Weidner and Kleppmann, The Art of the Fugue, 2023 (arXiv 2305.00583).
 //
 // Folder crdt/sequence/: a list or text that several writers edit. Read next: unit.hpp (what a sequence consists of),
 // tree.hpp (how it lies in memory) and integrate.hpp (the place of a unit from another node).
 #pragma once
 #include "../type/ops_context.hpp"
+#include "ancestors.hpp"
 #include "author.hpp"
 #include "tree.hpp"
 #include <optional>
@@ -104,7 +106,9 @@ public:
     void write(unit_id x, piece const& now) { tree_.write(tree_.find(x), now); }
     void show(unit_id x, piece const& content) {
         is_typing_ = false;
-        tree_.show(tree_.find(x), 1, &content, 1);
+        auto at = tree_.find(x);
+        touch(at);
+        tree_.show(at, 1, &content, 1);
     }
     void hide(unit_id x) {
         is_typing_ = false;
@@ -159,17 +163,28 @@ public:
 private:
     static constexpr std::uint32_t none = ~std::uint32_t(0);
 
+    /// Settled markers that stand side by side.
+    struct settled_run {
+        unit_id right = edge;         // the first unit behind them
+        std::vector<unit_id> markers; // the latest one of each author
+    };
+    /// What long walks have found, so that none is repeated. It is valid until the next collection.
+    struct shortcuts {
+        ancestors above;
+        boost::unordered_flat_map<unit_id, settled_run, id_hash> runs; // by their first marker
+        std::size_t heap_bytes() const;
+    };
+    static constexpr std::uint32_t short_walk = 8; // so many steps need no shortcut
+
     /// What has changed since the last flush.
     struct turn {
         std::uint32_t begin = none;   // the first new unit of the own author
         std::uint32_t insertions = 0; // that the own author had before
         buffer<piece> typed;          // the content of all new units, in the order of their ids
-        struct skip {
+        struct skip : settled_run {
             std::uint32_t n; // of the insertion
-            unit_id right;   // the first unit behind settled markers
-            std::vector<unit_id> markers;
         };
-        std::vector<skip> skips;
+        std::vector<skip> skips;        // in the order of n
         std::vector<range> erased;      // in the order of the calls
         buffer<piece> removed;          // their content, for rollback
         std::vector<range> gone, holes; // only used by flush: of erased, the old ones and the new ones
@@ -180,8 +195,8 @@ private:
         bool is_empty() const { return begin == none && erased.empty(); }
         /// What the insertion that begins with unit n has skipped; or null.
         skip const* skipped_by(std::uint32_t n) const {
-            auto at = std::find_if(skips.begin(), skips.end(), [n](auto& s) { return s.n == n; });
-            return at == skips.end() ? nullptr : &*at;
+            auto at = std::partition_point(skips.begin(), skips.end(), [n](auto& s) { return s.n < n; });
+            return at == skips.end() || at->n != n ? nullptr : &*at;
         }
         void clear();
         static void drop(buffer<piece>& from, std::uint32_t pieces) {
@@ -217,10 +232,20 @@ private:
     void keep_rest(std::size_t gone_written, std::uint32_t next);
     std::uint32_t author_of(dot first);
     bool is_less(std::uint32_t a, std::uint32_t b, writers const* table) const;
-    place place_of(std::uint32_t author, insertion& x, std::vector<unit_id> const& covered, writers const* table) const;
+    place place_of(std::uint32_t author, insertion& x, std::vector<unit_id> const& covered, writers const* table);
     class gap;
-    place find_right(place const& after, insertion& x, std::vector<unit_id> const& covered) const;
-    void skip_settled(place after);
+    void note_covered(unit_id last);
+    place first_known(place const& after, place const& limit, std::vector<unit_id> const& covered);
+    place find_right(place const& after, insertion& x, std::vector<unit_id> const& covered);
+    settled_run skip_settled(place after);
+    shortcuts& use_shortcuts() {
+        if (!shortcuts_) shortcuts_ = std::make_unique<shortcuts>();
+        return *shortcuts_;
+    }
+    /// This unit is shown again or gets a new one behind it. An old copy of a file can do that to a settled marker.
+    void touch(place const& at) {
+        if (shortcuts_ && at.span().state() == state::settled) shortcuts_->runs.clear();
+    }
     bool is_next(unit_id x) const;
     void integrate(op const& o, writers const* table);
     void erase_units(range r);
@@ -248,12 +273,13 @@ private:
 
     tree tree_;
     std::vector<author> authors_;
-    author_index by_first_;
+    mutable author_index by_first_;
     std::vector<eraser> erasers_; // in the order of their slots
     std::uint32_t me_ = none;     // the own author
     bool is_typing_ = false;      // nothing has changed since the last own insertion
     bool has_collected_ = false;  // an author has units that are known to be stable
     std::unique_ptr<turn> turn_;
+    std::unique_ptr<shortcuts> shortcuts_;
     std::vector<edit>* edits_ = nullptr;
     std::vector<range>* erased_ = nullptr;
     std::vector<unit_id> unused_; // own units that are to be erased with the next change

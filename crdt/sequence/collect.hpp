@@ -72,6 +72,8 @@ inline void author::forget(std::uint32_t up_to) {
 template <class C> void body<C>::collect(version_vector const& stable, version_vector const& settled) {
     require(!has_changed(), "a sequence is collected between two turns");
     is_typing_ = false;
+    shortcuts_.reset();
+    tree_.age_all();
     for (auto& a : authors_) {
         auto up_to = a.first ? a.through(stable[a.first.slot()]) : 0;
         if (up_to > a.common) {

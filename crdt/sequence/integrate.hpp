@@ -9,10 +9,11 @@
 //   y hangs on the same unit as x, at the same side     the order of the authors decides
 //   y hangs on L, and x on R                            x comes later
 //   y hangs on R, and x on L; or on a unit left of L    x comes first
-// So all units before x come first, and the place of x is found by bisection, however much is in the gap.
+// So all units before x come first, and the place of x is found by bisection, however much is in the gap. Nothing
+// walks along the gap: `tree::first_old` finds its end, and `ancestors` the unit with which y stands.
 #pragma once
 #include "body.hpp"
-#include <boost/unordered/unordered_flat_map.hpp>
+#include "nodes.hpp"
 
 namespace dunlin::sequence {
 
@@ -28,85 +29,96 @@ template <class C> bool body<C>::is_less(std::uint32_t a, std::uint32_t b, write
     return table->id(x.slot()) < table->id(y.slot());
 }
 
-/// The first unit from `after` on that the author of x must have known. Makes it the right neighbour of x. Once markers
-/// were removed, it has to look at each span in the gap. A malicious delta can name a right neighbour that stands on
-/// the left: then there is none.
-template <class C> typename body<C>::place body<C>::find_right(place const& after, insertion& x,
-                                                               std::vector<unit_id> const& covered) const {
-    if (covered.empty() && !has_collected_) {
-        auto at = x.right == edge ? place{} : tree_.find(x.right);
-        if (at && after && tree::is_before(after, at)) return at;
-        x.right = edge;
-        x.under_right = false;
-        return {};
-    }
-    for (auto at = after; at; at = tree::next(at)) {
+/// The units that a delta covers are old from now on.
+template <class C> void body<C>::note_covered(unit_id last) {
+    if (last == edge) return;
+    auto& a = authors_[last.author];
+    auto from = a.old_end(), end = std::min(last.n + 1, a.end);
+    if (end <= from) return;
+    each_span({{last.author, from}, end - from}, [](place const& p, std::uint32_t) { tree::age(*p.at); });
+    a.covered = end;
+}
+
+/// The first unit from `after` on that is stable or covered, if it stands before `limit`. A null limit is the end.
+template <class C> typename body<C>::place body<C>::first_known(place const& after, place const& limit,
+                                                                std::vector<unit_id> const& covered) {
+    if (covered.empty() && !has_collected_) return {};
+    for (auto last : covered) note_covered(last);
+    auto is_old = [&](unit_id id) { return id.n < authors_[id.author].old_end(); };
+    for (auto at = tree_.first_old(after, is_old); at; at = tree_.first_old(tree::next(at), is_old)) {
+        if (limit && !tree::is_before(at, limit)) break;
         auto id = at.span().at(at.offset);
         bool is_known = id.n < authors_[id.author].common;
         for (auto& c : covered) is_known |= c.author == id.author && id.n <= c.n;
-        if (is_known && id != x.right) {
-            x.right = id;
-            x.under_right = false;
-        }
         if (is_known) return at;
-        if (x.right != edge && at.span().has(x.right)) return tree_.find(x.right);
     }
-    x.right = edge;
     return {};
+}
+
+/// The first unit from `after` on that the author of x must have known. Makes it the right neighbour of x. A malicious
+/// delta can name a right neighbour that stands on the left: that counts as none.
+template <class C>
+typename body<C>::place body<C>::find_right(place const& after, insertion& x, std::vector<unit_id> const& covered) {
+    auto named = x.right == edge || !after ? place{} : tree_.find(x.right);
+    if (named && !tree::is_before(after, named)) named = {};
+    auto known = first_known(after, named, covered);
+    if (named && !known) return named;
+    x.right = known ? known.span().at(known.offset) : edge;
+    x.under_right = false;
+    return known;
 }
 
 /// Says which units in a gap stand before the new unit x. A unit stands there together with the one on which it hangs.
 template <class C> class body<C>::gap {
-    body const& of_;
+    body& of_;
     std::uint32_t author_;
     insertion const& x_;
     place left_, right_; // null: there is no such unit
     writers const* table_;
-    boost::unordered_flat_map<unit_id, bool, id_hash> known_; // by the first unit of an insertion
-    std::vector<unit_id> path_;
 
     bool has(unit_id u) const {
+        of_.tree_.count_step();
         auto at = u == edge ? place{} : of_.tree_.find(u);
         return at && (!left_ || tree::is_before(left_, at)) && (!right_ || tree::is_before(at, right_));
     }
     bool is_author_before(unit_id u) const { return !of_.is_less(author_, u.author, table_); }
 
-    bool climb(unit_id u) {
-        for (;;) {
-            auto y = of_.authors_[u.author].remembered(u.n);
-            if (y.n != u.n) { // typed behind the first unit of the insertion, which may be left of the gap
-                bool is_on_left = x_.left.author == u.author && x_.left.n >= y.n && x_.left.n < u.n;
-                if (is_on_left) return x_.under_right || is_author_before(u);
-                u.n = y.n;
-                if (!has(u)) return false;
-            }
-            if (auto found = known_.find(u); found != known_.end()) return found->second;
-            path_.push_back(u);
-            if (y.left == x_.left && y.right == x_.right) return is_author_before(u);
-            auto holder = y.under_right ? y.right : y.left;
-            if (!has(holder)) {
-                if (y.under_right) return x_.under_right;
-                return holder == x_.left && (x_.under_right || is_author_before(u));
-            }
-            u = holder;
+    /// From an insertion that begins in the gap to its highest ancestor that does.
+    unit_id climb(unit_id u) {
+        for (std::uint32_t n = 0; n < short_walk; ++n) {
+            auto parent = ancestors::parent(of_.authors_, u);
+            if (!has(parent)) return u;
+            u = parent;
         }
+        return of_.use_shortcuts().above.highest(of_.authors_, u, [this](unit_id y) { return has(y); });
+    }
+    /// For a unit in the gap whose insertion begins left of the gap.
+    bool is_rest_before(unit_id u) const {
+        auto first = of_.authors_[u.author].remembered(u.n).n;
+        bool is_on_left = x_.left.author == u.author && x_.left.n >= first && x_.left.n < u.n;
+        return is_on_left && (x_.under_right || is_author_before(u));
     }
 
 public:
-    gap(body const& of, std::uint32_t author, insertion const& x, place left, place right, writers const* table)
+    gap(body& of, std::uint32_t author, insertion const& x, place left, place right, writers const* table)
         : of_(of), author_(author), x_(x), left_(left), right_(right), table_(table) {}
 
     bool is_before_new(unit_id u) {
-        path_.clear();
-        bool is = climb(u);
-        for (auto& passed : path_) known_.emplace(passed, is);
-        return is;
+        unit_id const first{u.author, of_.authors_[u.author].remembered(u.n).n};
+        if (first != u && !has(first)) return is_rest_before(u);
+        auto top = climb(first);
+        auto y = of_.authors_[top.author].remembered(top.n);
+        if (y.left == x_.left && y.right == x_.right) return is_author_before(top);
+        if (has(y.holder())) return is_rest_before(y.holder());
+        if (y.under_right) return x_.under_right;
+        return y.left == x_.left && (x_.under_right || is_author_before(top));
     }
 };
 
 template <class C> typename body<C>::place
-body<C>::place_of(std::uint32_t author, insertion& x, std::vector<unit_id> const& covered, writers const* table) const {
+body<C>::place_of(std::uint32_t author, insertion& x, std::vector<unit_id> const& covered, writers const* table) {
     auto left = x.left == edge ? place{} : tree_.find(x.left);
+    if (left) touch(left);
     auto from = left ? place{left.at, left.index, left.offset + 1} : tree_.begin();
     auto after = tree::forward(from);
     if (after ? after.span().at(after.offset) == x.right : x.right == edge) return from;

@@ -154,6 +154,7 @@ template <class C> void tree<C>::join_small(leaf& l) {
     rest();
     if (where_)
         for (auto& s : q.spans) where_->set(s.at(0), s.length, l.number);
+    age(l);
     auto moved = q.held, gone = extent();
     gone -= moved;
     raise(q, gone);
@@ -168,6 +169,34 @@ template <class C> void tree<C>::join_small(leaf& l) {
     }
     l.spans.insert(l.spans.size(), q.spans.data() + from, q.spans.size() - from);
     drop_leaf(q);
+}
+
+// ---- old units ------------------------------------------------------------------------------------------------------
+
+/// Searches the spans or the children of a node, beginning with number `from`.
+template <class C> template <class F>
+typename tree<C>::place tree<C>::first_old_below(node& n, bool is_leaf, std::uint32_t from, F is_old) {
+    count_step();
+    if (n.is_young) return {};
+    if (is_leaf) {
+        auto& l = static_cast<leaf&>(n);
+        for (auto k = from; k < l.spans.size(); ++k, count_step())
+            if (is_old(l.spans[k].at(0))) return {&l, k, 0};
+    } else {
+        auto& p = static_cast<inner&>(n);
+        for (auto k = from; k < p.count; ++k)
+            if (auto found = first_old_below(*p.children[k], p.above_leaves, 0, is_old)) return found;
+    }
+    n.is_young = from == 0;
+    return {};
+}
+
+template <class C> template <class F> typename tree<C>::place tree<C>::first_old(place const& from, F is_old) {
+    if (!from || is_old(from.span().at(from.offset))) return from;
+    auto found = first_old_below(*from.at, true, from.index + 1, is_old);
+    for (node* n = from.at; !found && n->parent; n = n->parent)
+        found = first_old_below(*n->parent, false, n->slot + 1, is_old);
+    return found;
 }
 
 // ---- building, measuring, checking ----------------------------------------------------------------------------------

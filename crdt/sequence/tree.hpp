@@ -32,11 +32,12 @@ public:
     struct node {
         inner* parent = nullptr;
         std::uint32_t slot = 0; // in the parent
+        bool is_young = false;  // `first_old` has found nothing below it
     };
     struct leaf : node {
-        std::uint32_t number = 0; // in leaves_
         leaf* previous = nullptr;
         leaf* next = nullptr;
+        std::uint32_t number = 0; // in leaves_
         extent held;
         buffer<span> spans;
         buffer<piece> content;
@@ -126,6 +127,15 @@ public:
         }
         return low < l->spans.size() ? place{l, low, 0} : place{l->next, 0, 0};
     }
+    /// The first span from a place on whose first unit `is_old(id)`; null if there is none. Later calls pass over the
+    /// nodes in which this one finds nothing. So a new unit must not be old, and if a unit becomes old, call `age`.
+    template <class F> place first_old(place const& from, F is_old); // nodes.hpp
+    static void age(leaf& l) {
+        for (node* n = &l; n; n = n->parent) n->is_young = false;
+    }
+    void age_all() {
+        for (auto l = first_; l; l = l->next) age(*l);
+    }
     /// The pieces of its leaf before this place.
     static std::uint32_t content_before(place const& p) {
         std::uint32_t units = p.span().is_shown() ? p.offset : 0;
@@ -198,6 +208,9 @@ public:
     std::size_t heap_bytes() const;
     /// For tests: aborts if anything does not fit together.
     void check() const;
+    /// For tests: at how many units, spans and nodes the searches for neighbours have looked.
+    std::uint32_t steps() const { return steps_; }
+    void count_step() const { ++steps_; }
 
 private:
     static constexpr std::uint32_t unknown = ~std::uint32_t(0);
@@ -224,6 +237,7 @@ private:
     void join_small(leaf& l);
     void rewrite(leaf& l, place const& from, std::uint32_t units, span middle);
     void index_all() const;
+    template <class F> place first_old_below(node& n, bool is_leaf, std::uint32_t from, F is_old);
     template <class F> void each_inner(F f) const;
     void free_all();
     static void put_content(leaf& l, std::uint32_t at, piece const* from, std::uint32_t pieces) {
@@ -238,6 +252,7 @@ private:
     leaf* first_ = nullptr;
     leaf* last_ = nullptr;
     extent total_;
+    mutable std::uint32_t steps_ = 0;
     // The cursor: its leaf, the shown units before it, a span in it, the shown units of the leaf before that span.
     // Reading moves it too.
     mutable leaf* at_ = nullptr;

@@ -1,0 +1,56 @@
+// Ancestors: climbs the tree of insertions (integrate.hpp) in O(log n) steps, however deep it is.
+//
+// The tree is deep where people take turns at the end of a chat, or always insert at the front. So an insertion gets a
+// jump to one of its ancestors, 1, 3, 7, 15, ... levels up. Jumps are made when a long climb first needs them.
+// An insertion is named by its first unit.
+#pragma once
+#include "author.hpp"
+#include <utility>
+
+namespace dunlin::sequence {
+
+class ancestors {
+    struct jump {
+        unit_id to = edge;
+        std::uint32_t levels = 0;
+    };
+    boost::unordered_flat_map<unit_id, jump, id_hash> jumps_;
+
+    jump jump_of(unit_id x) const { return x == edge ? jump() : jumps_.at(x); }
+
+    /// Gives a jump to x and to its ancestors. If two jumps of equal length follow the parent, it goes over both.
+    void add(std::vector<author> const& authors, unit_id x) {
+        std::vector<unit_id> path;
+        for (; x != edge && jumps_.try_emplace(x).second; x = parent(authors, x)) path.push_back(x);
+        if (jump_of(x).levels == 0) x = edge; // a damaged state may have a cycle
+        for (; !path.empty(); path.pop_back()) {
+            auto first = jump_of(x), second = jump_of(first.to);
+            jumps_[path.back()] = first.levels == second.levels ? jump{second.to, 2 * first.levels + 1} : jump{x, 1};
+            x = path.back();
+        }
+    }
+
+public:
+    /// The insertion with the unit on which x hangs, or `edge`.
+    static unit_id parent(std::vector<author> const& authors, unit_id x) {
+        auto holder = authors[x.author].remembered(x.n).holder();
+        return holder == edge ? edge : unit_id{holder.author, authors[holder.author].remembered(holder.n).n};
+    }
+
+    /// The highest of x and its ancestors that `is_inside`. Above one that is not inside, none is. `edge` is not.
+    template <class F> unit_id highest(std::vector<author> const& authors, unit_id x, F is_inside) {
+        add(authors, x);
+        for (auto outside = edge;;) {
+            auto up = jump_of(x);
+            if (up.to == outside || !is_inside(up.to)) {
+                outside = std::exchange(up.to, parent(authors, x));
+                if (up.levels == 1 || !is_inside(up.to)) return x;
+            }
+            x = up.to;
+        }
+    }
+
+    std::size_t heap_bytes() const { return jumps_.bucket_count() * (sizeof(unit_id) + sizeof(jump) + 1); }
+};
+
+} // namespace dunlin::sequence

@@ -1,0 +1,130 @@
+// The cost of an insertion does not depend on how much stands at its place, and the shortcuts for that are never stale.
+// These tests count steps, not time.
+#include "sequence_crowd.hpp"
+#include <gtest/gtest.h>
+
+namespace sequence_cost_test {
+using namespace sequence_rig;
+
+constexpr std::uint32_t crowd = 40'000; // a walk along these units takes as many steps
+constexpr std::size_t steps_max = 500;
+
+/// The mean number of steps for a delta.
+std::size_t steps_to_take(replica<>& r, std::vector<message> const& all) {
+    auto before = r.body.units().steps();
+    for (auto& m : all) EXPECT_TRUE(r.take(m));
+    r.body.check();
+    return (r.body.units().steps() - before) / all.size();
+}
+
+TEST(sequence_cost, a_member_returns_to_a_busy_chat) {
+    busy_chat chat;
+    chat.talk(crowd, side::back);
+    EXPECT_LT(steps_to_take(chat.a, chat.written_apart(1, 1000, side::back)), steps_max);
+    EXPECT_TRUE(chat.a.text() == "|" + std::string(1000, 'x') + std::string(crowd, '.'));
+}
+
+TEST(sequence_cost, hundreds_of_members_return_to_one_place) {
+    auto const all = std::string(500, 'x') + std::string(crowd, '.') + std::string(500, 'x');
+    for (auto where : {side::front, side::back}) {
+        busy_chat chat;
+        chat.talk(crowd, where);
+        EXPECT_LT(steps_to_take(chat.a, chat.written_apart(500, 2, where)), steps_max);
+        EXPECT_TRUE(chat.a.text() == (where == side::front ? all + "|" : "|" + all));
+    }
+}
+
+// Each climb ends at another depth, and the order of the authors there decides.
+TEST(sequence_cost, members_that_left_one_by_one_return) {
+    busy_chat chat;
+    std::vector<message> late;
+    std::string expected = "|";
+    for (std::uint32_t k = 0; k < 300; ++k) {
+        replica<> r(k % 2 ? k : 1000 + k);
+        ASSERT_TRUE(r.load(chat.a.save()));
+        late.push_back(write_at(r, side::back, k % 2 ? "<" : ">"));
+        chat.talk(2, side::back);
+        expected += k % 2 ? "<.." : "..";
+    }
+    chat.talk(crowd, side::back);
+    EXPECT_LT(steps_to_take(chat.a, late), steps_max);
+    EXPECT_TRUE(chat.a.text() == expected + std::string(crowd, '.') + std::string(150, '>'));
+}
+
+/// Erases all that a and b have said. Only a learns that this is stable.
+void settle_all(busy_chat& chat) {
+    chat.a.body.erase(1, chat.a.body.size() - 1);
+    chat.b.take(*chat.a.seal());
+    chat.a.body.collect(all_entries(chat.a), {});
+}
+
+TEST(sequence_cost, typing_before_many_settled_markers) {
+    busy_chat chat;
+    chat.talk(crowd, side::back);
+    settle_all(chat);
+    auto before = chat.a.body.units().steps();
+    std::vector<message> typed(1000);
+    for (auto& m : typed) m = write_at(chat.a, side::back, "x");
+    EXPECT_LT((chat.a.body.units().steps() - before) / typed.size(), steps_max);
+    for (std::uint32_t n = 0; n < crowd; ++n) chat.b.insert(1, "b");
+    chat.b.seal();
+    EXPECT_LT(steps_to_take(chat.b, typed), steps_max);
+    EXPECT_TRUE(chat.b.text() == "|" + std::string(1000, 'x') + std::string(crowd, 'b'));
+}
+
+// A replica that was just loaded has no shortcuts. So it shows what one with shortcuts has to do.
+TEST(sequence_shortcuts, markers_are_found_where_an_earlier_search_found_nothing) {
+    for (bool is_stable : {false, true}) {
+        busy_chat chat;
+        chat.talk(1000, side::back);
+        for (auto r : {&chat.a, &chat.b}) r->take(chat.written_apart(1, 1, side::back)[0]);
+        chat.a.body.erase(500, 400);
+        chat.b.take(*chat.a.seal());
+        chat.a.body.collect(all_entries(chat.a), {});
+        if (is_stable) chat.b.body.collect(all_entries(chat.b), {});
+        chat.b.insert(500, "b");
+        chat.b.seal();
+        replica<> loaded(502);
+        ASSERT_TRUE(loaded.load(chat.b.save()));
+        chat.a.insert(500, "a");
+        auto m = *chat.a.seal();
+        ASSERT_TRUE(chat.b.take(m) && loaded.take(m));
+        EXPECT_TRUE(chat.b.save() == loaded.save()) << is_stable;
+    }
+}
+
+TEST(sequence_shortcuts, a_run_of_settled_markers_can_grow_and_be_split) {
+    busy_chat chat;
+    chat.talk(100, side::back);
+    auto types_like_a_loaded_one = [&](std::uint32_t at) {
+        replica<> loaded(500);
+        EXPECT_TRUE(loaded.load(chat.a.save()));
+        loaded.number = chat.a.number;
+        for (auto r : {&chat.a, &loaded}) r->insert(at, "x");
+        return chat.a.seal()->delta == loaded.seal()->delta;
+    };
+    for (std::uint32_t at : {1u, 2u}) {
+        chat.a.body.erase(at, 40);
+        chat.a.seal();
+        chat.a.body.collect(all_entries(chat.a), {});
+        EXPECT_TRUE(types_like_a_loaded_one(at));
+    }
+    chat.b.insert(30, "b"); // like an old copy of a file, it does not know of the erases
+    chat.a.take(*chat.b.seal());
+    EXPECT_TRUE(types_like_a_loaded_one(3));
+}
+
+TEST(sequence_shortcuts, a_climb_ends_at_any_depth_and_in_a_cycle) {
+    constexpr std::uint32_t depth = 200;
+    std::vector<seq::author> all(1);
+    for (std::uint32_t n = 0; n < depth; ++n)
+        all[0].insertions.push_back({n, n ? seq::unit_id{0, n - 1} : seq::edge, seq::edge, false});
+    seq::ancestors above;
+    for (std::uint32_t from = 0; from < depth; from += 3)
+        for (std::uint32_t top = 0; top <= from; ++top)
+            ASSERT_EQ(above.highest(all, {0, from}, [&](auto x) { return x != seq::edge && x.n >= top; }).n, top);
+    all[0].insertions[0].left = {0, depth / 2};
+    EXPECT_EQ(seq::ancestors().highest(all, {0, depth - 1}, [](auto x) { return x != seq::edge; }).n, 0u);
+}
+
+} // namespace sequence_cost_test

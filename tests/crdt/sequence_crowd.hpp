@@ -1,0 +1,48 @@
+// Sequence crowd: histories in which many units are inserted at one place, for tests and benchmarks.
+#pragma once
+#include "sequence_rig.hpp"
+
+namespace sequence_rig {
+
+enum class side { front, back };
+
+inline message write_at(replica<>& r, side where, std::string_view text) {
+    r.insert(where == side::front ? 0 : r.body.size(), text);
+    return *r.seal();
+}
+
+/// All entries that the writers which a replica knows have made, or will make.
+inline dunlin::version_vector all_entries(replica<> const& r) {
+    dunlin::version_vector all;
+    for (std::uint32_t slot = 0; slot < r.table.size(); ++slot) all.raise(slot, 1'000'000'000);
+    return all;
+}
+
+/// Two members take turns in a chat that was collected once. So each unit is a span, and hangs on the one before.
+struct busy_chat {
+    replica<> a{500}, b{502};
+    message start = write_at(a, side::back, "|");
+
+    busy_chat() {
+        b.take(start);
+        for (auto r : {&a, &b}) r->body.collect(all_entries(*r), all_entries(*r));
+    }
+    void talk(std::uint32_t units, side where) {
+        for (std::uint32_t n = 0; n < units; n += 2) {
+            b.take(write_at(a, where, "."));
+            a.take(write_at(b, where, "."));
+        }
+    }
+    /// The deltas of members that have only seen the start. The first 250 of them sort before a and b.
+    std::vector<message> written_apart(std::uint32_t members, std::uint32_t each, side where) const {
+        std::vector<message> all;
+        for (std::uint32_t k = 0; k < members; ++k) {
+            replica<> r(2 * k + 1);
+            r.take(start);
+            for (std::uint32_t n = 0; n < each; ++n) all.push_back(write_at(r, where, "x"));
+        }
+        return all;
+    }
+};
+
+} // namespace sequence_rig
