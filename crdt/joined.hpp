@@ -26,7 +26,7 @@
 // would write differently, is read and also kept; each one costs a decode at every change. Programs that do not have L
 // keep, join and show it as `siblings` of its bytes.
 // State   as siblings (register.hpp): one write, and at most one more a writer until a join replaces them.
-// Size    32 bytes and an L; 48 and the bytes for each write beside it, and 80 and an L for the first.
+// Size    24 bytes and an L; 48 and the bytes for each write beside it, and 88 and an L for the first.
 // Cost    a read only reads memory; the first one after a concurrent write also decodes and joins that write. A change
 //         copies, joins and compares an L, and sends 1 byte and all of L. Keep L small, and use maps and sets for what
 //         grows.

@@ -283,7 +283,7 @@ public:
         }
         f.erased = below;
         f.more = done < r.changes.size();
-        r.changes.erase(r.changes.begin(), r.changes.begin() + std::ptrdiff_t(done));
+        drop_positions(r.changes, done);
         if (f.more) { // positions must stay valid: empty rows are deleted with the last entry
             r.changes.insert(r.changes.end(), vacant.begin(), vacant.end());
             f.out.patch(start, said * 2 + !gone.empty());
@@ -309,7 +309,7 @@ public:
                 if (r.resettle(p)) vacant.push_back(p);
             }
             r.cleared = false;
-            r.changes.clear();
+            drop_positions(r.changes, r.changes.size());
             r.sweep(vacant);
         }
         settle(x, false);
@@ -477,7 +477,7 @@ public:
         std::size_t n = sizeof(rows) + r->table_.heap_bytes() + r->changes.capacity() * 4 +
                         (r->order_ ? r->order_->size() * 48 : 0);
         auto const size = r->table_.size();
-        n += size * (sizeof(header) + child_.size() + 16);
+        n += size * ((sizeof(header) + child_.size() + 8 + 15) / 16 * 16); // malloc adds 8 bytes and rounds up
         // Measures fewer than 512 children, spread over all: each one is elsewhere in memory, so it costs time.
         auto const step = std::max<std::uint32_t>(size / 256, 1);
         std::size_t measured = 0, below = 0;

@@ -118,7 +118,7 @@ public:
         std::size_t done = 0;
         for (; done < r.changed.size() && !(said && f.full()); ++done, ++said) one(r.elements[r.changed[done]], f);
         f.more = done < r.changed.size();
-        r.changed.erase(r.changed.begin(), r.changed.begin() + std::ptrdiff_t(done));
+        drop_positions(r.changed, done);
         if (!said && gone.empty()) {
             f.out.resize(start);
             return settle(x, false);
@@ -135,7 +135,7 @@ public:
             std::sort(r.changed.begin(), r.changed.end(), std::greater<>());
             for (auto p : r.changed)
                 if (r.elements[p].payload.empty()) r.elements.erase(p);
-            r.changed.clear();
+            drop_positions(r.changed, r.changed.size());
         }
         count(x);
         settle(x, false);

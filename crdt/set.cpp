@@ -119,7 +119,7 @@ public:
                 r.elements[p].key.mark(body::settled);
         }
         f.more = done < r.changed.size();
-        r.changed.erase(r.changed.begin(), r.changed.begin() + std::ptrdiff_t(done));
+        drop_positions(r.changed, done);
         if (f.more) { // positions must stay valid: removed rows are deleted with the last entry, and write nothing more
             for (auto p : sweep) {
                 r.elements[p].payload.clear();
@@ -147,7 +147,7 @@ public:
                 if (r.elements[p].payload.empty()) sweep.push_back(p);
                 r.elements[p].key.mark(body::settled);
             }
-            r.changed.clear();
+            drop_positions(r.changed, r.changed.size());
             std::sort(sweep.begin(), sweep.end(), std::greater<>());
             for (auto p : sweep) r.elements.erase(p);
         }

@@ -10,7 +10,7 @@
 //
 // State   one dot an element (more only after concurrent inserts); an erased element leaves nothing. This line and
 //         those below are about S and G; for W, see remove_wins.hpp.
-// Size    16 bytes; about 36 an element, and the bytes of those longer than 14.
+// Size    16 bytes; about 33 an element, and the bytes of those longer than 14.
 // Cost    insert, erase, contains O(1); clear O(1), O(writers) bytes; delta of a change 2 bytes and the element.
 // Errors  out_of_bound for an element above 1 MiB.
 // Source  optimised observed-remove set: Bieniusa et al. 2012 (arXiv 1210.3368), the context being the space's vector.

@@ -9,24 +9,48 @@
 
 namespace dunlin {
 
+register_body::register_body(register_body&& other) noexcept
+    : field(static_cast<field&&>(other)), change_(other.change_), has_beside_(std::exchange(other.has_beside_, false)),
+      at_(other.at_) {
+    if (has_beside_)
+        beside_ = other.beside_;
+    else
+        stamp_ = other.stamp_;
+    other.stamp_ = shown_stamp();
+}
+
+register_body::kept_beside& register_body::make_beside() {
+    if (!has_beside_) {
+        beside_ = new kept_beside{stamp_, {}, {}};
+        has_beside_ = true;
+    }
+    return *beside_;
+}
+
+void register_body::free_beside() {
+    std::unique_ptr<kept_beside> gone(beside_);
+    stamp_ = gone->stamp;
+    has_beside_ = false;
+}
+
 std::vector<bytes_view> register_body::values_of(bytes_view shown) const {
     std::vector<bytes_view> all;
     if (holds_nothing()) return all;
-    bool near = beside_ && beside_->near && !pending();
-    all.push_back(near ? bytes_view(beside_->exact) : shown);
-    if (beside_ && !pending())
-        for (auto& l : beside_->losers) all.push_back(l.value);
+    bool near = beside() && beside()->near && !pending();
+    all.push_back(near ? bytes_view(beside()->exact) : shown);
+    if (beside() && !pending())
+        for (auto& l : beside()->losers) all.push_back(l.value);
     std::sort(all.begin(), all.end());
     all.erase(std::unique(all.begin(), all.end()), all.end());
     return all;
 }
 
 std::optional<bytes_view> register_body::shown_by_lease() const {
-    if (pending() || !beside_ || !is_attached()) return std::nullopt;
+    if (pending() || !beside() || !is_attached()) return std::nullopt;
     auto now = head().up->now_ms(head());
-    if (lease_ms(at_, stamp_) > now) return std::nullopt;
+    if (lease_ms(at_, shown_stamp()) > now) return std::nullopt;
     write const* best = nullptr;
-    for (auto& l : beside_->losers)
+    for (auto& l : beside()->losers)
         if (lease_ms(l.at, l.stamp) > now &&
             (!best || std::pair(l.stamp, bytes_view(l.value)) > std::pair(best->stamp, bytes_view(best->value))))
             best = &l;
@@ -51,35 +75,31 @@ class register_ops final : public type_ops {
         return said;
     }
     std::string bytes(void const* v) const {
-        if (auto& b = at(v).beside_; b && b->near && at(v).change_ == change::none) return b->exact;
+        if (auto b = at(v).beside(); b && b->near && at(v).change_ == change::none) return b->exact;
         encoder out;
         access_.put(v, out);
         return out.take();
     }
-    /// Frees `beside_` if nothing in it is needed.
+    /// Frees `beside()` if nothing in it is needed.
     static void tidy(body& x) {
-        if (x.beside_ && x.beside_->losers.empty() && !x.beside_->near) x.beside_.reset();
-    }
-    static body::beside& beside(body& x) {
-        if (!x.beside_) x.beside_ = std::make_unique<body::beside>();
-        return *x.beside_;
+        if (x.beside() && x.beside()->losers.empty() && !x.beside()->near) x.drop_beside();
     }
     void show(void* v, dot d, std::uint64_t stamp, bytes_view value) const {
         auto& x = at(v);
         x.at_ = d;
-        x.stamp_ = stamp;
+        x.shown_stamp() = stamp;
         bool near = access_.get(v, value) != fit::exact;
-        if (near) beside(x).exact.assign(value);
-        if (x.beside_) x.beside_->near = near;
-        if (x.beside_ && !near) x.beside_->exact.clear();
+        if (near) x.make_beside().exact.assign(value);
+        if (x.beside()) x.beside()->near = near;
+        if (x.beside() && !near) x.beside()->exact.clear();
     }
     void show_nothing(void* v) const {
         auto& x = at(v);
         x.at_ = dot();
-        x.stamp_ = 0;
-        if (x.beside_) {
-            x.beside_->near = false;
-            x.beside_->exact.clear();
+        x.shown_stamp() = 0;
+        if (x.beside()) {
+            x.beside()->near = false;
+            x.beside()->exact.clear();
         }
         access_.get(v, nothing());
     }
@@ -119,7 +139,7 @@ public:
         auto shown = bytes(v);
         if (set_by) {
             set_by->push_back(at(v).at_);
-            if (auto& b = at(v).beside_)
+            if (auto b = at(v).beside())
                 for (auto& l : b->losers)
                     if (l.value == shown) set_by->push_back(l.at);
         }
@@ -135,19 +155,19 @@ public:
         if (x.change_ == change::none || (!written && !x.at_)) return settle(x, false);
         removal r;
         bool first = !x.at_;
-        auto seen = first ? 0 : x.stamp_;
+        auto seen = first ? 0 : x.shown_stamp();
         auto replaces = [&](dot d) {
             if (!f.erased && !(written && d.slot() == f.self())) r.add(d);
         };
         auto stay = f.erased || x.change_ != change::added ? std::vector<body::write>() : not_held(x, f.self());
         if (x.at_) replaces(x.at_);
-        if (x.beside_)
-            for (auto& l : x.beside_->losers) {
+        if (x.beside())
+            for (auto& l : x.beside()->losers) {
                 replaces(l.at);
                 seen = std::max(seen, l.stamp);
             }
-        x.beside_.reset();
-        if (!stay.empty()) beside(x).losers = std::move(stay);
+        x.drop_beside();
+        if (!stay.empty()) x.make_beside().losers = std::move(stay);
         if (!written) {
             show_nothing(v);
             if (!r.empty()) {
@@ -160,8 +180,8 @@ public:
         f.put(r);
         x.at_ = f.at;
         if (stamped()) {
-            x.stamp_ = std::max(f.stamp, first || seen == ~std::uint64_t(0) ? seen : seen + 1);
-            f.out.u(x.stamp_ - f.stamp);
+            x.shown_stamp() = std::max(f.stamp, first || seen == ~std::uint64_t(0) ? seen : seen + 1);
+            f.out.u(x.shown_stamp() - f.stamp);
         }
         put_own(v, f.out);
         return settle(x, true);
@@ -169,13 +189,13 @@ public:
     std::size_t weigh(void const* v) const override {
         auto& x = at(v);
         if (x.change_ == change::none) return 0;
-        return 96 + heap_bytes(v) + (x.beside_ ? 16 * x.beside_->losers.size() : 0);
+        return 96 + heap_bytes(v) + (x.beside() ? 16 * x.beside()->losers.size() : 0);
     }
     void rollback(void* v) const override { settle(at(v), false); }
     void erase(void* v) const override { access_.reset(v); }
     void collect(void const* v, removal& r) const override {
         if (at(v).at_) r.add(at(v).at_);
-        if (auto& b = at(v).beside_)
+        if (auto b = at(v).beside())
             for (auto& l : b->losers) r.add(l.at);
     }
 
@@ -215,19 +235,19 @@ public:
     void each_slot(void const* v, slot_set& s) const override {
         auto& x = at(v);
         if (x.at_) s.add(x.at_.slot());
-        if (x.beside_)
-            for (auto& l : x.beside_->losers) s.add(l.at.slot());
+        if (x.beside())
+            for (auto& l : x.beside()->losers) s.add(l.at.slot());
     }
     void encode(void const* v, state_writer& s) const override {
         auto& x = at(v);
         std::vector<std::pair<std::uint32_t, body::write const*>> sorted;
         body::write winner;
         if (x.at_) {
-            winner = {x.at_, x.stamp_, bytes(v)};
+            winner = {x.at_, x.shown_stamp(), bytes(v)};
             sorted.emplace_back(s.index(x.at_.slot()), &winner);
         }
-        if (x.beside_)
-            for (auto& l : x.beside_->losers) sorted.emplace_back(s.index(l.at.slot()), &l);
+        if (x.beside())
+            for (auto& l : x.beside()->losers) sorted.emplace_back(s.index(l.at.slot()), &l);
         std::sort(sorted.begin(), sorted.end());
         s.out.u(sorted.size());
         for (auto& [index, w] : sorted) {
@@ -292,7 +312,7 @@ public:
             write(v, value);
     }
     std::size_t heap_bytes(void const* v) const override {
-        auto& b = at(v).beside_;
+        auto b = at(v).beside();
         std::size_t n = b ? sizeof(*b) + b->exact.capacity() : 0;
         if (b && b->together) n += size();
         if (b)
@@ -369,15 +389,15 @@ private:
         auto stays = [&](dot d, bytes_view value) {
             return d.slot() != self && access_.holds && !access_.holds(value);
         };
-        if (!x.beside_) return all;
-        for (auto& l : x.beside_->losers)
+        if (!x.beside()) return all;
+        for (auto& l : x.beside()->losers)
             if (stays(l.at, l.value)) {
                 all.push_back({l.at, l.stamp, std::move(l.value)});
                 l.at = dot();
             }
-        std::erase_if(x.beside_->losers, [](auto& l) { return !l.at; });
-        if (x.at_ && x.beside_->near && stays(x.at_, x.beside_->exact)) {
-            all.push_back({x.at_, x.stamp_, std::move(x.beside_->exact)});
+        std::erase_if(x.beside()->losers, [](auto& l) { return !l.at; });
+        if (x.at_ && x.beside()->near && stays(x.at_, x.beside()->exact)) {
+            all.push_back({x.at_, x.shown_stamp(), std::move(x.beside()->exact)});
             x.at_ = dot();
         }
         return all;
@@ -386,9 +406,9 @@ private:
     static std::int64_t lease_ms(body const& x, deadline_setters* set_by) {
         if (x.pending()) return never_ms;
         auto longest = x.at_;
-        auto until = x.lease_ms(x.at_, x.stamp_);
-        if (x.beside_)
-            for (auto& l : x.beside_->losers)
+        auto until = x.lease_ms(x.at_, x.shown_stamp());
+        if (x.beside())
+            for (auto& l : x.beside()->losers)
                 if (auto t = x.lease_ms(l.at, l.stamp); t > until) {
                     until = t;
                     longest = l.at;
@@ -417,8 +437,8 @@ private:
     static bool later_held(body const& x, dot d) {
         auto as_late = [&](dot mine) { return mine.slot() == d.slot() && mine.number() >= d.number(); };
         if (as_late(x.at_)) return true;
-        if (x.beside_)
-            for (auto& l : x.beside_->losers)
+        if (x.beside())
+            for (auto& l : x.beside()->losers)
                 if (as_late(l.at)) return true;
         return false;
     }
@@ -434,21 +454,21 @@ private:
         keep(v, [&](dot other) { return other.slot() != d.slot(); });
         if (!x.at_) return show(v, d, stamp, value);
         auto mine = bytes(v);
-        if (beats(stamp, value, x.stamp_, mine)) {
-            beside(x).losers.push_back({x.at_, x.stamp_, std::move(mine)});
+        if (beats(stamp, value, x.shown_stamp(), mine)) {
+            x.make_beside().losers.push_back({x.at_, x.shown_stamp(), std::move(mine)});
             show(v, d, stamp, value);
         } else
-            beside(x).losers.push_back({d, stamp, std::string(value)});
+            x.make_beside().losers.push_back({d, stamp, std::string(value)});
     }
     template <class Keep> void keep(void* v, Keep kept) const {
         auto& x = at(v);
-        if (x.beside_) {
-            x.beside_->together.reset();
-            std::erase_if(x.beside_->losers, [&](auto& l) { return !kept(l.at); });
+        if (x.beside()) {
+            x.beside()->together.reset();
+            std::erase_if(x.beside()->losers, [&](auto& l) { return !kept(l.at); });
         }
         if (x.at_ && !kept(x.at_)) {
             std::vector<body::write> left;
-            if (x.beside_) left.swap(x.beside_->losers);
+            if (x.beside()) left.swap(x.beside()->losers);
             show_nothing(v);
             if (!left.empty()) take(v, std::move(left));
         }
@@ -458,8 +478,8 @@ private:
     std::vector<body::write> writes(void const* v) const {
         auto& x = at(v);
         std::vector<body::write> all;
-        if (x.beside_) all = x.beside_->losers;
-        if (x.at_) all.push_back({x.at_, x.stamp_, bytes(v)});
+        if (x.beside()) all = x.beside()->losers;
+        if (x.at_) all.push_back({x.at_, x.shown_stamp(), bytes(v)});
         return all;
     }
     /// Adds several writes, at most one a writer. Of each writer the later write is kept, and the best of all is shown.
@@ -480,11 +500,11 @@ private:
         std::swap(*best, all.back());
         auto shown = std::move(all.back());
         all.pop_back();
-        if (x.beside_) x.beside_->together.reset();
+        if (x.beside()) x.beside()->together.reset();
         if (!all.empty())
-            beside(x).losers = std::move(all);
-        else if (x.beside_)
-            x.beside_->losers.clear();
+            x.make_beside().losers = std::move(all);
+        else if (x.beside())
+            x.beside()->losers.clear();
         show(v, shown.at, shown.stamp, shown.value);
         tidy(x);
     }

@@ -18,7 +18,7 @@
 //   state := u n, n x {u writer, u number, [R, P: u stamp], value}
 //
 // Bytes sort like the values, so no view needs to know T.
-// Size    32 bytes and the value; 48 and the bytes for each write beside it, and 80 for the first.
+// Size    24 bytes and the value; 48 and the bytes for each write beside it, and 88 for the first.
 // Cost    O(1) and the value's assignment; O(n) with n concurrent writes.
 // Errors  out_of_bound above 1 MiB.   Source  multi-value register: Shapiro et al. 2011 (RR-7506).
 #pragma once
@@ -63,17 +63,30 @@ class register_body : public field {
         std::uint64_t stamp;
         std::string value;
     };
-    struct beside {
+    struct kept_beside {
+        std::uint64_t stamp = 0; // of the shown write
         std::vector<write> losers;
         std::string exact; // bytes of the shown write, if its type cannot hold them exactly
         bool near = false;
         std::shared_ptr<void const> together{}; // of `joined`: the join of all writes, once it was read
     };
-    enum class change : std::uint32_t { none, written, added, erased };
+    enum class change : std::uint8_t { none, written, added, erased };
     change change_ = change::none;
+    bool has_beside_ = false;
     dot at_; // of the write that is shown; none: empty
-    std::uint64_t stamp_ = 0;
-    std::unique_ptr<beside> beside_;
+    union { // few registers keep something beside, so the pointer takes the place of the stamp
+        std::uint64_t stamp_ = 0;
+        kept_beside* beside_;
+    };
+
+    std::uint64_t& shown_stamp() { return has_beside_ ? beside_->stamp : stamp_; }
+    std::uint64_t shown_stamp() const { return has_beside_ ? beside_->stamp : stamp_; }
+    kept_beside* beside() const { return has_beside_ ? beside_ : nullptr; }
+    kept_beside& make_beside();
+    void drop_beside() {
+        if (has_beside_) free_beside();
+    }
+    void free_beside();
 
     template <class T> class step final : public undo_step {
         T& of_;
@@ -86,7 +99,8 @@ class register_body : public field {
 
 protected:
     register_body() = default;
-    register_body(register_body&&) noexcept = default;
+    register_body(register_body&& other) noexcept;
+    ~register_body() { drop_beside(); }
 
     bool pending() const { return change_ != change::none; }
     /// Of a presence: if the run of the shown write has no lease, the latest other value whose run has one. Else none.
@@ -116,7 +130,7 @@ protected:
         write_to(value, std::move(with));
         if (adds) change_ = change::added;
     }
-    bool shows_all() const { return pending() || !beside_ || beside_->losers.empty(); }
+    bool shows_all() const { return pending() || !beside() || beside_->losers.empty(); }
     /// Only if !shows_all(). Copies `shown`, calls f(copy, bytes) for each write that is kept beside it, and keeps the
     /// result until one of them changes.
     template <class T, class F> T const& together(T const& shown, F f) const {

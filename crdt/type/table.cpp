@@ -1,5 +1,6 @@
 #include "table.hpp"
 #include "../bytes/value.hpp"
+#include <boost/endian/conversion.hpp>
 
 namespace dunlin {
 
@@ -9,10 +10,14 @@ std::uint64_t mix(std::uint64_t a, std::uint64_t b) {
     auto product = static_cast<wide>(a) * b;
     return std::uint64_t(product) ^ std::uint64_t(product >> 64);
 }
-std::uint64_t load(char const* p, std::size_t n) {
-    std::uint64_t x = 0;
-    std::memcpy(&x, p, n);
-    return x;
+/// Up to 8 bytes as a number, the first byte lowest. Reads that overlap are faster than a copy of n bytes.
+inline std::uint64_t load(char const* from, std::size_t n) {
+    auto p = reinterpret_cast<unsigned char const*>(from);
+    auto one = [p](std::size_t at) { return std::uint64_t(p[at]) << 8 * at; };
+    auto four = [p](std::size_t at) { return std::uint64_t(boost::endian::load_little_u32(p + at)) << 8 * at; };
+    if (n == 8) return boost::endian::load_little_u64(p);
+    if (n >= 4) return four(0) | four(n - 4);
+    return n ? one(0) | one(n / 2) | one(n - 1) : 0;
 }
 constexpr std::uint64_t first = 0x9E3779B97F4A7C15u, second = 0xC2B2AE3D27D4EB4Fu;
 } // namespace

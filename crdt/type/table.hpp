@@ -5,10 +5,12 @@
 //
 // A key of up to 14 bytes is stored inline, a longer one on the heap. Each row has a mark of two bits for the owner of
 // the table. Positions are valid until the next erase.
-// Size    24 bytes a row, about 8 of index, the bytes of long keys.
-// Cost    O(1).
+// Size    24 bytes a row and up to 3 in reserve, 6 to 12 of index, the bytes of long keys. A table that is less than a
+//         quarter full gives its memory back.
+// Cost    O(1), amortised.
 #pragma once
 #include "../bytes/codec.hpp"
+#include "row_array.hpp"
 #include <algorithm>
 #include <boost/unordered/unordered_flat_set.hpp>
 #include <cstdint>
@@ -95,6 +97,15 @@ public:
     std::set<std::string> const& of(bytes_view plain) const;
 };
 
+/// Removes the first n from the positions that a turn has changed. After a large turn, the list gives its memory back.
+inline void drop_positions(std::vector<std::uint32_t>& changed, std::size_t n) {
+    if (n == changed.size() && changed.capacity() > 256)
+        changed = std::vector<std::uint32_t>();
+    else
+        changed.erase(changed.begin(), changed.begin() + std::ptrdiff_t(n));
+}
+
+/// A Payload must not point into itself (row_array.hpp).
 template <class Payload> class table {
 public:
     struct row {
@@ -115,7 +126,7 @@ public:
     std::pair<std::uint32_t, bool> insert(bytes_view key) {
         if (auto at = find(key); at != none) return {at, false};
         rows_.push_back({short_bytes(key), Payload()});
-        auto at = std::uint32_t(rows_.size() - 1);
+        auto at = size() - 1;
         index_.insert(at);
         if (kind_ && minus_zeros::may_be_in(key)) {
             if (!zeros_) zeros_ = std::make_unique<minus_zeros>(kind_);
@@ -146,15 +157,19 @@ public:
     }
     /// The last row moves to this position. So to erase several positions, begin with the greatest.
     void erase(std::uint32_t at) {
-        auto last = std::uint32_t(rows_.size() - 1);
+        auto last = size() - 1;
         if (zeros_) zeros_->erase(rows_[at].key.view());
         index_.erase(index_.find(rows_[at].key.view()));
         if (at != last) {
-            index_.erase(index_.find(rows_[last].key.view()));
+            // The new position stands for the same key, so its place in the index stays right.
+            const_cast<std::uint32_t&>(*index_.find(rows_[last].key.view())) = at;
             std::swap(rows_[at], rows_[last]);
         }
         rows_.pop_back();
-        if (at != last) index_.insert(at);
+        if (rows_.capacity() > 64 && size() < rows_.capacity() / 4) {
+            rows_.fit_capacity();
+            index_.rehash(rows_.capacity());
+        }
     }
     bool has_alikes() const { return bool(zeros_); }
     /// Like insert, but takes the row that find_alike finds.
@@ -162,7 +177,7 @@ public:
         auto at = zeros_ ? find_alike(key, is_wanted) : none;
         return at == none ? insert(key) : std::pair(at, false);
     }
-    std::uint32_t size() const { return std::uint32_t(rows_.size()); }
+    std::uint32_t size() const { return rows_.size(); }
     row& operator[](std::uint32_t at) { return rows_[at]; }
     row const& operator[](std::uint32_t at) const { return rows_[at]; }
 
@@ -176,7 +191,7 @@ public:
     }
     std::size_t heap_bytes() const {
         std::size_t n = rows_.capacity() * sizeof(row) + index_.bucket_count() * 5;
-        for (auto& r : rows_) n += r.key.heap_bytes();
+        for (std::uint32_t at = 0; at < size(); ++at) n += rows_[at].key.heap_bytes();
         return n;
     }
 
@@ -184,13 +199,13 @@ private:
     struct by_key {
         using is_transparent = void;
         using is_avalanching = void;
-        std::vector<row> const* rows;
+        row_array<row> const* rows;
         bytes_view key(std::uint32_t at) const { return (*rows)[at].key.view(); }
         bytes_view key(bytes_view k) const { return k; }
         template <class K> std::size_t operator()(K const& k) const { return hash_bytes(key(k)); }
         template <class A, class B> bool operator()(A const& a, B const& b) const { return key(a) == key(b); }
     };
-    std::vector<row> rows_;
+    row_array<row> rows_;
     boost::unordered_flat_set<std::uint32_t, by_key, by_key> index_;
     char kind_ = 0;
     std::unique_ptr<minus_zeros> zeros_; // nearly always null

@@ -484,7 +484,7 @@ TEST(expiry, costs_few_bytes) {
     auto plain = first.bytes();
     auto again = *t.a.turn([&] { t.of_a.in["key"]->name = "Bob"; });
     EXPECT_LE(again.bytes(), plain + 16);
-    EXPECT_EQ(sizeof(dunlin::expiry), 40u);
+    EXPECT_EQ(sizeof(dunlin::expiry), 32u);
 }
 
 } // namespace expiry_test

@@ -269,7 +269,7 @@ TEST(joined, is_small) {
     pair t;
     EXPECT_LE(t.join(t.a, one("x")).bytes() - 6, 5u) << "1 byte, and its bytes behind their length";
     EXPECT_LE(t.a.save().member("seen", "Vy").size(), 7u);
-    EXPECT_EQ(sizeof(dunlin::joined<late>), 40u);
+    EXPECT_EQ(sizeof(dunlin::joined<late>), 32u);
 }
 
 // ---- a program in which a member is narrower, and what is not even itself

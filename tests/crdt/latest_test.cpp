@@ -380,8 +380,8 @@ TEST(latest, is_small) {
     auto e = t.write(t.a, 1'700'000'000'000, "x");
     EXPECT_LE(e.bytes() - 6, 4u) << "no stamp of its own: the entry has it";
     EXPECT_LE(t.a.save().member("name", "Rs").size(), 13u);
-    EXPECT_LE(sizeof(dunlin::latest<std::int64_t>), 48u);
-    EXPECT_LE(sizeof(dunlin::latest<std::string>), 72u);
+    EXPECT_LE(sizeof(dunlin::latest<std::int64_t>), 32u);
+    EXPECT_LE(sizeof(dunlin::latest<std::string>), 56u);
     EXPECT_EQ(t.a.heap_bytes(), 0u);
 }
 } // namespace latest_test
