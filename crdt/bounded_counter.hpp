@@ -47,6 +47,7 @@ public:
 
         wide_int given() const;
         std::int64_t given_to(std::uint32_t slot) const;
+        void add_gift(std::uint32_t to, std::int64_t sum);
         wide_int pocket() const { return wide_int(pocketed) - spent - given(); }
     };
 
@@ -132,11 +133,14 @@ private:
         std::int64_t missed = 0;
         bool notified = false;
     };
+    static constexpr auto sum_max = std::numeric_limits<std::int64_t>::max();
     static constexpr std::uint32_t nobody = ~std::uint32_t(0);
     std::uint32_t self_ = nobody; // this node's writer, once known
     std::int64_t available_ = 0, total_ = 0, low_ = 0;
     body* body_ = nullptr;
 
+    /// Saturates: decoded numbers are not below zero, but the sum of invented ones could overflow.
+    static std::int64_t plus(std::int64_t a, std::int64_t b) { return saturated(wide_int(a) + b); }
     body& own_body() { return body_ ? *body_ : *(body_ = new body); }
     share const* find(std::uint32_t writer) const;
     share& make(dot at);

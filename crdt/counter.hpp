@@ -107,7 +107,12 @@ private:
         body* body_;
     };
 
-    template <class F> void each(F f) const;
+    template <class F> void each(F f) const {
+        if (many_)
+            for (auto& s : body_->slots) f(s);
+        else if (one_.at)
+            f(slot{one_.at, one_.epoch, one_.sum, 0, 0});
+    }
     slot find(std::uint32_t writer) const;
     void put(slot const& s);
     void own(std::uint32_t writer) { self_ = writer & nobody; }

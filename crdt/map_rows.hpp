@@ -4,7 +4,7 @@
 //   counted   it was live when it was last settled, and is counted in size_
 //   changed   changed in this turn: the child itself says whether it is live
 //
-// Private to map.cpp. A child stands behind its header in one block: [header][value].
+// Private to map_ops.hpp. A child stands behind its header in one block: [header][value].
 #pragma once
 #include "map.hpp"
 #include "type/struct.hpp"

@@ -1,11 +1,10 @@
-// length: one codec for each kind of value that a field can hold
 // Values: the contents of registers, the elements of sets and the keys of maps, as canonical bytes.
 //
 //   i  signed integer      codec i           u  unsigned integer   codec u
 //   b  bool                0 or 1            d  double             8 bytes, ordered; one NaN, 0x7FF8...
 //   s  string              any bytes         y  bytes              std::vector<std::uint8_t>, std::vector<std::byte>
-//   v  described struct    u n, n x {bytes name, bytes kind, value}, by name
-//   a  one of several      u 0: none | u number, kind, value: std::optional, std::variant
+//   v  described struct    its members by name (value_struct.hpp)
+//   a  one of several      std::optional, std::variant (value_alternative.hpp)
 //   y  own bytes           of a type that has `void encode(encoder&) const` and `void decode(decoder&)`
 //   y  list                std::vector of values (value_list.hpp)
 //
@@ -20,18 +19,13 @@
 #include "../error.hpp"
 #include "codec.hpp"
 #include <algorithm>
-#include <boost/describe/members.hpp>
 #include <boost/json/fwd.hpp>
-#include <boost/mp11/algorithm.hpp>
-#include <boost/mp11/list.hpp>
 #include <chrono>
 #include <concepts>
 #include <cstddef>
 #include <limits>
-#include <optional>
 #include <ratio>
 #include <string>
-#include <variant>
 #include <vector>
 
 namespace dunlin {
@@ -242,75 +236,6 @@ struct value_codec<T> {
     }
 };
 
-/// For optional and variant: a number above 0 says which alternative follows; 0 means that there is no value.
-template <class T> void put_alternative(encoder& out, std::uint64_t number, T const& x) {
-    encoder one;
-    value_codec<T>::put(one, x);
-    out.u(number);
-    out.u8(std::uint8_t(value_codec<T>::kind));
-    put_value(out, value_codec<T>::kind, one.view());
-}
-
-template <class T>
-    requires value<T>
-struct value_codec<std::optional<T>> {
-    static constexpr char kind = 'a';
-    using view = std::optional<T>;
-    static void put(encoder& out, std::optional<T> const& x) { x ? put_alternative(out, 1, *x) : out.u(0); }
-    static fit get(bytes_view b, std::optional<T>& x) {
-        x.reset();
-        decoder in(b);
-        auto number = in.u();
-        if (number == 0) return in.finished() ? fit::exact : fit::none;
-        auto k = char(in.u8());
-        auto bytes = cut_value(in, k);
-        if (!in.finished()) return fit::none;
-        if (number != 1 || k != value_codec<T>::kind) return fit::nearest;
-        return value_codec<T>::get(bytes, x.emplace());
-    }
-};
-
-/// Alternatives are numbered by position, from 1: add new ones at the end. If std::monostate is the first, it is 0: no
-/// value.
-template <class... T> struct value_codec<std::variant<T...>> {
-    using all = std::variant<T...>;
-    static constexpr char kind = 'a';
-    using view = all;
-    static constexpr std::uint64_t first = std::same_as<std::variant_alternative_t<0, all>, std::monostate> ? 0 : 1;
-    static_assert((std::same_as<T, std::monostate> + ... + 0) == (first == 0),
-                  "std::monostate is nothing: it stands first");
-
-    static void put(encoder& out, all const& x) {
-        std::visit(
-            [&]<class A>(A const& one) {
-                if constexpr (std::same_as<A, std::monostate>)
-                    out.u(0);
-                else
-                    put_alternative(out, first + x.index(), one);
-            },
-            x);
-    }
-    static fit get(bytes_view b, all& x) {
-        x = all();
-        decoder in(b);
-        auto number = in.u();
-        if (number == 0) return !in.finished() ? fit::none : first == 0 ? fit::exact : fit::nearest;
-        auto k = char(in.u8());
-        auto bytes = cut_value(in, k);
-        if (!in.finished()) return fit::none;
-        auto how = fit::nearest;
-        boost::mp11::mp_for_each<boost::mp11::mp_iota_c<sizeof...(T)>>([&](auto at) {
-            using one = std::variant_alternative_t<at, all>;
-            if constexpr (!std::same_as<one, std::monostate>) {
-                static_assert(value<one>, "an alternative of a variant in a register is no value");
-                if (number == first + at && k == value_codec<one>::kind)
-                    how = value_codec<one>::get(bytes, x.template emplace<at>());
-            }
-        });
-        return how;
-    }
-};
-
 /// If decode accepts bytes that encode would write differently, the bytes are kept as they came. So nodes do not
 /// differ, even if encode is not canonical, or decode accepts too much.
 template <has_own_bytes T> struct value_codec<T> {
@@ -333,58 +258,6 @@ private:
         encoder out;
         put(out, x);
         return out.take();
-    }
-};
-
-/// The members of a struct by name, each with its bytes as they are in the struct.
-using named_bytes = std::vector<std::pair<bytes_view, std::string>>;
-void put_members(encoder& out, named_bytes& members); // sorts them
-
-/// A described struct of values (BOOST_DESCRIBE_STRUCT). Members are identified by name, so new ones can be added.
-template <class T>
-    requires(boost::describe::has_describe_members<T>::value && !has_own_bytes<T>)
-struct value_codec<T> {
-    static constexpr char kind = 'v';
-    using view = T;
-    using members = boost::describe::describe_members<T, boost::describe::mod_public>;
-
-    static void put(encoder& out, T const& x) {
-        named_bytes by_name;
-        boost::mp11::mp_for_each<members>([&](auto m) {
-            using member = std::remove_cvref_t<decltype(x.*m.pointer)>;
-            static_assert(value<member>, "a struct in a register holds values only: integers, bool, double, strings, "
-                                         "bytes and described structs of these");
-            encoder one, all;
-            value_codec<member>::put(one, x.*m.pointer);
-            char k = value_codec<member>::kind;
-            all.bytes(m.name);
-            all.bytes({&k, 1});
-            put_value(all, k, one.view());
-            by_name.emplace_back(m.name, all.take());
-        });
-        put_members(out, by_name);
-    }
-    static fit get(bytes_view b, T& x) {
-        x = T();
-        decoder in(b);
-        std::size_t known = 0;
-        auto worst = fit::exact;
-        auto n = in.count(3);
-        for (std::uint64_t k = 0; k < n && in.ok(); ++k) {
-            auto name = in.bytes(), kinds = in.bytes();
-            if (kinds.size() != 1) return fit::none;
-            auto bytes = cut_value(in, kinds[0]);
-            boost::mp11::mp_for_each<members>([&](auto m) {
-                using member = std::remove_cvref_t<decltype(x.*m.pointer)>;
-                if (name != m.name || kinds[0] != value_codec<member>::kind) return;
-                ++known;
-                worst = std::max(worst, value_codec<member>::get(bytes, x.*m.pointer));
-            });
-        }
-        if (!in.finished()) return fit::none;
-        if (known != n) worst = std::max(worst, fit::part);
-        if (n != boost::mp11::mp_size<members>::value) worst = std::max(worst, fit::whole);
-        return std::min(worst, fit::nearest);
     }
 };
 
@@ -414,4 +287,6 @@ template <> struct value_codec<raw_value> {
 
 } // namespace dunlin
 
+#include "value_alternative.hpp"
 #include "value_list.hpp"
+#include "value_struct.hpp"

@@ -74,7 +74,7 @@ class register_body : public field {
     change change_ = change::none;
     bool has_beside_ = false;
     dot at_; // of the write that is shown; none: empty
-    union { // few registers keep something beside, so the pointer takes the place of the stamp
+    union {  // few registers keep something beside, so the pointer takes the place of the stamp
         std::uint64_t stamp_ = 0;
         kept_beside* beside_;
     };

@@ -1,10 +1,5 @@
-// length: every operation of the type, over members and undeclared fields
 #include "struct.hpp"
-#include "../bytes/value.hpp"
 #include "../expiry.hpp"
-#include "applying.hpp"
-#include <boost/json/value.hpp>
-#include <set>
 
 namespace dunlin {
 
@@ -32,11 +27,6 @@ struct_ops::struct_ops(std::string name, std::size_t size, void (*maker)(void*),
     if (ephemeral_members_) ephemerals_in_ = ephemerals_in::some;
 }
 
-struct_ops::member const* struct_ops::ephemeral_at(std::uint32_t id) const {
-    auto m = ephemeral_members_ ? find(id) : nullptr;
-    return m && m->type->ephemerals() != ephemerals_in::nothing ? m : nullptr;
-}
-
 struct_ops::member const* struct_ops::find(std::uint32_t id) const {
     auto it = std::lower_bound(members_.begin(), members_.end(), id, [](auto& m, auto i) { return m.id < i; });
     return it != members_.end() && it->id == id ? &*it : nullptr;
@@ -48,51 +38,10 @@ struct_ops::member const& struct_ops::at_offset(std::size_t offset) const {
     programmers_error("touched() was asked for a member that is not listed in DUNLIN_OBJECT");
 }
 
-undeclared_fields* struct_ops::unknown(void const* v, bool make) {
-    auto& h = head(v);
-    return h.up ? h.up->unknown(h, make) : nullptr;
-}
-
-namespace {
-void* at(void const* v, std::size_t offset) { return const_cast<char*>(static_cast<char const*>(v)) + offset; }
-} // namespace
-
 template <class F> void struct_ops::each(void const* v, F f) const {
     for (auto& m : members_) f(*m.type, at(v, m.offset));
     if (auto x = unknown(v))
         for (auto& i : *x) f(*i.type, i.value);
-}
-
-ephemeral_ops const* struct_ops::ephemeral_at(decoder& below, unsigned depth) const {
-    auto m = depth < depth_max ? ephemeral_at(below.u32()) : nullptr;
-    return m && below.ok() ? m->type->ephemeral_at(below, depth + 1) : nullptr;
-}
-
-bool struct_ops::is_ephemeral_alone() const {
-    return !members_.empty() &&
-           std::none_of(members_.begin(), members_.end(), [](auto& m) { return is_life(*m.type); });
-}
-
-bool struct_ops::holds_ephemeral(void const* v) const {
-    if (ephemeral_members_)
-        for (auto& m : members_)
-            if (m.type->ephemerals() != ephemerals_in::nothing && m.type->holds_ephemeral(at(v, m.offset))) return true;
-    return false;
-}
-
-void struct_ops::show(void* v, showing const& s) const {
-    if (auto m = ephemeral_at(s.below.u32())) m->type->show(at(v, m->offset), s);
-}
-
-void struct_ops::drop_ephemerals(void* v) const {
-    for (auto& m : members_)
-        if (m.type->ephemerals() != ephemerals_in::nothing) m.type->drop_ephemerals(at(v, m.offset));
-}
-
-void struct_ops::copy_ephemerals(void const* from, void* to) const {
-    for (auto& m : members_)
-        if (m.type->ephemerals() != ephemerals_in::nothing)
-            m.type->copy_ephemerals(at(from, m.offset), at(to, m.offset));
 }
 
 void struct_ops::attach(void* v, header& h, unsigned) const {
@@ -159,6 +108,25 @@ bool struct_ops::vacant(void const* v) const {
     return all;
 }
 
+namespace {
+/// Writes the id and the delta of a member. Returns false if there is nothing to write.
+inline bool flush_member(std::uint32_t id, type_ops const& type, void* x, delta_writer& f) {
+    auto before = f.out.size();
+    f.out.u32(id);
+    f.out.u8(0);
+    auto body = f.out.size(), here = f.path.size();
+    f.more = false;
+    if (type.ephemerals() != ephemerals_in::nothing) f.path.u32(id);
+    bool wrote = type.flush(x, f);
+    if (wrote)
+        f.out.patch(body - 1, f.out.size() - body);
+    else
+        f.out.resize(before);
+    f.path.resize(here);
+    return wrote;
+}
+} // namespace
+
 bool struct_ops::flush(void* v, delta_writer& f) const {
     auto& h = head(v);
     bool erased = h.dirty & header::erased;
@@ -174,26 +142,12 @@ bool struct_ops::flush(void* v, delta_writer& f) const {
     f.erased = below || erased;
     std::uint64_t said = 0;
     std::uint32_t left = 0; // members that the entry has no room for
-    auto one = [&](std::uint32_t id, type_ops const& type, void* x) {
-        auto before = f.out.size();
-        f.out.u32(id);
-        f.out.u8(0);
-        auto body = f.out.size(), here = f.path.size();
-        f.more = false;
-        if (type.ephemerals() != ephemerals_in::nothing) f.path.u32(id);
-        if (type.flush(x, f)) {
-            f.out.patch(body - 1, f.out.size() - body);
-            ++said;
-        } else
-            f.out.resize(before);
-        f.path.resize(here);
-    };
     auto from = f.out.size();
     auto x = erased || h.dirty & header::undeclared_left ? unknown(v) : nullptr;
     auto other = x ? x->begin() : std::vector<undeclared_fields::item>::const_iterator();
     auto one_unknown = [&](undeclared_fields::item const& i) {
         f.more = said && f.full();
-        if (!f.more) one(i.id, *i.type, i.value);
+        if (!f.more) said += flush_member(i.id, *i.type, i.value, f);
         if (f.more)
             left |= header::undeclared_left;
         else
@@ -203,12 +157,12 @@ bool struct_ops::flush(void* v, delta_writer& f) const {
         for (; x && other != x->end() && other->id < m.id; ++other) one_unknown(*other);
         if (!(h.dirty & header::bit(m.number))) continue;
         f.more = said && f.full();
-        if (!f.more) one(m.id, *m.type, at(v, m.offset));
+        if (!f.more) said += flush_member(m.id, *m.type, at(v, m.offset), f);
         if (f.more) left |= header::bit(m.number);
     }
     for (; x && other != x->end(); ++other) one_unknown(*other);
     if (x) x->tidy();
-    if (said && !erased) say_deadline(v, f, from, one);
+    if (said && !erased) say_deadline(v, f, from, said);
     f.erased = below;
     f.more = left;
     h.dirty = left;
@@ -221,7 +175,8 @@ bool struct_ops::flush(void* v, delta_writer& f) const {
 }
 
 /// After `from`, f.out contains members sorted by id. Inserts the deadline there, unless it is already among them.
-template <class One> void struct_ops::say_deadline(void* v, delta_writer& f, std::size_t from, One one) const {
+/// `said` counts the members that were written.
+void struct_ops::say_deadline(void* v, delta_writer& f, std::size_t from, std::uint64_t& said) const {
     if (!may_end_ && !unknown(v)) return;
     std::vector<std::pair<std::uint32_t, void*>> due; // usually one
     for (auto& m : members_)
@@ -245,7 +200,7 @@ template <class One> void struct_ops::say_deadline(void* v, delta_writer& f, std
         if (is_said) continue;
         static_cast<expiry*>(x)->say_again();
         auto end = f.out.size();
-        one(id, expiry::of(), x);
+        said += flush_member(id, expiry::of(), x, f);
         auto& b = f.out.buffer();
         std::rotate(b.begin() + std::ptrdiff_t(place), b.begin() + std::ptrdiff_t(end), b.end());
     }
@@ -369,125 +324,8 @@ void struct_ops::forget(void* v, version_vector const& stable, version_vector co
     if (auto x = unknown(v)) x->tidy();
 }
 
-void struct_ops::join(void* v, void const* other, join_context const& j) const {
-    for (auto& m : members_) m.type->join(at(v, m.offset), other ? at(other, m.offset) : nullptr, j);
-    auto theirs = other ? unknown(other) : nullptr;
-    if (theirs)
-        for (auto& t : *theirs) unknown(v, true)->make(t.id, *t.name, *t.type);
-    auto mine = unknown(v);
-    if (!mine) return;
-    for (auto& i : *mine) {
-        auto t = theirs ? theirs->find(i.id) : nullptr;
-        i.type->join(i.value, t ? t->value : nullptr, j);
-    }
-    mine->tidy();
-}
-
 void struct_ops::each_slot(void const* v, slot_set& s) const {
     each(v, [&](type_ops const& p, void* x) { p.each_slot(x, s); });
-}
-
-void struct_ops::encode(void const* v, state_writer& s) const {
-    auto start = s.out.size();
-    s.out.u8(0);
-    std::uint64_t n = 0;
-    auto one = [&](std::uint32_t id, type_ops const& type, void* x) {
-        if (!is_life(type) || (s.live_only() ? !type.live(x) : type.vacant(x))) return;
-        s.out.u32(id);
-        s.out.u8(0);
-        auto body = s.out.size();
-        type.encode(x, s);
-        s.out.patch(body - 1, s.out.size() - body);
-        ++n;
-    };
-    auto x = unknown(v);
-    auto other = x ? x->begin() : std::vector<undeclared_fields::item>::const_iterator();
-    for (auto& m : members_) {
-        for (; x && other != x->end() && other->id < m.id; ++other) one(other->id, *other->type, other->value);
-        one(m.id, *m.type, at(v, m.offset));
-    }
-    for (; x && other != x->end(); ++other) one(other->id, *other->type, other->value);
-    s.out.patch(start, n);
-}
-
-void struct_ops::decode(void* v, state_reader& l) const {
-    if (++l.depth > depth_max) return l.in.fail();
-    std::uint64_t least = 0;
-    for (auto n = l.in.count(5); n && l.in.ok(); --n) {
-        auto id = l.in.u32();
-        auto state = l.in.bytes();
-        if (!l.in.ok() || id < least) return l.in.fail();
-        least = std::uint64_t(id) + 1;
-        decoder in(state);
-        state_reader inner{in, l.slots, l.self, l.kinds, l.depth, l.is_copy};
-        auto m = find(id);
-        if (!m && l.is_copy) continue;
-        auto line = m || !l.kinds ? nullptr : l.kinds->find(name_, id);
-        auto type = m ? m->type : line ? line->type : nullptr;
-        auto value = m                          ? at(v, m->offset)
-                     : line && unknown(v, true) ? unknown(v)->make(id, line->name, *type)
-                                                : nullptr;
-        if (!value) return l.in.fail();
-        type->decode(value, inner);
-        if (!in.finished() || (type->vacant(value) && !l.is_copy)) return l.in.fail(); // an empty member is not written
-    }
-    --l.depth;
-}
-
-void struct_ops::to_json(void const* v, boost::json::value& out) const {
-    auto& o = out.emplace_object();
-    std::vector<member const*> declared;
-    for (auto& m : members_) declared.push_back(&m);
-    std::sort(declared.begin(), declared.end(), [](auto a, auto b) { return a->number < b->number; });
-    for (auto m : declared) m->type->to_json(at(v, m->offset), o[m->name]);
-    if (auto x = unknown(v))
-        for (auto& i : *x) {
-            if (!i.type->live(i.value)) continue;
-            auto name = json_name(*i.name);
-            if (o.contains(name)) name = json_name(*i.name + ":" + i.type->kind()); // two kinds are two fields
-            i.type->to_json(i.value, o[name]);
-        }
-}
-
-/// Names a field as to_json does: an undeclared one also by its kind if another field has the same name. `outer.inner`
-/// may be one name of the path, or two.
-void struct_ops::apply(applying& a) const {
-    // By name; filled when a name is that of no member.
-    std::map<std::string, std::pair<std::uint32_t, kind_registry::line const*>> undeclared;
-    auto list_undeclared = [&] {
-        std::map<std::string, int> named; // how many fields have this name
-        for (auto& m : members_) ++named[m.name];
-        auto each = [&](auto f) {
-            if (a.kinds)
-                a.kinds->each_field(name_, [&](std::uint32_t id, kind_registry::line const& l) {
-                    if (!find(id)) f(id, l);
-                });
-        };
-        each([&](auto, auto& l) { ++named[l.name]; });
-        each([&](auto id, auto& l) {
-            undeclared[named[l.name] == 1 ? l.name : l.name + ":" + l.type->kind()] = {id, &l};
-        });
-    };
-    for (std::string name; !a.at_end();) {
-        name += (name.empty() ? "" : ".") + bytes_of_name(a.next()).value_or("");
-        for (auto& m : members_) {
-            if (m.name != name) continue;
-            a.go_on([offset = m.offset](void* v) { return at(v, offset); });
-            return m.type->apply(a);
-        }
-        if (undeclared.empty()) list_undeclared();
-        auto it = undeclared.find(name);
-        if (it == undeclared.end()) continue;
-        auto [id, line] = it->second;
-        a.go_on([id = id, line = line](void* v) { return unknown(v, true)->make(id, line->name, *line->type); });
-        return line->type->apply(a);
-    }
-    std::set<std::string> all;
-    for (auto& m : members_) all.insert(m.name);
-    for (auto& [name, field] : undeclared) all.insert(name);
-    std::string text;
-    for (auto& name : all) text += (text.empty() ? "" : ", ") + json_name(name);
-    a.fail(json_name(name_) + " has no such field; it has: " + text);
 }
 
 std::size_t struct_ops::heap_bytes(void const* v) const {

@@ -8,6 +8,8 @@
 // become members of the outer one, called "outer.inner". Members that the program does not declare are in the owner's
 // undeclared fields, and take part in everything. Empty members are not encoded, so adding one to a program changes no
 // state.
+//
+// struct.cpp has turns, deltas and deadlines. See also struct_state.cpp, struct_json.cpp and struct_ephemerals.cpp.
 #pragma once
 #include "kind_registry.hpp"
 #include "type_ops.hpp"
@@ -103,10 +105,16 @@ private:
     member const* find(std::uint32_t id) const;
     template <class F> void each(void const* v, F f) const; // f(operations, value) over members and undeclared fields
     static header& head(void const* v) { return const_cast<header*>(static_cast<header const*>(v))[-1]; }
-    static undeclared_fields* unknown(void const* v, bool make = false);
+    static undeclared_fields* unknown(void const* v, bool make = false) {
+        auto& h = head(v);
+        return h.up ? h.up->unknown(h, make) : nullptr;
+    }
+    static void* at(void const* v, std::size_t offset) {
+        return const_cast<char*>(static_cast<char const*>(v)) + offset;
+    }
     static bool is_deadline(type_ops const& p);
     static bool is_life(type_ops const& p) { return p.ephemerals() != ephemerals_in::all; }
-    template <class One> void say_deadline(void* v, delta_writer& f, std::size_t from, One one) const;
+    void say_deadline(void* v, delta_writer& f, std::size_t from, std::uint64_t& said) const;
 };
 
 } // namespace dunlin

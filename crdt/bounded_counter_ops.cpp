@@ -1,0 +1,263 @@
+// How a bounded counter is replicated: its deltas and states, their join, and the folding of closed runs.
+#include "bounded_counter.hpp"
+#include "type/applying.hpp"
+#include <boost/json/value.hpp>
+#include <map>
+#include <new>
+
+namespace dunlin {
+
+class bounded_counter_ops final : public type_ops {
+    using share = bounded_counter::share;
+    // Parts of a delta.
+    static constexpr unsigned deposits = 1, spends = 2, pockets = 4, wants = 8, gifts = 16, all_parts = 31;
+
+    static bounded_counter& at(void* v) { return *static_cast<bounded_counter*>(v); }
+    static bounded_counter const& at(void const* v) { return *static_cast<bounded_counter const*>(v); }
+    static bool is_sum(std::uint64_t n) { return n <= std::uint64_t(bounded_counter::sum_max); }
+
+public:
+    bounded_counter_ops() : type_ops("B", sizeof(bounded_counter)) {}
+
+    void make(void* v) const override { new (v) bounded_counter; }
+    void destroy(void* v) const override { at(v).~bounded_counter(); }
+    void attach(void* v, header& h, unsigned member) const override { at(v).attach(h, member); }
+
+    bool live(void const* v) const override { return at(v).total_ != 0; }
+    bool vacant(void const* v) const override {
+        auto& b = at(v);
+        return !b.body_ || (b.body_->shares.empty() && is_quiet(b.body_->turn));
+    }
+    bool may_erase(void const* v) const override { return at(v).total_ == at(v).available_; }
+
+    bool flush(void* v, delta_writer& f) const override {
+        auto& b = at(v);
+        b.self_ = f.self();
+        if (!b.body_ || is_quiet(b.body_->turn)) {
+            b.settle_turn();
+            return false;
+        }
+        auto& turn = b.body_->turn;
+        auto& mine = b.make(f.at);
+        mine.at = f.at;
+        unsigned said = (turn.deposited ? deposits : 0) | (turn.spent ? spends : 0) | (turn.pocketed ? pockets : 0) |
+                        (turn.wanted ? wants : 0) | (turn.gifts.empty() ? 0 : gifts);
+        f.out.u(said);
+        auto sum = [&](unsigned which, std::int64_t& all, std::int64_t n) {
+            all = std::max<std::int64_t>(
+                0, bounded_counter::plus(all, n)); // below 0 only if somebody has invented our share
+            if (said & which) f.out.u(std::uint64_t(all));
+        };
+        sum(deposits, mine.deposited, turn.deposited);
+        sum(spends, mine.spent, turn.spent);
+        sum(pockets, mine.pocketed, turn.pocketed);
+        sum(wants, mine.wanted, turn.wanted);
+        if (said & gifts) f.out.u(turn.gifts.size());
+        for (auto& g : turn.gifts) {
+            mine.add_gift(g.to, g.sum);
+            f.out.u(f.table.index(g.to));
+            f.out.u(std::uint64_t(mine.given_to(g.to)));
+        }
+        b.settle_turn();
+        return true;
+    }
+    std::size_t weigh(void const* v) const override {
+        return 64 + (at(v).body_ ? 32 * at(v).body_->turn.gifts.size() : 0);
+    }
+    void rollback(void* v) const override {
+        auto& b = at(v);
+        if (b.body_) b.body_->held = std::max<std::int64_t>(0, b.body_->held - b.body_->held_in_turn);
+        b.settle_turn();
+    }
+    void erase(void* v) const override {
+        auto& b = at(v);
+        if (!b.available_) return b.report();
+        b.touch();
+        b.own_body().turn.spent += b.available_;
+        b.total_ = saturated(wide_int(b.total_) - b.available_);
+        b.available_ = 0;
+    }
+    void collect(void const*, removal&) const override {}
+
+    void check(delta_validator& c) const override {
+        auto said = c.in.u();
+        if (said == 0 || said > all_parts) return c.in.fail();
+        for (unsigned which = deposits; which <= wants; which *= 2)
+            if (said & which && !is_sum(c.in.u())) return c.in.fail();
+        if (!(said & gifts)) return;
+        auto n = c.in.u();
+        if (n == 0 || n >= c.writers) return c.in.fail(); // no gift to the author
+        for (; n && c.in.ok(); --n) {
+            auto index = c.in.u(), sum = c.in.u();
+            if (index == 0 || index >= c.writers || sum == 0 || !is_sum(sum)) c.in.fail();
+        }
+    }
+    void join_delta(void* v, delta_reader& a) const override {
+        auto& b = at(v);
+        auto& s = b.make(a.at);
+        s.at = a.at;
+        auto said = a.in.u();
+        if (said & deposits) s.deposited = std::int64_t(a.in.u());
+        if (said & spends) s.spent = std::int64_t(a.in.u());
+        if (said & pockets) s.pocketed = std::int64_t(a.in.u());
+        if (said & wants) s.wanted = std::int64_t(a.in.u());
+        for (auto n = said & gifts ? a.in.u() : 0; n; --n) {
+            auto to = a.slots[a.in.u()];
+            auto sum = std::int64_t(a.in.u());
+            if (to == a.at.slot()) continue; // a table may name its author twice, but no writer gives to itself
+            s.add_gift(to, sum - s.given_to(to));
+        }
+        b.self_ = a.self;
+        b.recount();
+    }
+    void drop(void*, removal const&) const override {}
+    void join(void* v, void const* other, join_context const& j) const override {
+        if (!other) return;
+        for (auto& s : at(other).shares()) at(v).put(s);
+        at(v).self_ = j.self;
+        at(v).recount();
+    }
+
+    /// The closed runs of one node become one share. Now it is known what they have spent, so the rest goes to the
+    /// reserve.
+    void fold(void* v, folded_runs const& d) const override {
+        auto& b = at(v);
+        auto ended = [&](share const& s) { return d.runs.has(s.at.slot()); };
+        if (std::none_of(b.shares().begin(), b.shares().end(), ended)) return;
+        auto last = last_named(v, d);
+        auto old = std::exchange(b.body_->shares, {});
+        std::sort(old.begin(), old.end(),
+                  [&](auto& x, auto& y) { return d.table.id(x.at.slot()) < d.table.id(y.at.slot()); });
+        share* sum = nullptr;
+        std::vector<share> all;
+        all.reserve(old.size());
+        for (auto& s : old) {
+            auto node = d.table.id(s.at.slot()).node;
+            bool joins = ended(s) && sum && d.table.id(sum->at.slot()).node == node &&
+                         bounded_counter::sum_max - sum->deposited >= s.deposited;
+            if (!joins)
+                sum = &all.emplace_back(share{s.at, s.deposited, s.spent, s.pocketed, s.wanted, {}});
+            else {
+                sum->deposited += s.deposited;
+                sum->spent = bounded_counter::plus(sum->spent, s.spent);
+            }
+            for (auto& g : s.gifts)
+                if (!ended(s) || d.table.id(g.to).node != node)
+                    sum->add_gift(ended(s) && d.runs.has(g.to) ? last[d.table.id(g.to).node] : g.to, g.sum);
+            if (!ended(s)) {
+                sum = nullptr;
+                continue;
+            }
+            sum->at = dot(s.at.slot(), dot::number_max);
+            sum->wanted = 0;
+            sum->pocketed = saturated(wide_int(sum->spent) + sum->given());
+        }
+        for (auto& s : all) b.put(s);
+        b.recount();
+    }
+
+    void each_slot(void const* v, slot_set& all) const override {
+        for (auto& s : at(v).shares()) {
+            all.add(s.at.slot());
+            for (auto& g : s.gifts) all.add(g.to);
+        }
+    }
+    void encode(void const* v, state_writer& s) const override {
+        std::vector<std::pair<std::uint32_t, share const*>> sorted;
+        for (auto& x : at(v).shares()) sorted.emplace_back(s.index(x.at.slot()), &x);
+        std::sort(sorted.begin(), sorted.end());
+        s.out.u(sorted.size());
+        for (auto& [index, x] : sorted) {
+            if (s.live_only())
+                s.name(x->at.slot());
+            else
+                s.out.u(index);
+            s.out.u(x->at.number());
+            for (auto n : {x->deposited, x->spent, x->pocketed, x->wanted}) s.out.u(std::uint64_t(n));
+            encode_gifts(x->gifts, s);
+        }
+    }
+    void decode(void* v, state_reader& l) const override {
+        auto& b = at(v);
+        std::uint64_t after = 0;
+        for (auto n = l.in.count(7); n && l.in.ok(); --n) {
+            auto index = l.in.u(), number = l.in.u();
+            if (index >= l.slots.size() || index < after || !number || number > dot::number_max) return l.in.fail();
+            after = index + 1;
+            share s;
+            s.at = dot(l.slots[index], number);
+            for (auto sum : {&s.deposited, &s.spent, &s.pocketed, &s.wanted}) {
+                auto all = l.in.u();
+                if (!is_sum(all)) return l.in.fail();
+                *sum = std::int64_t(all);
+            }
+            std::uint64_t next = 0;
+            for (auto m = l.in.count(2); m && l.in.ok(); --m) {
+                auto to = l.in.u(), sum = l.in.u();
+                if (to >= l.slots.size() || to < next || to == index || sum == 0 || !is_sum(sum)) return l.in.fail();
+                next = to + 1;
+                s.add_gift(l.slots[to], std::int64_t(sum));
+            }
+            b.put(s);
+        }
+        b.self_ = l.self;
+        b.recount();
+    }
+
+    void to_json(void const* v, boost::json::value& out) const override { out = at(v).value(); }
+    void apply(applying& a) const override {
+        bool is_spend = a.choose("a bounded counter", {"deposit", "spend"});
+        auto n = a.integer();
+        if (n < 0) a.fail(std::to_string(n) + " is negative: use " + (is_spend ? "deposit" : "spend"));
+        auto& x = at(a.reach());
+        if (!is_spend) return x.deposit(n);
+        if (x.try_spend(n)) return;
+        auto text = "the counter is " + std::to_string(x.value()) + ", and this node can spend " +
+                    std::to_string(x.available()) + " of it, not " + std::to_string(n);
+        throw boost::system::system_error(crdt_errc::too_few_rights, text);
+    }
+    std::size_t heap_bytes(void const* v) const override {
+        auto body = at(v).body_;
+        if (!body) return 0;
+        auto bytes = sizeof(*body) + 32 + body->shares.capacity() * sizeof(share);
+        for (auto& s : body->shares) bytes += s.gifts.capacity() * sizeof(bounded_counter::gift);
+        return bytes;
+    }
+
+private:
+    /// For each node, the last closed run that anything here names.
+    std::map<node_id, std::uint32_t> last_named(void const* v, folded_runs const& d) const {
+        std::map<node_id, std::uint32_t> last;
+        slot_set named;
+        each_slot(v, named);
+        named.each([&](std::uint32_t slot) {
+            if (!d.runs.has(slot)) return;
+            auto& s = last.try_emplace(d.table.id(slot).node, slot).first->second;
+            if (d.table.id(s) < d.table.id(slot)) s = slot;
+        });
+        return last;
+    }
+    static bool is_quiet(share const& turn) {
+        return !turn.deposited && !turn.spent && !turn.pocketed && !turn.wanted && turn.gifts.empty();
+    }
+    static void encode_gifts(std::vector<bounded_counter::gift> const& all, state_writer& s) {
+        std::vector<std::pair<std::uint32_t, bounded_counter::gift>> sorted;
+        for (auto& g : all) sorted.emplace_back(s.index(g.to), g);
+        std::sort(sorted.begin(), sorted.end(), [](auto& x, auto& y) { return x.first < y.first; });
+        s.out.u(sorted.size());
+        for (auto& [index, g] : sorted) {
+            if (s.live_only())
+                s.name(g.to);
+            else
+                s.out.u(index);
+            s.out.u(std::uint64_t(g.sum));
+        }
+    }
+};
+
+type_ops const& bounded_counter::of() {
+    static bounded_counter_ops const one;
+    return one;
+}
+
+} // namespace dunlin

@@ -1,0 +1,293 @@
+// How a counter is replicated: its deltas and states, their join, and the folding of closed runs.
+#include "counter.hpp"
+#include "type/applying.hpp"
+#include <boost/json/value.hpp>
+#include <new>
+
+namespace dunlin {
+
+class counter_ops final : public type_ops {
+    static counter& at(void* v) { return *static_cast<counter*>(v); }
+    static counter const& at(void const* v) { return *static_cast<counter const*>(v); }
+
+public:
+    counter_ops() : type_ops("C", sizeof(counter)) {}
+
+    void make(void* v) const override { new (v) counter; }
+    void destroy(void* v) const override { at(v).~counter(); }
+    void attach(void* v, header& h, unsigned member) const override { at(v).attach(h, member); }
+
+    bool live(void const* v) const override {
+        bool any = at(v).pending() != 0;
+        if (!at(v).erased_) at(v).each([&](counter::slot const& s) { any |= !s.cancelled(); });
+        return any;
+    }
+    bool vacant(void const* v) const override {
+        bool any = at(v).total_ != 0;
+        at(v).each([&](counter::slot const&) { any = true; });
+        return !any;
+    }
+
+    bool flush(void* v, delta_writer& f) const override {
+        auto& c = at(v);
+        auto added = c.pending();
+        std::vector<counter::slot> cancelled;
+        if (c.erased_)
+            c.each([&](counter::slot const& s) {
+                if (!s.cancelled() && (!added || s.at.slot() != f.self())) cancelled.push_back(s);
+            });
+        c.own(f.self());
+        if (!added && cancelled.empty()) {
+            c.settle_turn();
+            return false;
+        }
+        auto mine = c.find(f.self());
+        bool fresh = added && (!mine.at || mine.cancelled() || c.erased_);
+        f.out.u(cancelled.size() * 4 + fresh * 2 + (added != 0));
+        if (added) {
+            mine = fresh ? counter::slot{f.at, f.at.number(), std::int64_t(added), 0, 0} : mine;
+            if (!fresh) {
+                mine.at = f.at;
+                mine.sum = std::int64_t(mine.sum + added);
+            }
+            f.out.i(mine.sum);
+            c.put(mine);
+        }
+        for (auto& s : cancelled) {
+            f.out.u(f.table.index(s.at.slot()));
+            f.out.u(s.at.number());
+            f.out.u(s.at.number() - s.epoch);
+            f.out.i(s.sum);
+            s.base_number = s.at.number();
+            s.base_sum = s.sum;
+            c.put(s);
+        }
+        c.settle_turn();
+        return true;
+    }
+    std::size_t weigh(void const* v) const override {
+        std::size_t bytes = 48;
+        if (at(v).erased_) at(v).each([&](counter::slot const&) { bytes += 48; });
+        return bytes;
+    }
+    void rollback(void* v) const override { at(v).settle_turn(); }
+    void erase(void* v) const override { at(v).reset(); }
+    void collect(void const*, removal&) const override {}
+
+    void check(delta_validator& c) const override {
+        auto head = c.in.u();
+        if ((head & 3) == 2 || head == 0 || head / 4 > c.writers) return c.in.fail();
+        if (head & 1) c.in.i();
+        for (auto n = head / 4; n && c.in.ok(); --n) {
+            auto index = c.in.u(), number = c.in.u(), age = c.in.u();
+            c.in.i();
+            if (!c.may_name(index, number) || age >= number) c.in.fail();
+        }
+    }
+    void join_delta(void* v, delta_reader& a) const override {
+        auto& c = at(v);
+        auto head = a.in.u();
+        auto const before = c.find(a.at.slot());
+        bool const had_many = c.many_;
+        if (head & 1) {
+            auto mine = before;
+            bool lied = mine.at.number() >= a.at.number(); // somebody named an entry that did not exist yet
+            if ((head & 2) || !mine.at || lied) mine = {a.at, a.at.number(), 0, 0, 0};
+            mine.at = a.at;
+            mine.sum = a.in.i();
+            c.put(mine);
+        }
+        for (auto n = head / 4; n; --n) {
+            counter::slot s;
+            s.at = a.pair();
+            s.epoch = s.at.number() - a.in.u();
+            s.sum = a.in.i();
+            s.base_number = s.at.number();
+            s.base_sum = s.sum;
+            a.table ? cancel(c, s, *a.table) : raise_in(c, s);
+        }
+        c.own(a.self);
+        bool one_changed = head < 4 && had_many;
+        one_changed ? c.recount(before, c.find(a.at.slot())) : c.recount();
+    }
+    void drop(void*, removal const&) const override {}
+    void join(void* v, void const* other, join_context const& j) const override {
+        if (!other) return;
+        at(other).each([&](counter::slot const& s) { raise_in(at(v), s); });
+        at(v).own(j.self);
+        at(v).recount();
+    }
+
+    /// Adds the runs in their order, as long as the sum is far from the ends of 64 bits. So the result is the same,
+    /// however many steps it takes.
+    void fold(void* v, folded_runs const& d) const override {
+        auto& c = at(v);
+        std::vector<counter::slot> ended;
+        c.each([&](counter::slot const& s) {
+            if (d.runs.has(s.at.slot())) ended.push_back(s);
+        });
+        if (ended.size() < 2) return;
+        auto id = [&](counter::slot const& s) -> auto& { return d.table.id(s.at.slot()); };
+        std::sort(ended.begin(), ended.end(), [&](auto& x, auto& y) { return id(x) < id(y); });
+        c.own_body();
+        for (std::size_t first = 0, next; first < ended.size(); first = next) {
+            auto sum = ended[first];
+            for (next = first + 1; next < ended.size() && id(ended[next]).node == id(sum).node; ++next)
+                if (!add_run(sum, ended[next])) break;
+            if (next - first > 1) replace(c, {ended.data() + first, next - first}, sum);
+            while (next < ended.size() && id(ended[next]).node == id(sum).node) ++next;
+        }
+        c.recount();
+        make_small(c);
+    }
+
+    void each_slot(void const* v, slot_set& s) const override {
+        at(v).each([&](counter::slot const& x) { s.add(x.at.slot()); });
+    }
+    void encode(void const* v, state_writer& s) const override {
+        std::vector<std::pair<std::uint32_t, counter::slot>> sorted;
+        at(v).each([&](counter::slot const& x) {
+            if (!s.live_only() || !x.cancelled()) sorted.emplace_back(s.index(x.at.slot()), x);
+        });
+        std::sort(sorted.begin(), sorted.end(), [](auto& x, auto& y) { return x.first < y.first; });
+        s.out.u(sorted.size());
+        for (auto& [index, x] : sorted) {
+            if (s.live_only()) {
+                s.name(x.at.slot());
+                s.out.u(x.at.number());
+                s.out.i(std::int64_t(std::uint64_t(x.sum) - std::uint64_t(x.base_sum)));
+                continue;
+            }
+            bool based = x.base_number;
+            s.out.u(std::uint64_t(index) * 2 + based);
+            s.out.u(x.at.number());
+            s.out.u(x.at.number() - x.epoch);
+            s.out.i(x.sum);
+            if (based) {
+                s.out.u(x.at.number() - x.base_number);
+                s.out.i(x.base_sum);
+            }
+        }
+    }
+    void decode(void* v, state_reader& l) const override {
+        auto& c = at(v);
+        std::uint64_t after = 0;
+        for (auto n = l.in.count(4); n && l.in.ok(); --n) {
+            auto head = l.in.u();
+            auto number = l.in.u(), age = l.in.u();
+            counter::slot s;
+            s.sum = l.in.i();
+            if (head / 2 >= l.slots.size() || head / 2 < after || !number || number > dot::number_max || age >= number)
+                return l.in.fail();
+            after = head / 2 + 1;
+            s.at = dot(l.slots[head / 2], number);
+            s.epoch = number - age;
+            if (head & 1) {
+                auto behind = l.in.u();
+                s.base_sum = l.in.i();
+                if (behind >= number) return l.in.fail();
+                s.base_number = number - behind;
+            }
+            c.put(s);
+        }
+        c.own(l.self);
+        c.recount();
+    }
+
+    void to_json(void const* v, boost::json::value& out) const override { out = at(v).value(); }
+    void apply(applying& a) const override {
+        if (a.choose("a counter", {"add", "reset"}) == 0) {
+            auto n = a.integer();
+            at(a.reach()) += n;
+        } else {
+            a.no_argument();
+            at(a.reach()).reset();
+        }
+    }
+    std::size_t heap_bytes(void const* v) const override {
+        return at(v).many_ ? sizeof(counter::body) + at(v).body_->slots.capacity() * sizeof(counter::slot) + 32 : 0;
+    }
+
+private:
+    /// The number of a folded slot, which has the sum of all runs of its node up to its own. Its base has the same
+    /// number if all of it is cancelled, and one less if only a part is.
+    static constexpr std::uint64_t folded_number = dot::number_max;
+    static bool is_folded(counter::slot const& s) { return s.at.number() == folded_number; }
+
+    /// Adds the run s to `all`. Returns false if the result might not fit.
+    static bool add_run(counter::slot& all, counter::slot const& s) {
+        wide_int sum = wide_int(all.sum) + s.sum, base = wide_int(all.base_sum) + s.base_sum;
+        auto fits = [](wide_int n) { return n < counter::near_max && n > -counter::near_max; };
+        if (!fits(sum) || !fits(base)) return false;
+        bool cancelled = all.cancelled() && s.cancelled(), based = all.base_number || s.base_number;
+        all.at = dot(s.at.slot(), folded_number);
+        all.epoch = folded_number;
+        all.sum = std::int64_t(sum);
+        all.base_sum = std::int64_t(base);
+        all.base_number = cancelled ? folded_number : based ? folded_number - 1 : 0;
+        return true;
+    }
+    static void replace(counter& c, std::span<counter::slot const> runs, counter::slot const& sum) {
+        std::erase_if(c.body_->slots, [&](auto& x) {
+            return std::any_of(runs.begin(), runs.end(), [&](auto& s) { return s.at.slot() == x.at.slot(); });
+        });
+        c.put(sum);
+    }
+    /// Stores a single slot without a base inline again.
+    static void make_small(counter& c) {
+        auto& all = c.body_->slots;
+        all.shrink_to_fit();
+        if (all.size() > 1 || all[0].base_number || c.wide_) return;
+        counter::single one{all[0].at, all[0].epoch, all[0].sum};
+        delete c.body_;
+        c.many_ = 0;
+        c.one_ = one;
+    }
+    /// Cancels what a reset has seen of one run or, if s is folded, of a node's runs up to that one. If the run is
+    /// folded here, but not in s, the author of the reset had not heard of the folding. It had seen all of these runs
+    /// whole, and those that it does not name were cancelled before.
+    static void cancel(counter& c, counter::slot const& s, writers const& table) {
+        auto here = c.find(s.at.slot());
+        if (here.at && !is_folded(here) && !is_folded(s)) return raise_in(c, s);
+        auto& named = table.id(s.at.slot());
+        bool any = false;
+        c.own_body();
+        for (auto& x : c.body_->slots) {
+            auto& id = table.id(x.at.slot());
+            bool covers = is_folded(x) ? id.run >= named.run || is_folded(s) : is_folded(s) && id.run <= named.run;
+            if (id.node != named.node || !covers) continue;
+            x.base_number = x.at.number();
+            x.base_sum = x.sum;
+            any = true;
+        }
+        if (!any) raise_in(c, s);
+    }
+    /// The join of two slots of one writer.
+    static void raise(counter::slot& mine, counter::slot const& theirs) {
+        if (mine.epoch != theirs.epoch) {
+            if (mine.epoch < theirs.epoch) mine = theirs;
+            return;
+        }
+        if (theirs.at.number() > mine.at.number()) {
+            mine.at = theirs.at;
+            mine.sum = theirs.sum;
+        }
+        if (theirs.base_number > mine.base_number) {
+            mine.base_number = theirs.base_number;
+            mine.base_sum = theirs.base_sum;
+        }
+    }
+    static void raise_in(counter& c, counter::slot const& s) {
+        auto mine = c.find(s.at.slot());
+        if (!mine.at) return c.put(s);
+        raise(mine, s);
+        c.put(mine);
+    }
+};
+
+type_ops const& counter::of() {
+    static counter_ops const one;
+    return one;
+}
+
+} // namespace dunlin

@@ -1,0 +1,85 @@
+// States of a map. map.hpp has their grammar.
+#include "map_ops.hpp"
+
+namespace dunlin {
+
+void map_ops::join(void* v, void const* other, join_context const& j) const {
+    auto& x = at(v);
+    auto theirs = other ? at(other).rows_.get() : nullptr;
+    auto in_theirs = [&](bytes_view key) -> void const* {
+        auto q = theirs ? theirs->table_.find(key) : row_none;
+        return q == row_none ? nullptr : theirs->value(q);
+    };
+    if (x.rows_)
+        for (auto p = x.rows_->table_.size(); p--;) {
+            child_.join(x.rows_->value(p), in_theirs(x.rows_->table_[p].key.view()), j);
+            if (x.rows_->resettle(p)) x.rows_->erase(p);
+        }
+    if (theirs)
+        for (std::uint32_t q = 0; q < theirs->table_.size(); ++q) {
+            auto key = theirs->table_[q].key.view();
+            auto& r = rows_of(x);
+            if (r.table_.find(key) != row_none) continue;
+            auto p = r.make(key);
+            child_.join(r.value(p), theirs->value(q), j);
+            if (r.resettle(p)) r.erase(p);
+        }
+    settle_empty(x);
+}
+
+void map_ops::fold(void* v, folded_runs const& d) const {
+    if (auto r = at(v).rows_.get())
+        for (std::uint32_t p = 0; p < r->table_.size(); ++p) child_.fold(r->value(p), d);
+}
+
+void map_ops::forget(void* v, version_vector const& stable, version_vector const& settled) const {
+    auto& x = at(v);
+    if (!x.rows_ || (!may_forget() && x.rows_->unknown_.empty())) return;
+    for (auto p = x.rows_->table_.size(); p--;) {
+        child_.forget(x.rows_->value(p), stable, settled);
+        if (x.rows_->resettle(p)) x.rows_->erase(p);
+    }
+    settle_empty(x);
+}
+
+void map_ops::each_slot(void const* v, slot_set& s) const {
+    if (auto r = at(v).rows_.get())
+        for (std::uint32_t p = 0; p < r->table_.size(); ++p) child_.each_slot(r->value(p), s);
+}
+
+void map_ops::encode(void const* v, state_writer& s) const {
+    auto r = at(v).rows_.get();
+    auto start = s.out.size();
+    s.out.u8(0);
+    std::uint64_t n = 0;
+    if (r)
+        for (auto p : r->table_.sorted()) {
+            if (s.live_only() ? !child_.live(r->value(p)) : child_.vacant(r->value(p)) || (s.is_copy && !r->shows(p)))
+                continue;
+            put_value(s.out, key_, r->table_[p].key.view());
+            child_.encode(r->value(p), s);
+            ++n;
+        }
+    s.out.patch(start, n);
+}
+
+void map_ops::decode(void* v, state_reader& l) const {
+    auto& x = at(v);
+    auto n = l.in.count(2);
+    if (n == 0) return;
+    if (++l.depth > depth_max || ephemerals() == ephemerals_in::all) return l.in.fail();
+    auto& r = rows_of(x);
+    std::string last;
+    for (std::uint64_t k = 0; k < n && l.in.ok(); ++k) {
+        auto key = cut_value(l.in, key_);
+        if (!l.in.ok() || !check_value(key_, key) || (k && key <= last)) return l.in.fail();
+        last.assign(key);
+        auto p = r.make(key);
+        child_.decode(r.value(p), l);
+        if (r.resettle(p)) l.is_copy ? r.erase(p) : l.in.fail();
+    }
+    --l.depth;
+    settle_empty(x);
+}
+
+} // namespace dunlin

@@ -1,0 +1,147 @@
+// The operations (type_ops.hpp) of a register. Private to these files:
+//
+//   register_ops.cpp    deltas and states, and which of the writes are kept and shown
+//   register_json.cpp   the register as JSON, and operations that come as JSON
+#pragma once
+#include "register.hpp"
+
+namespace dunlin {
+
+class register_ops final : public type_ops {
+    using body = register_body;
+    using change = body::change;
+    value_access access_;
+    register_view view_;
+
+    bool stamped() const { return view_ == register_view::latest || view_ == register_view::presence; }
+
+    static body& at(void* v) { return *static_cast<body*>(v); }
+    static body const& at(void const* v) { return *static_cast<body const*>(v); }
+
+    static bool says(body const& x) { return x.change_ == change::written || x.change_ == change::added; }
+    static bool settle(body& x, bool said) {
+        x.change_ = change::none;
+        x.settle();
+        return said;
+    }
+    std::string bytes(void const* v) const {
+        if (auto b = at(v).beside(); b && b->near && at(v).change_ == change::none) return b->exact;
+        encoder out;
+        access_.put(v, out);
+        return out.take();
+    }
+    /// Frees `beside()` if nothing in it is needed.
+    static void tidy(body& x) {
+        if (x.beside() && x.beside()->losers.empty() && !x.beside()->near) x.drop_beside();
+    }
+    void show(void* v, dot d, std::uint64_t stamp, bytes_view value) const {
+        auto& x = at(v);
+        x.at_ = d;
+        x.shown_stamp() = stamp;
+        bool near = access_.get(v, value) != fit::exact;
+        if (near) x.make_beside().exact.assign(value);
+        if (x.beside()) x.beside()->near = near;
+        if (x.beside() && !near) x.beside()->exact.clear();
+    }
+    void show_nothing(void* v) const {
+        auto& x = at(v);
+        x.at_ = dot();
+        x.shown_stamp() = 0;
+        if (x.beside()) {
+            x.beside()->near = false;
+            x.beside()->exact.clear();
+        }
+        access_.get(v, nothing());
+    }
+    bytes_view nothing() const {
+        switch (access_.kind) {
+        case 'i':
+            return "\x80";
+        case 'u':
+        case 'b':
+            return bytes_view("\0", 1);
+        case 'd':
+            return bytes_view("\x80\0\0\0\0\0\0\0", 8);
+        case 'v':
+        case 'a':
+            return bytes_view("\0", 1);
+        default:
+            return {};
+        }
+    }
+
+public:
+    register_ops(value_access const& a, register_view view)
+        : type_ops(std::string{char(view), a.kind}, a.size), access_(a), view_(view) {}
+
+    void make(void* v) const override { access_.make(v); }
+    void destroy(void* v) const override { access_.destroy(v); }
+    void attach(void* v, header& h, unsigned member) const override { at(v).attach(h, member); }
+    bool live(void const* v) const override {
+        auto& x = at(v);
+        return x.change_ == change::none ? bool(x.at_) : says(x);
+    }
+    bool vacant(void const* v) const override { return !at(v).at_ && !says(at(v)); }
+    bool may_end() const override { return view_ == register_view::expiry || view_ == register_view::presence; }
+    std::int64_t deadline_ms(void const* v, deadline_setters* set_by) const override;
+    bool shows(void const* v, std::int64_t now_ms) const override;
+
+    bool flush(void* v, delta_writer& f) const override;
+    std::size_t weigh(void const* v) const override;
+    void rollback(void* v) const override { settle(at(v), false); }
+    void erase(void* v) const override { access_.reset(v); }
+    void collect(void const* v, removal& r) const override;
+
+    void check(delta_validator& c) const override;
+    void join_delta(void* v, delta_reader& a) const override;
+    void drop(void* v, removal const& r) const override;
+    void join(void* v, void const* other, join_context const& j) const override;
+
+    void each_slot(void const* v, slot_set& s) const override;
+    void encode(void const* v, state_writer& s) const override;
+    void decode(void* v, state_reader& l) const override;
+
+    void to_json(void const* v, boost::json::value& out) const override;
+    void apply(applying& a) const override;
+    std::size_t heap_bytes(void const* v) const override;
+
+private:
+    class old_value;
+    void write(void* v, bytes_view value) const;
+    std::string argument(applying const& a) const;
+    bool exceeds(void const* v, bytes_view value) const;
+    void apply_to_expiry(applying& a) const;
+    /// True if values are encoded with their length. So are those of later kinds.
+    bool has_length() const {
+        auto k = access_.kind;
+        return k != 'i' && k != 'u' && k != 'b' && k != 'd';
+    }
+    std::vector<body::write> not_held(body& x, std::uint32_t self) const;
+    static std::int64_t lease_ms(body const& x, deadline_setters* set_by);
+    void all_to_json(void const* v, boost::json::array& out) const;
+    void put_own(void const* v, encoder& out) const {
+        if (!has_length()) return access_.put(v, out);
+        out.bytes(bytes(v));
+    }
+    bool check_bytes(bytes_view value) const;
+    /// True if the register holds this write, or a later one of the same writer.
+    static bool later_held(body const& x, dot d) {
+        auto as_late = [&](dot mine) { return mine.slot() == d.slot() && mine.number() >= d.number(); };
+        if (as_late(x.at_)) return true;
+        if (x.beside())
+            for (auto& l : x.beside()->losers)
+                if (as_late(l.at)) return true;
+        return false;
+    }
+    /// The write with the greatest (stamp, bytes) is shown; in a minimum, the one with the least bytes.
+    bool beats(std::uint64_t stamp, bytes_view value, std::uint64_t shown_stamp, bytes_view shown) const {
+        if (view_ == register_view::minimum) return value < shown;
+        return std::pair(stamp, value) > std::pair(shown_stamp, shown);
+    }
+    void add(void* v, dot d, std::uint64_t stamp, bytes_view value) const;
+    template <class Keep> void keep(void* v, Keep kept) const;
+    std::vector<body::write> writes(void const* v) const;
+    void take(void* v, std::vector<body::write>&& more) const;
+};
+
+} // namespace dunlin

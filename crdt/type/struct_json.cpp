@@ -1,0 +1,67 @@
+// A struct as JSON, and the field that an operation names (operation.hpp).
+#include "../bytes/value.hpp"
+#include "applying.hpp"
+#include "struct.hpp"
+#include <boost/json/value.hpp>
+#include <map>
+#include <set>
+
+namespace dunlin {
+
+void struct_ops::to_json(void const* v, boost::json::value& out) const {
+    auto& o = out.emplace_object();
+    std::vector<member const*> declared;
+    for (auto& m : members_) declared.push_back(&m);
+    std::sort(declared.begin(), declared.end(), [](auto a, auto b) { return a->number < b->number; });
+    for (auto m : declared) m->type->to_json(at(v, m->offset), o[m->name]);
+    if (auto x = unknown(v))
+        for (auto& i : *x) {
+            if (!i.type->live(i.value)) continue;
+            auto name = json_name(*i.name);
+            if (o.contains(name)) name = json_name(*i.name + ":" + i.type->kind()); // two kinds are two fields
+            i.type->to_json(i.value, o[name]);
+        }
+}
+
+/// Names a field as to_json does: an undeclared one also by its kind if another field has the same name. `outer.inner`
+/// may be one name of the path, or two.
+void struct_ops::apply(applying& a) const {
+    // By name; filled when a name is that of no member.
+    std::map<std::string, std::pair<std::uint32_t, kind_registry::line const*>> undeclared;
+    auto list_undeclared = [&] {
+        std::map<std::string, int> named; // how many fields have this name
+        for (auto& m : members_) ++named[m.name];
+        auto each = [&](auto f) {
+            if (a.kinds)
+                a.kinds->each_field(name_, [&](std::uint32_t id, kind_registry::line const& l) {
+                    if (!find(id)) f(id, l);
+                });
+        };
+        each([&](auto, auto& l) { ++named[l.name]; });
+        each([&](auto id, auto& l) {
+            undeclared[named[l.name] == 1 ? l.name : l.name + ":" + l.type->kind()] = {id, &l};
+        });
+    };
+    for (std::string name; !a.at_end();) {
+        name += (name.empty() ? "" : ".") + bytes_of_name(a.next()).value_or("");
+        for (auto& m : members_) {
+            if (m.name != name) continue;
+            a.go_on([offset = m.offset](void* v) { return at(v, offset); });
+            return m.type->apply(a);
+        }
+        if (undeclared.empty()) list_undeclared();
+        auto it = undeclared.find(name);
+        if (it == undeclared.end()) continue;
+        auto [id, line] = it->second;
+        a.go_on([id = id, line = line](void* v) { return unknown(v, true)->make(id, line->name, *line->type); });
+        return line->type->apply(a);
+    }
+    std::set<std::string> all;
+    for (auto& m : members_) all.insert(m.name);
+    for (auto& [name, field] : undeclared) all.insert(name);
+    std::string text;
+    for (auto& name : all) text += (text.empty() ? "" : ", ") + json_name(name);
+    a.fail(json_name(name_) + " has no such field; it has: " + text);
+}
+
+} // namespace dunlin
