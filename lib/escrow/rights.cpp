@@ -1,4 +1,3 @@
-// length: one class, how rights to spend move between nodes
 #include "rights.hpp"
 #include "../../net/explain.hpp"
 #include "../error.hpp"

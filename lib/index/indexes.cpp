@@ -1,50 +1,10 @@
-// length: one class, the objects of a type in the order of a field, in memory and not
-#include "indexes.hpp"
+// How the rows of the indexes follow the objects. indexes_queries.cpp answers the queries.
 #include "../call/while_alive.hpp"
 #include "../error.hpp"
 #include "../expiry/expiry_sweeper.hpp"
-#include <boost/asio/associated_cancellation_slot.hpp>
-#include <boost/asio/error.hpp>
-#include <boost/asio/post.hpp>
+#include "indexed_type.hpp"
 
 namespace dunlin {
-
-struct indexes::question {
-    index_range range;
-    std::uint64_t version; // the version that a watch has reported: it waits for another one; 0: any will do
-    std::uint64_t until;   // the number of the last load that was due when the question was asked
-    page_handler handler;
-    bool given_up = false;
-    bool looks_anyway = false;                    // rows moved before it was asked, and it is not known which
-    std::pair<std::size_t, std::size_t> window{}; // the places that its range selected when it was last checked
-};
-
-struct indexes::one {
-    indexed_type& of;
-    indexed_field field;
-    object_index rows{};
-    enum { none, reading, whole } is = none;
-    bool wanted = false;     // read() was called
-    bool lacks = false;      // some objects are unknown, because their rows are damaged
-    std::uint64_t round = 0; // the number of the present reading: answers to an earlier one are ignored
-    std::uint64_t version = 1;
-    std::int64_t hidden_ms =
-        std::numeric_limits<std::int64_t>::min(); // the latest deadline of the objects left out as expired
-    std::size_t moved_from = all, moved_to = 0;   // the places whose rows have changed since the last answers
-    std::vector<std::shared_ptr<question>> waiting{};
-    static constexpr std::size_t all = ~std::size_t(0);
-};
-
-/// The indexes of a type, and the objects that must be loaded for them. Each load has a number.
-struct indexed_type {
-    object_type& type;
-    std::vector<std::unique_ptr<indexes::one>> all;
-    std::uint64_t loads = 0; // the number of the last load
-    bool stalled = false;    // a load has failed: the next question tries again
-    std::map<std::string, std::uint64_t, std::less<>> due, under_way;
-    std::map<std::uint64_t, std::string> in_turn; // `due`, by number
-    std::set<std::uint64_t> open;                 // the numbers of `due` and `under_way`
-};
 
 indexes::indexes(index_host& host, clock& time, any_io_executor executor, thread_check& threads, std::size_t bytes_max)
     : host_(host), time_(time), executor_(std::move(executor)), threads_(threads), bytes_max_(bytes_max),
@@ -53,7 +13,7 @@ indexes::~indexes() = default;
 
 indexes::one& indexes::of(object_type& type, indexed_field const& field) {
     if (!type.indexes) {
-        all_.push_back(std::unique_ptr<indexed_type>(new indexed_type{type, {}, 0, false, {}, {}, {}, {}}));
+        all_.push_back(std::unique_ptr<indexed_type>(new indexed_type{type, {}}));
         type.indexes = all_.back().get();
     }
     for (auto& x : type.indexes->all)
@@ -67,140 +27,6 @@ indexes::one* indexes::find(object_type const& type, std::string_view field) con
         for (auto& x : type.indexes->all)
             if (type.ops->at_offset(x->field.offset).name == field) return x.get();
     return nullptr;
-}
-
-// ---- questions
-
-bool indexes::is_exact(one const& x) const { return x.is == one::whole && x.of.open.empty() && !host_.rebuilding(); }
-
-index_page indexes::page_now(one& x, index_range const& range) {
-    auto p = x.rows.page(range);
-    p.exact = !x.lacks;
-    p.version = x.version;
-    return p;
-}
-
-/// What each question does first: ends the running turn, begins to build the index if it is missing, and drops expired
-/// rows. Waits for no load.
-void indexes::look(one& x) {
-    thread_check::scope inside(threads_);
-    host_.end_turn_before_a_look();
-    if (x.is == one::none && x.wanted && !host_.stopped()) begin(x);
-    look_at_ends(x);
-    notify_soon();
-}
-
-std::optional<index_page> indexes::page(one& x, index_range const& range) {
-    look(x);
-    return is_exact(x) ? std::optional(page_now(x, range)) : std::nullopt;
-}
-
-std::optional<std::size_t> indexes::rank(one& x, bytes_view key, index_range const& range) {
-    look(x);
-    return is_exact(x) && !x.lacks ? x.rows.rank(key, range) : std::nullopt;
-}
-
-void indexes::read(one& x, index_range const& range, std::uint64_t version, page_handler handler) {
-    thread_check::scope inside(threads_);
-    host_.end_turn_before_a_look();
-    auto q = std::make_shared<question>(question{range, version, x.of.loads, std::move(handler)});
-    q->looks_anyway = version != x.version;
-    q->window = x.rows.window(range);
-    auto slot = boost::asio::get_associated_cancellation_slot(q->handler);
-    if (slot.is_connected())
-        slot.assign(while_alive(host_.life(), [this, &x, weak = std::weak_ptr(q)](boost::asio::cancellation_type type) {
-            auto asked = weak.lock();
-            if (!asked || type == boost::asio::cancellation_type::none) return;
-            asked->given_up = true; // the answer may be posted already
-            if (!std::erase(x.waiting, asked)) return;
-            boost::asio::post(
-                executor_, [asked] { std::move(asked->handler)(boost::asio::error::operation_aborted, index_page()); });
-        }));
-    x.waiting.push_back(std::move(q));
-    x.wanted = true;
-    if (host_.stopped()) return refuse(x, node_errc::stopped, true);
-    if (x.is == one::none) begin(x);
-    x.of.stalled = false;
-    load_more(x.of);
-    answer(x);
-}
-
-/// True if the rows in the range of the question may have changed: a row moved within it, or the range now selects
-/// other places, because rows entered or left it, or came or went before it.
-bool indexes::has_news(one& x, question& q) {
-    if (!q.version) return true;
-    if (q.version == x.version) return false;
-    auto now = x.rows.window(q.range);
-    bool is = q.looks_anyway || now != q.window || (x.moved_from <= now.second && x.moved_to >= now.first);
-    q.version = x.version;
-    q.window = now;
-    return is;
-}
-
-void indexes::answer(one& x) {
-    if (x.is != one::whole || host_.rebuilding() || x.waiting.empty()) return;
-    look_at_ends(x);
-    if (x.is != one::whole) return;
-    auto& open = x.of.open;
-    if (!open.empty()) {
-        for (auto& q : x.waiting) hold_ = hold_ || (!x.of.stalled && q->until < *open.begin());
-        return;
-    }
-    std::erase_if(x.waiting, [&](std::shared_ptr<question> const& q) {
-        if (!has_news(x, *q)) return false;
-        boost::asio::post(executor_, [q, p = page_now(x, q->range)]() mutable {
-            if (q->given_up) return std::move(q->handler)(boost::asio::error::operation_aborted, index_page());
-            std::move(q->handler)(boost::system::error_code(), std::move(p));
-        });
-        return true;
-    });
-    x.moved_from = one::all;
-    x.moved_to = 0;
-    wake();
-}
-
-void indexes::refuse(one& x, boost::system::error_code ec, bool who_watches) {
-    std::erase_if(x.waiting, [&](std::shared_ptr<question> const& q) {
-        if (q->version && !who_watches) return false;
-        boost::asio::post(executor_, [q, ec] { std::move(q->handler)(ec, index_page()); });
-        return true;
-    });
-}
-
-void indexes::stop() {
-    timer_->cancel();
-    hold_ = false;
-    for (auto& t : all_)
-        for (auto& x : t->all) refuse(*x, node_errc::stopped, true);
-}
-
-void indexes::notify() {
-    if (!std::exchange(moved_, false) || host_.stopped()) return;
-    for (auto& t : all_)
-        for (auto& x : t->all) x->is == one::none && !x->waiting.empty() ? begin(*x) : answer(*x);
-}
-
-/// Posts notify(), because the caller may be in the middle of a change.
-void indexes::notify_soon() {
-    if (moved_) host_.later([this] { notify(); });
-}
-
-/// Sets the timer for the waiting questions: rows also change when a deadline passes, without an entry.
-void indexes::wake() {
-    auto first = never_ms;
-    for (auto& t : all_)
-        for (auto& x : t->all)
-            if (!x->waiting.empty()) first = std::min(first, x->rows.first_end_ms());
-    if (first == timer_at_ms_) return;
-    timer_at_ms_ = first;
-    if (first == never_ms) return timer_->cancel();
-    auto in = std::clamp<std::int64_t>(first - time_.wall_now().count(), 1, 60'000); // clocks may jump
-    timer_->expires_after(std::chrono::milliseconds(in), [this] {
-        timer_at_ms_ = never_ms;
-        moved_ = true;
-        notify();
-        wake();
-    });
 }
 
 // ---- rows
@@ -224,9 +50,7 @@ void indexes::clear(one& x) {
     auto before = x.rows.bytes();
     x.rows.clear();
     bytes_ += x.rows.bytes() - before;
-    ++x.version;
-    x.moved_from = 0;
-    x.moved_to = one::all;
+    x.all_moved();
 }
 
 /// Writes the present value of the object to the index, or removes its row if the object does not exist any more.
@@ -333,9 +157,7 @@ void indexes::page_arrived(one& x, boost::system::error_code ec, std::vector<std
             if (x.round == round) read_on(x, last);
         });
     x.is = one::whole;
-    ++x.version;
-    x.moved_from = 0;
-    x.moved_to = one::all;
+    x.all_moved();
     answer(x);
 }
 
@@ -344,10 +166,7 @@ void indexes::outdated() {
 }
 
 void indexes::outdated(indexed_type& t) {
-    t.due.clear();
-    t.under_way.clear();
-    t.in_turn.clear();
-    t.open.clear();
+    t.loads.clear();
     for (auto& x : t.all) {
         x->is = one::none;
         ++x->round;
@@ -361,9 +180,7 @@ void indexes::unknown(object_type& type) {
     if (!type.indexes) return;
     for (auto& x : type.indexes->all)
         if (!std::exchange(x->lacks, true)) {
-            ++x->version;
-            x->moved_from = 0;
-            x->moved_to = one::all;
+            x->all_moved();
             moved_ = true;
         }
     notify_soon(); // there is no entry after which notify() would be called
@@ -382,47 +199,34 @@ void indexes::waits(object_type& type, bytes_view key, std::uint64_t members) {
 
 /// Loads an object, unless that is under way. One load is enough: the object then has all changes that waited for it.
 void indexes::load(indexed_type& t, bytes_view key) {
-    if (t.due.contains(key) || t.under_way.contains(key)) return;
-    if (t.open.size() >= waiting_max) return outdated(t);
-    auto number = ++t.loads;
-    t.due.emplace(key, number);
-    t.in_turn.emplace(number, key);
-    t.open.insert(number);
-    t.stalled = false;
+    if (t.loads.contains(key)) return;
+    if (t.loads.size() >= waiting_max) return outdated(t);
+    t.loads.add(key);
     load_more(t);
 }
 
 void indexes::load_more(indexed_type& t) {
-    while (!t.stalled && !t.in_turn.empty() && t.under_way.size() < loads_max) {
-        auto [number, key] = *t.in_turn.begin();
-        t.in_turn.erase(number);
-        t.due.erase(key);
-        t.under_way.emplace(key, number);
-        auto arrived = [this, &t, key = key, number = number](boost::system::error_code ec, object* o) {
-            loaded(t, key, number, ec, o);
+    while (auto next = t.loads.start()) {
+        auto arrived = [this, &t, l = *next](boost::system::error_code ec, object* o) {
+            loaded(t, l, ec, o);
             if (o) host_.unpin(*o);
         };
-        host_.open(t.type, key, while_alive(host_.life(), arrived));
+        host_.open(t.type, next->key, while_alive(host_.life(), arrived));
     }
 }
 
-void indexes::loaded(indexed_type& t, std::string const& key, std::uint64_t number, boost::system::error_code ec,
-                     object* o) {
+void indexes::loaded(indexed_type& t, load_queue::load const& l, boost::system::error_code ec, object* o) {
     if (o) changed(*o);
-    auto it = t.under_way.find(key);
-    if (it == t.under_way.end() || it->second != number || host_.stopped()) return;
-    t.under_way.erase(it);
+    if (!t.loads.is_under_way(l) || host_.stopped()) return;
     if (ec && ec != node_errc::object_unknown) {
-        t.due.emplace(key, number);
-        t.in_turn.emplace(number, key);
-        t.stalled = true;
+        t.loads.fail(l); // the next question tries again
         hold_no_more();
         for (auto& x : t.all) refuse(*x, ec, false);
         return;
     }
     if (ec) unknown(t.type);
-    t.open.erase(number);
-    if (t.open.empty()) hold_no_more();
+    t.loads.finish(l);
+    if (t.loads.empty()) hold_no_more();
     load_more(t);
     moved_ = true;
     notify();

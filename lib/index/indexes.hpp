@@ -13,12 +13,13 @@
 //         half of the memory setting; beyond that a query fails with memory_full.
 // Threads the executor of the space.
 //
-// Folder lib/index/: objects in the order of a field. Read next: index.hpp: the tree itself.
+// Folder lib/index/: objects in the order of a field. Read next: index.hpp (the tree itself) and load_queue.hpp.
 #pragma once
 #include "../../net/system/seams.hpp"
 #include "../call/thread_check.hpp"
 #include "../object/object_cache.hpp"
 #include "index.hpp"
+#include "load_queue.hpp"
 #include <boost/asio/any_completion_handler.hpp>
 #include <boost/system/error_code.hpp>
 #include <memory>
@@ -131,7 +132,7 @@ private:
                       std::int64_t last, bool end);
     void load(indexed_type& t, bytes_view key);
     void load_more(indexed_type& t);
-    void loaded(indexed_type& t, std::string const& key, std::uint64_t number, boost::system::error_code ec, object* o);
+    void loaded(indexed_type& t, load_queue::load const& l, boost::system::error_code ec, object* o);
     void outdated(indexed_type& t);
     void look(one& x);
     void notify_soon();

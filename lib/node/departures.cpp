@@ -1,8 +1,6 @@
-// length: one class, the way out of the cluster, from the first silence to the last record
 #include "departures.hpp"
 #include "../../net/explain.hpp"
 #include "all_objects.hpp"
-#include <boost/asio/post.hpp>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 
@@ -15,19 +13,6 @@ constexpr auto retry = 1000ms, commit = 50ms, look_interval = 10'000ms;
 
 removed_entry& entry_of(object& o) { return *static_cast<removed_entry*>(o.value()); }
 } // namespace
-
-std::string hex_of(node_id const& n) { return to_hex({reinterpret_cast<char const*>(n.data()), n.size()}); }
-
-bool read_hex(std::string_view text, node_id& n) {
-    if (text.size() != 32) return false;
-    auto digit = [](char c) { return c >= '0' && c <= '9' ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1; };
-    for (std::size_t k = 0; k < 16; ++k) {
-        int high = digit(text[2 * k]), low = digit(text[2 * k + 1]);
-        if (high < 0 || low < 0) return false;
-        n[k] = std::uint8_t(high << 4 | low);
-    }
-    return true;
-}
 
 departures::departures(node_body& node, mesh& links, std::shared_ptr<space_body> roster)
     : node_(node), links_(links), roster_(std::move(roster)),
@@ -120,36 +105,6 @@ void departures::read(object const& o) {
     apply(n);
 }
 
-// ---- what the spaces take
-
-void departures::apply(node_id const& n) {
-    for (auto& [name, s] : node_.spaces()) apply(n, s);
-}
-
-void departures::inform(std::shared_ptr<space_body> const& s) {
-    for (auto& n : removals_.all()) apply(n, s);
-}
-
-void departures::apply(node_id const& n, std::shared_ptr<space_body> const& s) {
-    auto heir = removals_.ended_by(n);
-    if (s == roster_ || (!heir && !removals_.has_told(n, node_.id()))) return;
-    auto most = (heir ? removals_.end(n) : removals_.has_been_told(n))[s->name()];
-    boost::asio::post(s->executor(), [s, n, heir, most = std::move(most), weak = node_.weak_from_this()] {
-        if (s->stopped()) return;
-        if (!heir) return s->removed().limit(n, most);
-        s->removed().close(n, most, *heir);
-        s->moves().look_again();
-        auto node = weak.lock();
-        if (node && s->removed().has_surplus(n, s->known()))
-            node->alarm(
-                {alarm_kind::membership,
-                 "the space " + s->name() + " has changes of the removed node " + hex_of(n) +
-                     " that no other node has taken, and what is changed here may not reach the others: stop this "
-                     "node, move its data file and the file with its identity away, and start it again as a new node",
-                 severity::error});
-    });
-}
-
 // ---- the steps of a removal
 
 /// Does the next step of every open removal. A step relies on earlier ones, so they must be on disk here first: a crash
@@ -195,43 +150,6 @@ void departures::answer(node_id const& n, removals::step what) {
         };
         change(removed_type_, n, write, done);
     });
-}
-
-/// Collects from all spaces which entries of a removed node they have, and whether these are on disk. With `limit` the
-/// spaces take from now on only those entries of the node that other nodes have reported.
-void departures::gather(node_id const& n, bool limit, std::function<void(node_holdings const&, bool)> done) {
-    struct sum {
-        node_holdings all;
-        bool on_disk = true;
-        std::size_t left = 1;
-    };
-    auto to = std::make_shared<sum>();
-    auto finish = [to, done = std::move(done), alive = std::weak_ptr(alive_)] {
-        if (--to->left == 0 && alive.lock()) done(to->all, to->on_disk);
-    };
-    for (auto& [name, s] : node_.spaces()) {
-        if (s == roster_) continue;
-        ++to->left;
-        boost::asio::post(s->executor(), [s = s, n, limit, to, finish, back = node_.executor()] {
-            id_vector runs;
-            bool on_disk = !s->stopped() && !s->rebuilding();
-            s->table().each_run(n, [&](std::uint32_t slot) {
-                auto& closed = s->known().closed();
-                auto number = s->known()[slot].number;
-                if (!number) number = number_in(closed.latest(), s->table().id(slot));
-                if (!number) return;
-                runs.push_back({s->table().id(slot), number});
-                on_disk = on_disk && s->is_saved(dot(slot, number));
-            });
-            if (limit) s->removed().limit(n, runs);
-            boost::asio::post(back, [to, finish, name = s->name(), runs, on_disk] {
-                if (!runs.empty()) to->all[name] = runs;
-                to->on_disk = to->on_disk && on_disk;
-                finish();
-            });
-        });
-    }
-    boost::asio::post(node_.executor(), finish);
 }
 
 /// Changes the object whose key is that node, if that is possible now.
@@ -296,11 +214,11 @@ void departures::remove_silent() {
         return wake(retry); // the others may know that a silent node is back
     for (auto& n : attendance_.gone(now(), most)) {
         if (!ids_.contains(n) || !leaving_.insert(n).second) continue;
-        auto hours = std::to_string(
+        auto minutes = std::to_string(
             std::chrono::duration_cast<std::chrono::minutes>(now() - attendance_.last_heard(n, now())).count());
         node_.alarm(
             {alarm_kind::membership,
-             "node " + hex_of(n) + " was silent for " + hours + " minutes and is removed from the cluster for good",
+             "node " + hex_of(n) + " was silent for " + minutes + " minutes and is removed from the cluster for good",
              severity::note});
         remove(n, [](auto&) {});
     }
@@ -329,21 +247,12 @@ void departures::wake(std::chrono::milliseconds after) {
 
 std::string departures::problem_with(std::string const& member, node_id& found) const {
     auto text = "member '" + printable(member) + "' ";
-    std::vector<known_peer const*> all;
-    std::string names;
-    bool hex = !member.empty() && member.find_first_not_of("0123456789abcdef") == member.npos;
+    std::vector<node_id> present;
     for (auto& p : known_)
-        if (hex && !is_removed(p.node) && hex_of(p.node).starts_with(member)) {
-            all.push_back(&p);
-            names += " " + hex_of(p.node);
-        }
-    if (all.empty()) {
-        for (auto& n : removals_.all())
-            if (hex && hex_of(n).starts_with(member)) return text + "was removed before";
-        return text + "is not known here: give the beginning of an id that `dunlin status` shows in \"roster\"";
-    }
-    if (all.size() > 1) return text + "may be any of" + names + ": give more of the id";
-    found = all.front()->node;
+        if (!is_removed(p.node)) present.push_back(p.node);
+    auto match = match_member(member, present, removals_.all());
+    if (!match.problem.empty()) return text + match.problem;
+    found = match.node;
     if (found == node_.id()) return text + "is the node that was asked: ask another one";
     for (auto& l : links_.links())
         if (l.node == found && !l.tool)

@@ -5,7 +5,7 @@
 //   a record changes     removals: what this node must write next; removed_nodes of each space: which entries it takes
 //
 // The rules are in attendance.hpp and removals.hpp, which do no I/O. This class applies them to the roster, the links
-// and the spaces of the node.
+// and the spaces of the node (departures_spaces.cpp).
 // Cost     a change of a record: O(its answers); the start reads all records once.
 // Threads  the executor of the node. Calls to the spaces are posted.
 #pragma once
@@ -13,15 +13,13 @@
 #include "../members/attendance.hpp"
 #include "../members/removals.hpp"
 #include "../members/roster.hpp"
+#include "member_names.hpp"
 #include "node_body.hpp"
 
 namespace dunlin {
 
 /// Receives the reason why a node cannot be removed, as a text for people. The text is empty if the node was removed.
 using removal_answer = std::function<void(std::string const& problem, node_id const& removed)>;
-
-std::string hex_of(node_id const& n);
-bool read_hex(std::string_view text, node_id& n);
 
 class departures {
 public:

@@ -1,0 +1,46 @@
+// What indexes.hpp keeps for each type, for each index of it, and for each query that waits. Private to this folder.
+#pragma once
+#include "indexes.hpp"
+
+namespace dunlin {
+
+struct indexes::question {
+    index_range range;
+    std::uint64_t version; // the version that a watch has reported: it waits for another one; 0: any will do
+    std::uint64_t until;   // the number of the last load that was due when the question was asked
+    page_handler handler;
+    bool given_up = false;
+    bool looks_anyway = false;                    // rows moved before it was asked, and it is not known which
+    std::pair<std::size_t, std::size_t> window{}; // the places that its range selected when it was last checked
+};
+
+struct indexes::one {
+    indexed_type& of;
+    indexed_field field;
+    object_index rows{};
+    enum { none, reading, whole } is = none;
+    bool wanted = false;     // read() was called
+    bool lacks = false;      // some objects are unknown, because their rows are damaged
+    std::uint64_t round = 0; // the number of the present reading: answers to an earlier one are ignored
+    std::uint64_t version = 1;
+    std::int64_t hidden_ms =
+        std::numeric_limits<std::int64_t>::min(); // the latest deadline of the objects left out as expired
+    std::size_t moved_from = all, moved_to = 0;   // the places whose rows have changed since the last answers
+    std::vector<std::shared_ptr<question>> waiting{};
+    static constexpr std::size_t all = ~std::size_t(0);
+
+    void all_moved() {
+        ++version;
+        moved_from = 0;
+        moved_to = all;
+    }
+};
+
+/// The indexes of a type, and the objects that must be loaded for them.
+struct indexed_type {
+    object_type& type;
+    std::vector<std::unique_ptr<indexes::one>> all;
+    load_queue loads{indexes::loads_max};
+};
+
+} // namespace dunlin

@@ -1,0 +1,143 @@
+// How the indexes answer queries, at once or when their rows have changed. indexes.cpp keeps the rows up to date.
+#include "../call/while_alive.hpp"
+#include "../error.hpp"
+#include "indexed_type.hpp"
+#include <boost/asio/associated_cancellation_slot.hpp>
+#include <boost/asio/error.hpp>
+#include <boost/asio/post.hpp>
+
+namespace dunlin {
+
+bool indexes::is_exact(one const& x) const { return x.is == one::whole && x.of.loads.empty() && !host_.rebuilding(); }
+
+index_page indexes::page_now(one& x, index_range const& range) {
+    auto p = x.rows.page(range);
+    p.exact = !x.lacks;
+    p.version = x.version;
+    return p;
+}
+
+/// What each question does first: ends the running turn, begins to build the index if it is missing, and drops expired
+/// rows. Waits for no load.
+void indexes::look(one& x) {
+    thread_check::scope inside(threads_);
+    host_.end_turn_before_a_look();
+    if (x.is == one::none && x.wanted && !host_.stopped()) begin(x);
+    look_at_ends(x);
+    notify_soon();
+}
+
+std::optional<index_page> indexes::page(one& x, index_range const& range) {
+    look(x);
+    return is_exact(x) ? std::optional(page_now(x, range)) : std::nullopt;
+}
+
+std::optional<std::size_t> indexes::rank(one& x, bytes_view key, index_range const& range) {
+    look(x);
+    return is_exact(x) && !x.lacks ? x.rows.rank(key, range) : std::nullopt;
+}
+
+void indexes::read(one& x, index_range const& range, std::uint64_t version, page_handler handler) {
+    thread_check::scope inside(threads_);
+    host_.end_turn_before_a_look();
+    auto q = std::make_shared<question>(question{range, version, x.of.loads.last_number(), std::move(handler)});
+    q->looks_anyway = version != x.version;
+    q->window = x.rows.window(range);
+    auto slot = boost::asio::get_associated_cancellation_slot(q->handler);
+    if (slot.is_connected())
+        slot.assign(while_alive(host_.life(), [this, &x, weak = std::weak_ptr(q)](boost::asio::cancellation_type type) {
+            auto asked = weak.lock();
+            if (!asked || type == boost::asio::cancellation_type::none) return;
+            asked->given_up = true; // the answer may be posted already
+            if (!std::erase(x.waiting, asked)) return;
+            boost::asio::post(
+                executor_, [asked] { std::move(asked->handler)(boost::asio::error::operation_aborted, index_page()); });
+        }));
+    x.waiting.push_back(std::move(q));
+    x.wanted = true;
+    if (host_.stopped()) return refuse(x, node_errc::stopped, true);
+    if (x.is == one::none) begin(x);
+    x.of.loads.resume();
+    load_more(x.of);
+    answer(x);
+}
+
+/// True if the rows in the range of the question may have changed: a row moved within it, or the range now selects
+/// other places, because rows entered or left it, or came or went before it.
+bool indexes::has_news(one& x, question& q) {
+    if (!q.version) return true;
+    if (q.version == x.version) return false;
+    auto now = x.rows.window(q.range);
+    bool is = q.looks_anyway || now != q.window || (x.moved_from <= now.second && x.moved_to >= now.first);
+    q.version = x.version;
+    q.window = now;
+    return is;
+}
+
+void indexes::answer(one& x) {
+    if (x.is != one::whole || host_.rebuilding() || x.waiting.empty()) return;
+    look_at_ends(x);
+    if (x.is != one::whole) return;
+    auto& loads = x.of.loads;
+    if (!loads.empty()) {
+        for (auto& q : x.waiting) hold_ = hold_ || (!loads.stalled() && loads.is_done_through(q->until));
+        return;
+    }
+    std::erase_if(x.waiting, [&](std::shared_ptr<question> const& q) {
+        if (!has_news(x, *q)) return false;
+        boost::asio::post(executor_, [q, p = page_now(x, q->range)]() mutable {
+            if (q->given_up) return std::move(q->handler)(boost::asio::error::operation_aborted, index_page());
+            std::move(q->handler)(boost::system::error_code(), std::move(p));
+        });
+        return true;
+    });
+    x.moved_from = one::all;
+    x.moved_to = 0;
+    wake();
+}
+
+void indexes::refuse(one& x, boost::system::error_code ec, bool who_watches) {
+    std::erase_if(x.waiting, [&](std::shared_ptr<question> const& q) {
+        if (q->version && !who_watches) return false;
+        boost::asio::post(executor_, [q, ec] { std::move(q->handler)(ec, index_page()); });
+        return true;
+    });
+}
+
+void indexes::stop() {
+    timer_->cancel();
+    hold_ = false;
+    for (auto& t : all_)
+        for (auto& x : t->all) refuse(*x, node_errc::stopped, true);
+}
+
+void indexes::notify() {
+    if (!std::exchange(moved_, false) || host_.stopped()) return;
+    for (auto& t : all_)
+        for (auto& x : t->all) x->is == one::none && !x->waiting.empty() ? begin(*x) : answer(*x);
+}
+
+/// Posts notify(), because the caller may be in the middle of a change.
+void indexes::notify_soon() {
+    if (moved_) host_.later([this] { notify(); });
+}
+
+/// Sets the timer for the waiting questions: rows also change when a deadline passes, without an entry.
+void indexes::wake() {
+    auto first = never_ms;
+    for (auto& t : all_)
+        for (auto& x : t->all)
+            if (!x->waiting.empty()) first = std::min(first, x->rows.first_end_ms());
+    if (first == timer_at_ms_) return;
+    timer_at_ms_ = first;
+    if (first == never_ms) return timer_->cancel();
+    auto in = std::clamp<std::int64_t>(first - time_.wall_now().count(), 1, 60'000); // clocks may jump
+    timer_->expires_after(std::chrono::milliseconds(in), [this] {
+        timer_at_ms_ = never_ms;
+        moved_ = true;
+        notify();
+        wake();
+    });
+}
+
+} // namespace dunlin

@@ -1,0 +1,74 @@
+// What a removal does on the executors of the spaces: it asks which entries of the removed node they have, and tells
+// them which ones they may still take.
+#include "../space/space_body.hpp"
+#include "departures.hpp"
+#include <boost/asio/post.hpp>
+
+namespace dunlin {
+
+void departures::apply(node_id const& n) {
+    for (auto& [name, s] : node_.spaces()) apply(n, s);
+}
+
+void departures::inform(std::shared_ptr<space_body> const& s) {
+    for (auto& n : removals_.all()) apply(n, s);
+}
+
+void departures::apply(node_id const& n, std::shared_ptr<space_body> const& s) {
+    auto heir = removals_.ended_by(n);
+    if (s == roster_ || (!heir && !removals_.has_told(n, node_.id()))) return;
+    auto most = (heir ? removals_.end(n) : removals_.has_been_told(n))[s->name()];
+    boost::asio::post(s->executor(), [s, n, heir, most = std::move(most), weak = node_.weak_from_this()] {
+        if (s->stopped()) return;
+        if (!heir) return s->removed().limit(n, most);
+        s->removed().close(n, most, *heir);
+        s->moves().look_again();
+        auto node = weak.lock();
+        if (node && s->removed().has_surplus(n, s->known()))
+            node->alarm(
+                {alarm_kind::membership,
+                 "the space " + s->name() + " has changes of the removed node " + hex_of(n) +
+                     " that no other node has taken, and what is changed here may not reach the others: stop this "
+                     "node, move its data file and the file with its identity away, and start it again as a new node",
+                 severity::error});
+    });
+}
+
+/// Collects from all spaces which entries of a removed node they have, and whether these are on disk. With `limit` the
+/// spaces take from now on only those entries of the node that other nodes have reported.
+void departures::gather(node_id const& n, bool limit, std::function<void(node_holdings const&, bool)> done) {
+    struct sum {
+        node_holdings all;
+        bool on_disk = true;
+        std::size_t left = 1;
+    };
+    auto to = std::make_shared<sum>();
+    auto finish = [to, done = std::move(done), alive = std::weak_ptr(alive_)] {
+        if (--to->left == 0 && alive.lock()) done(to->all, to->on_disk);
+    };
+    for (auto& [name, s] : node_.spaces()) {
+        if (s == roster_) continue;
+        ++to->left;
+        boost::asio::post(s->executor(), [s = s, n, limit, to, finish, back = node_.executor()] {
+            id_vector runs;
+            bool on_disk = !s->stopped() && !s->rebuilding();
+            s->table().each_run(n, [&](std::uint32_t slot) {
+                auto& closed = s->known().closed();
+                auto number = s->known()[slot].number;
+                if (!number) number = number_in(closed.latest(), s->table().id(slot));
+                if (!number) return;
+                runs.push_back({s->table().id(slot), number});
+                on_disk = on_disk && s->is_saved(dot(slot, number));
+            });
+            if (limit) s->removed().limit(n, runs);
+            boost::asio::post(back, [to, finish, name = s->name(), runs, on_disk] {
+                if (!runs.empty()) to->all[name] = runs;
+                to->on_disk = to->on_disk && on_disk;
+                finish();
+            });
+        });
+    }
+    boost::asio::post(node_.executor(), finish);
+}
+
+} // namespace dunlin
