@@ -5,12 +5,9 @@
 namespace dunlin {
 
 namespace {
-using wide = wide_int;
-constexpr auto least = std::numeric_limits<std::int64_t>::min(), most = std::numeric_limits<std::int64_t>::max();
-
-wide reach_of(counter::slot const& s) {
-    auto magnitude = [](wide n) { return n < 0 ? -n : n; };
-    return magnitude(wide(s.sum) - s.base_sum) + magnitude(s.sum);
+wide_int reach_of(counter::slot const& s) {
+    auto magnitude = [](wide_int n) { return n < 0 ? -n : n; };
+    return magnitude(wide_int(s.sum) - s.base_sum) + magnitude(s.sum);
 }
 
 template <class Slots> auto place_of(Slots& slots, std::uint32_t writer) {
@@ -57,21 +54,21 @@ void counter::put(slot const& s) {
 }
 
 wide_int counter::settled() const {
-    wide sum = 0;
-    each([&](slot const& s) { sum += wide(s.sum) - s.base_sum; });
+    wide_int sum = 0;
+    each([&](slot const& s) { sum += wide_int(s.sum) - s.base_sum; });
     return sum;
 }
 
 wide_int counter::pending() const {
     if (wide_) return body_->pending;
-    return wide(total_) - (erased_ ? 0 : settled());
+    return wide_int(total_) - (erased_ ? 0 : settled());
 }
 
 /// Called after the slots have changed, when nothing is pending.
 void counter::recount() {
-    wide total = 0, reach = 0;
+    wide_int total = 0, reach = 0;
     each([&](slot const& s) {
-        total += wide(s.sum) - s.base_sum;
+        total += wide_int(s.sum) - s.base_sum;
         reach += reach_of(s);
     });
     total_ = saturated(total);
@@ -89,16 +86,16 @@ void counter::recount(slot const& before, slot const& after) {
     auto reach = body_->reach - reach_of(before) + reach_of(after);
     if (reach >= near_max) return recount();
     body_->reach = std::int64_t(reach);
-    total_ = std::int64_t(total_ - (wide(before.sum) - before.base_sum) + (wide(after.sum) - after.base_sum));
+    total_ = std::int64_t(total_ - (wide_int(before.sum) - before.base_sum) + (wide_int(after.sum) - after.base_sum));
 }
 
-void counter::add_wide(wide n) {
+void counter::add_wide(wide_int n) {
     auto before = pending();
     auto mine = erased_ ? slot() : find(self_);
-    wide own = mine.at && !mine.cancelled() ? mine.sum : 0;
-    if (own + before + n > most || own + before + n < least)
+    wide_int own = mine.at && !mine.cancelled() ? mine.sum : 0;
+    if (auto sum = own + before + n; saturated(sum) != sum)
         throw_out_of_bound("counter: this node's own sum would leave 64 bits");
-    wide base = erased_ ? 0 : settled();
+    wide_int base = erased_ ? 0 : settled();
     own_body();
     wide_ = 1;
     body_->pending = before + n;
@@ -106,9 +103,9 @@ void counter::add_wide(wide n) {
 }
 
 counter& counter::operator-=(std::int64_t n) {
-    if (n != least) return *this += -n;
+    if (n != std::numeric_limits<std::int64_t>::min()) return *this += -n;
     touch(); // -n would overflow
-    add_wide(-wide(n));
+    add_wide(-wide_int(n));
     return *this;
 }
 
