@@ -41,6 +41,12 @@ public:
             c.settle_turn();
             return false;
         }
+        if (cancelled.size() > f.full_at_writers) { // the next entry has the rest
+            cancelled.resize(f.full_at_writers);
+            f.out.u(cancelled.size() * 4);
+            put_bases(c, cancelled, f);
+            return f.more = true;
+        }
         auto mine = c.find(f.self());
         bool fresh = added && (!mine.at || mine.cancelled() || c.erased_);
         f.out.u(cancelled.size() * 4 + fresh * 2 + (added != 0));
@@ -53,15 +59,7 @@ public:
             f.out.i(mine.sum);
             c.put(mine);
         }
-        for (auto& s : cancelled) {
-            f.out.u(f.table.index(s.at.slot()));
-            f.out.u(s.at.number());
-            f.out.u(s.at.number() - s.epoch);
-            f.out.i(s.sum);
-            s.base_number = s.at.number();
-            s.base_sum = s.sum;
-            c.put(s);
-        }
+        put_bases(c, cancelled, f);
         c.settle_turn();
         return true;
     }
@@ -209,6 +207,18 @@ public:
     }
 
 private:
+    static void put_bases(counter& c, std::vector<counter::slot>& cancelled, delta_writer& f) {
+        for (auto& s : cancelled) {
+            f.out.u(f.table.index(s.at.slot()));
+            f.out.u(s.at.number());
+            f.out.u(s.at.number() - s.epoch);
+            f.out.i(s.sum);
+            s.base_number = s.at.number();
+            s.base_sum = s.sum;
+            c.put(s);
+        }
+    }
+
     /// The number of a folded slot, which has the sum of all runs of its node up to its own. Its base has the same
     /// number if all of it is cancelled, and one less if only a part is.
     static constexpr std::uint64_t folded_number = dot::number_max;

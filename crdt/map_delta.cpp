@@ -10,6 +10,7 @@ bool map_ops::flush(void* v, delta_writer& f) const {
     auto start = f.out.size();
     removal gone;
     if (r.cleared && !f.erased) collect(v, gone);
+    if (f.put_part_of(gone)) return true;
     auto below = f.erased;
     f.erased = below || r.cleared;
     r.cleared = false;

@@ -107,6 +107,7 @@ public:
         auto start = f.out.size();
         removal gone;
         if (r.forgotten && !f.erased) collect(v, gone);
+        if (f.put_part_of(gone)) return true;
         r.before.reset();
         r.forgotten = false;
         std::uint64_t said = 0;

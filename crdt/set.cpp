@@ -98,6 +98,7 @@ public:
         auto start = f.out.size();
         removal gone;
         if (r.cleared && !f.erased) collect(v, gone);
+        if (f.put_part_of(gone)) return true;
         r.before.reset();
         r.cleared = false;
         std::vector<std::uint32_t> sweep;

@@ -2,6 +2,22 @@
 
 namespace dunlin {
 
+void removal::add_to_many(dot d) {
+    if (upto_.size() == few) std::sort(upto_.begin(), upto_.end());
+    auto it = std::lower_bound(upto_.begin(), upto_.end(), dot(d.slot(), 0));
+    if (it != upto_.end() && it->slot() == d.slot())
+        *it = std::max(*it, d);
+    else
+        upto_.insert(it, d);
+}
+
+bool removal::many_cover(dot d) const {
+    auto it = std::lower_bound(upto_.begin(), upto_.end(), d);
+    return it != upto_.end() && it->slot() == d.slot();
+}
+
+void removal::drop_first(std::size_t n) { upto_.erase(upto_.begin(), upto_.begin() + std::ptrdiff_t(n)); }
+
 namespace {
 auto at(std::vector<dot>& v, std::uint32_t slot) {
     return std::lower_bound(v.begin(), v.end(), slot, [](dot d, std::uint32_t s) { return d.slot() < s; });

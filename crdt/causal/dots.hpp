@@ -19,19 +19,26 @@
 namespace dunlin {
 
 class removal {
-    boost::container::small_vector<dot, 4> upto_; // at most one for each slot; unsorted, because there are few
+    static constexpr std::size_t few = 16;
+    boost::container::small_vector<dot, 4> upto_; // at most one for each slot; sorted if there are more than a few
+
+    void add_to_many(dot d);
+    bool many_cover(dot d) const;
 
 public:
     void add(dot d) {
+        if (upto_.size() >= few) return add_to_many(d);
         for (auto& u : upto_)
             if (u.slot() == d.slot()) return void(u = std::max(u, d));
         upto_.push_back(d);
     }
     bool covers(dot d) const {
+        if (upto_.size() > few) return many_cover(d);
         for (auto u : upto_)
             if (u.slot() == d.slot()) return d.number() <= u.number();
         return false;
     }
+    void drop_first(std::size_t n);
     bool empty() const { return upto_.empty(); }
     std::size_t size() const { return upto_.size(); }
     auto begin() const { return upto_.begin(); }

@@ -64,4 +64,18 @@ dot_set state_reader::dots() {
     return d;
 }
 
+bool delta_writer::put_next_part(removal& gone) {
+    gone.drop_first(removed_before);
+    if (gone.size() <= full_at_writers) {
+        removed_before = 0;
+        return false;
+    }
+    out.u(1); // a removal, and no other change
+    out.u(full_at_writers);
+    std::for_each_n(gone.begin(), full_at_writers, [this](dot d) { put(d); });
+    removed_before += full_at_writers;
+    more = true;
+    return true;
+}
+
 } // namespace dunlin

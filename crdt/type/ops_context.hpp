@@ -57,6 +57,7 @@ struct delta_writer {
     bool more = false;
     std::vector<ephemeral_update>* ephemerals = nullptr; // null: ephemerals are not sent
     encoder path{}; // to what is being flushed, if it may contain ephemerals (type_ops.hpp)
+    std::size_t removed_before = 0; // see put_part_of(); the next entry begins with the same number
 
     bool full() const { return out.size() >= full_at_bytes || table.slots().size() >= full_at_writers; }
     std::uint32_t self() const { return at.slot(); }
@@ -67,6 +68,11 @@ struct delta_writer {
     void put(removal const& r) {
         for (auto d : r) put(d);
     }
+    /// For the removal of all that is in a struct, a set or a map. True: it names too many writers for one entry, and a
+    /// whole delta with a part of them was written. The caller then changes nothing, and is flushed again. False: `gone`
+    /// is what is left to write.
+    bool put_part_of(removal& gone) { return gone.size() > full_at_writers && put_next_part(gone); }
+    bool put_next_part(removal& gone);
 };
 
 struct delta_validator {

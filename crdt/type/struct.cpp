@@ -131,9 +131,10 @@ bool struct_ops::flush(void* v, delta_writer& f) const {
     auto& h = head(v);
     bool erased = h.dirty & header::erased;
     auto start = f.out.size();
-    f.out.u8(0);
     removal gone;
     if (erased && !f.erased) collect(v, gone);
+    if (f.put_part_of(gone)) return true;
+    f.out.u8(0);
     if (!gone.empty()) {
         f.out.u(gone.size());
         f.put(gone);

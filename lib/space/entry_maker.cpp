@@ -17,6 +17,7 @@ std::vector<object*> entry_maker::flush(std::vector<object*> const& all, std::si
     auto& out = builder_.delta();
     delta_writer f{out, named_, dot(self_, number()), stamp};
     f.full_at_writers = writers_wanted;
+    f.removed_before = removed_before_;
     f.ephemerals = &ephemerals;
     std::vector<object*> said;
     types_.clear();
@@ -50,6 +51,7 @@ std::vector<object*> entry_maker::flush(std::vector<object*> const& all, std::si
         o->in_turn = false;
         ++from;
     }
+    removed_before_ = f.removed_before;
     if (said.empty()) return said;
     require(named_.slots().size() + dependencies_max <= entry_bounds::writers_max,
             "one change takes away what over 61,439 writers wrote, and no entry can say that; erase in smaller steps");

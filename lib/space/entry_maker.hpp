@@ -55,6 +55,7 @@ private:
     encoder bytes_;
     std::uint64_t stamp_ = 0;
     std::size_t ahead_ = 0; // entries with nothing but dependencies
+    std::size_t removed_before_ = 0; // see delta_writer
     bool is_first_ = true;
 
     void depend_on_named();

@@ -113,6 +113,44 @@ TEST(many_writers, are_all_taken_away_by_one_clear) {
     }
 }
 
+TEST(heavy_many_writers, beyond_what_one_entry_can_name_are_taken_away_by_several) {
+    for (bool whole_object : {false, true}) {
+        golden_space a(1), b(2);
+        a.know_types();
+        b.know_types();
+        for (std::uint32_t n = 0; n < 70'000; ++n) ASSERT_TRUE(takes(a, inserting(n)) && takes(b, inserting(n)));
+        ASSERT_TRUE(takes(b, inserting(70'000)));
+        auto before = a.body->log().next_position();
+        whole_object ? a.body->erase(a.of<sets>()) : a.get<sets>().names.clear();
+        a.get<sets>().names.insert("after");
+        a.body->seal();
+        for (auto& s : log_from(a, before)) ASSERT_TRUE(takes(b, s));
+        ASSERT_TRUE(takes(a, inserting(70'000)));
+        EXPECT_EQ(b.get<sets>().names.size(), 2u) << "the new element, and the one that was not seen";
+        EXPECT_EQ(a.digest(), b.digest());
+    }
+}
+
+TEST(heavy_many_writers, of_a_counter_are_all_cancelled_by_one_reset) {
+    golden_space a(1), b(2);
+    a.know_types();
+    b.know_types();
+    encoder one_more;
+    one_more.u(3);
+    one_more.i(1);
+    for (std::uint32_t n = 0; n < 70'000; ++n) {
+        auto adding = stranger_entry(stranger(n)).says("golden.sums", "k", "sum", "C", one_more.view()).made();
+        ASSERT_TRUE(takes(a, adding) && takes(b, adding));
+    }
+    auto before = a.body->log().next_position();
+    a.get<sums>().sum.reset();
+    a.get<sums>().sum += 5;
+    a.body->seal();
+    for (auto& s : log_from(a, before)) ASSERT_TRUE(takes(b, s));
+    EXPECT_EQ(b.get<sums>().sum, 5);
+    EXPECT_EQ(a.digest(), b.digest());
+}
+
 TEST(many_writers, beyond_what_one_entry_can_name_make_an_atomic_refused_and_undone) {
     golden_space a(1);
     a.know_types();
