@@ -45,6 +45,7 @@ void counter::put(slot const& s) {
     if (!many_ && (!one_.at || one_.at.slot() == s.at.slot()) && !s.base_number)
         return void(one_ = {s.at, s.epoch, s.sum});
     own_body();
+    if (s.cancelled()) marked_ = 0;
     auto& v = body_->slots;
     auto it = place_of(v, s.at.slot());
     if (it != v.end() && it->at.slot() == s.at.slot())

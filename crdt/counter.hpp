@@ -11,8 +11,9 @@
 //   delta := u 4 * bases + 2 * new epoch + added | [i sum] | bases x {u writer, u number, u number - epoch, i sum}
 //   state := u slots x {u 2 * writer + based, u number, u number - epoch, i sum, [u number - base number, i base sum]}
 //
-// State   one slot inline; several in an array. A cancelled slot stays (a tombstone): if a node forgot it before all
-//         nodes have seen the reset, the additions would come back. It is not live, and not in digests.
+// State   one slot inline; several in an array. A cancelled slot is a tombstone: not live, and not in digests. It stays
+//         until its writer has seen the reset (tombstone_walk), because a delta has the writer's whole sum. So a slot
+//         that a node has seen and does not have was cancelled, and a join removes it at the other side too.
 // Size    40 bytes; from the second writer on 56 a writer more.
 // Cost    += and reading O(1), no allocation, no call; delta 2 to 4 bytes.
 // Errors  out_of_bound if this writer's own sum would leave 64 bits; then nothing has changed. The total is kept in 128
@@ -100,6 +101,7 @@ private:
     std::uint32_t many_ : 1 = 0;       // slots in body_, not inline
     std::uint32_t wide_ : 1 = 0;       // near the ends of 64 bits: exact arithmetic, with `pending` in body_
     std::uint32_t erased_ : 1 = 0;     // reset in this turn
+    std::uint32_t marked_ : 1 = 0;     // no slot was cancelled since the last tombstone_walk
     std::uint32_t self_ : 19 = nobody; // this node's writer, once known
     std::int64_t total_ = 0;           // what is read; saturated
     union {

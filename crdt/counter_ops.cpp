@@ -102,7 +102,8 @@ public:
             s.sum = a.in.i();
             s.base_number = s.at.number();
             s.base_sum = s.sum;
-            a.table ? cancel(c, s, *a.table) : raise_in(c, s);
+            a.table ? cancel(c, s, *a.table) : cancel_run(c, s);
+            if (a.tombstones) ++*a.tombstones;
         }
         c.own(a.self);
         bool one_changed = head < 4 && had_many;
@@ -110,16 +111,32 @@ public:
     }
     void drop(void*, removal const&) const override {}
     void join(void* v, void const* other, join_context const& j) const override {
-        if (!other) return;
-        at(other).each([&](counter::slot const& s) { raise_in(at(v), s); });
-        at(v).own(j.self);
-        at(v).recount();
+        auto& c = at(v);
+        auto is_theirs = [&](counter::slot const& s) { return other && at(other).find(s.at.slot()).at; };
+        if (other)
+            at(other).each([&](counter::slot const& s) {
+                if (c.find(s.at.slot()).at || !j.mine.covers(s.at)) raise_in(c, s);
+            });
+        remove_if(c, [&](counter::slot const& s) { return j.theirs.covers(s.at) && !is_theirs(s); });
+        c.own(j.self);
+        c.recount();
+    }
+
+    void sweep(void* v, tombstone_walk& w) const override {
+        auto& c = at(v);
+        if (!w.seen_by) {
+            c.marked_ = 1;
+            c.each([&](counter::slot const& s) { w.found += s.cancelled(); });
+        } else if (c.marked_)
+            w.found += remove_if(c, [&](auto& s) { return s.cancelled() && w.seen_by->has(s.at.slot()); });
     }
 
     /// Adds the runs in their order, as long as the sum is far from the ends of 64 bits. So the result is the same,
     /// however many steps it takes.
     void fold(void* v, folded_runs const& d) const override {
         auto& c = at(v);
+        // Other nodes may have freed these tombstones already, and all must get the same sum.
+        remove_if(c, [&](auto& s) { return s.cancelled() && d.runs.has(s.at.slot()); });
         std::vector<counter::slot> ended;
         c.each([&](counter::slot const& s) {
             if (d.runs.has(s.at.slot())) ended.push_back(s);
@@ -208,6 +225,7 @@ public:
 
 private:
     static void put_bases(counter& c, std::vector<counter::slot>& cancelled, delta_writer& f) {
+        f.tombstones += cancelled.size();
         for (auto& s : cancelled) {
             f.out.u(f.table.index(s.at.slot()));
             f.out.u(s.at.number());
@@ -229,12 +247,12 @@ private:
         wide_int sum = wide_int(all.sum) + s.sum, base = wide_int(all.base_sum) + s.base_sum;
         auto fits = [](wide_int n) { return n < counter::near_max && n > -counter::near_max; };
         if (!fits(sum) || !fits(base)) return false;
-        bool cancelled = all.cancelled() && s.cancelled(), based = all.base_number || s.base_number;
+        bool based = all.base_number || s.base_number;
         all.at = dot(s.at.slot(), folded_number);
         all.epoch = folded_number;
         all.sum = std::int64_t(sum);
         all.base_sum = std::int64_t(base);
-        all.base_number = cancelled ? folded_number : based ? folded_number - 1 : 0;
+        all.base_number = based ? folded_number - 1 : 0;
         return true;
     }
     static void replace(counter& c, std::span<counter::slot const> runs, counter::slot const& sum) {
@@ -243,12 +261,23 @@ private:
         });
         c.put(sum);
     }
+    /// Returns how many slots it has removed.
+    template <class F> static std::size_t remove_if(counter& c, F goes) {
+        std::size_t n = 0;
+        c.each([&](counter::slot const& s) { n += goes(s); });
+        if (!n) return 0;
+        c.own_body();
+        std::erase_if(c.body_->slots, goes);
+        c.recount();
+        make_small(c);
+        return n;
+    }
     /// Stores a single slot without a base inline again.
     static void make_small(counter& c) {
         auto& all = c.body_->slots;
         all.shrink_to_fit();
-        if (all.size() > 1 || all[0].base_number || c.wide_) return;
-        counter::single one{all[0].at, all[0].epoch, all[0].sum};
+        if (all.size() > 1 || (!all.empty() && all[0].base_number) || c.wide_) return;
+        auto one = all.empty() ? counter::single{} : counter::single{all[0].at, all[0].epoch, all[0].sum};
         delete c.body_;
         c.many_ = 0;
         c.one_ = one;
@@ -258,9 +287,9 @@ private:
     /// whole, and those that it does not name were cancelled before.
     static void cancel(counter& c, counter::slot const& s, writers const& table) {
         auto here = c.find(s.at.slot());
-        if (here.at && !is_folded(here) && !is_folded(s)) return raise_in(c, s);
+        if (here.at && !is_folded(here) && !is_folded(s)) return cancel_run(c, s);
         auto& named = table.id(s.at.slot());
-        bool any = false;
+        c.marked_ = 0;
         c.own_body();
         for (auto& x : c.body_->slots) {
             auto& id = table.id(x.at.slot());
@@ -268,9 +297,13 @@ private:
             if (id.node != named.node || !covers) continue;
             x.base_number = x.at.number();
             x.base_sum = x.sum;
-            any = true;
         }
-        if (!any) raise_in(c, s);
+    }
+    /// Without a slot, another reset has cancelled the run, and the tombstone was freed. A reset that has seen the whole
+    /// slot counts whatever the epoch is: a log that is replayed on an erased object may begin in the middle of one.
+    static void cancel_run(counter& c, counter::slot const& s) {
+        auto here = c.find(s.at.slot());
+        if (here.at) here.at == s.at ? c.put(s) : raise_in(c, s);
     }
     /// The join of two slots of one writer.
     static void raise(counter::slot& mine, counter::slot const& theirs) {

@@ -187,6 +187,9 @@ public:
     void fold(void* v, folded_runs const& d) const override {
         if (in(v) && child_) at(v).elements_->fold(d);
     }
+    void sweep(void* v, tombstone_walk& w) const override {
+        if (in(v) && child_) at(v).elements_->sweep(w);
+    }
 
     bool holds_sequence(void const* v) const override { return !static_cast<list_body const*>(v)->empty(); }
     bool may_forget() const override { return true; }

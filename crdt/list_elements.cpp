@@ -228,6 +228,11 @@ void list_body::elements::fold(folded_runs const& d) {
         if (r->child) child->fold(r->child_value(), d);
 }
 
+void list_body::elements::sweep(tombstone_walk& w) {
+    for (auto& [unit, r] : records_)
+        if (r->child) child->sweep(r->child_value(), w);
+}
+
 void list_body::elements::forget(version_vector const& stable, version_vector const& settled) {
     order.collect(stable, settled);
     std::vector<record*> gone;

@@ -116,6 +116,7 @@ public:
     void join_delta(delta_reader& a);
     void join(elements const& other, join_context const& j);
     void fold(folded_runs const& d);
+    void sweep(tombstone_walk& w);
     void forget(version_vector const& stable, version_vector const& settled);
     /// Erases the elements whose time has come, and what has ended below the others.
     void end(expiry_walk& e);

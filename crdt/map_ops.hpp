@@ -70,6 +70,7 @@ public:
     void join(void* v, void const* other, join_context const& j) const override;
 
     void fold(void* v, folded_runs const& d) const override;
+    void sweep(void* v, tombstone_walk& w) const override;
 
     bool holds_sequence(void const* v) const override;
     bool may_forget() const override { return child_.may_forget(); }
@@ -86,6 +87,15 @@ public:
 private:
     static constexpr auto row_none = table<header*>::none;
     inline bool flush_child(rows& r, std::uint32_t p, delta_writer& f) const;
+    /// Calls f(child) for all children, and deletes those that are vacant then.
+    template <class F> static void trim(body& x, F f) {
+        if (!x.rows_) return;
+        for (auto p = x.rows_->table_.size(); p--;) {
+            f(x.rows_->value(p));
+            if (x.rows_->resettle(p)) x.rows_->erase(p);
+        }
+        settle_empty(x);
+    }
     static void settle_empty(body& x) {
         if (x.rows_ && x.rows_->table_.size() == 0) x.rows_.reset();
     }

@@ -28,18 +28,17 @@ void map_ops::join(void* v, void const* other, join_context const& j) const {
 }
 
 void map_ops::fold(void* v, folded_runs const& d) const {
-    if (auto r = at(v).rows_.get())
-        for (std::uint32_t p = 0; p < r->table_.size(); ++p) child_.fold(r->value(p), d);
+    trim(at(v), [&](void* child) { child_.fold(child, d); });
+}
+
+void map_ops::sweep(void* v, tombstone_walk& w) const {
+    trim(at(v), [&](void* child) { child_.sweep(child, w); });
 }
 
 void map_ops::forget(void* v, version_vector const& stable, version_vector const& settled) const {
     auto& x = at(v);
     if (!x.rows_ || (!may_forget() && x.rows_->unknown_.empty())) return;
-    for (auto p = x.rows_->table_.size(); p--;) {
-        child_.forget(x.rows_->value(p), stable, settled);
-        if (x.rows_->resettle(p)) x.rows_->erase(p);
-    }
-    settle_empty(x);
+    trim(x, [&](void* child) { child_.forget(child, stable, settled); });
 }
 
 void map_ops::each_slot(void const* v, slot_set& s) const {

@@ -22,6 +22,13 @@ merge     counter_equal_sums_open_epoch          crdt_tests  counter.*
 merge     counter_carries_the_rest_over          crdt_tests  counter.*
 merge     counter_keeps_all_of_who_went_on       crdt_tests  counter.*
 merge     counter_keeps_what_was_folded          crdt_tests  folded_runs.*
+merge     tombstone_is_needed_by_a_join          sim_tests   tombstones.*whole_states
+merge     tombstone_comes_back_alive             sim_tests   tombstones.*whole_states
+merge     tombstone_is_needed_by_a_replay        sim_tests   tombstones.*after_a_crash
+merge     tombstone_goes_with_older_ones         lib_tests   collected_tombstones.*
+merge     tombstone_waits_for_no_writer          sim_tests   tombstones.stay*
+merge     removal_in_parts_skips_a_writer        lib_tests   heavy_many_writers.beyond*
+log       name_in_a_delta_is_erased              lib_tests   unused_names.*
 merge     set_join_revives_removed               crdt_tests  set.*
 merge     set_join_keeps_removed                 crdt_tests  differential.*
 merge     set_insert_keeps_old_dots              crdt_tests  set.*

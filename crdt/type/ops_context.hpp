@@ -58,6 +58,7 @@ struct delta_writer {
     std::vector<ephemeral_update>* ephemerals = nullptr; // null: ephemerals are not sent
     encoder path{}; // to what is being flushed, if it may contain ephemerals (type_ops.hpp)
     std::size_t removed_before = 0; // see put_part_of(); the next entry begins with the same number
+    std::size_t tombstones = 0;     // that counters have made
 
     bool full() const { return out.size() >= full_at_bytes || table.slots().size() >= full_at_writers; }
     std::uint32_t self() const { return at.slot(); }
@@ -109,6 +110,7 @@ struct delta_reader {
     std::uint32_t self;
     kind_registry const* kinds = nullptr;
     writers const* table = nullptr; // of the slots; null if no runs can be folded, and nothing is a text
+    std::size_t* tombstones = nullptr; // counters add how many they make
 
     dot pair() {
         auto index = in.u();
@@ -184,6 +186,13 @@ public:
 struct folded_runs {
     slot_set runs;
     writers const& table;
+};
+
+/// One of the two walks that free the tombstones of counters. The first marks them. The second frees those that are
+/// still marked, if their writers have seen them: these will never add to the cancelled sum again.
+struct tombstone_walk {
+    slot_set const* seen_by = nullptr; // null: this is the first walk
+    std::size_t found = 0;             // marked, or freed
 };
 
 } // namespace dunlin

@@ -65,6 +65,7 @@ public:
     void drop(void* v, removal const& r) const override;
     void join(void* v, void const* other, join_context const& j) const override;
     void fold(void* v, folded_runs const& d) const override;
+    void sweep(void* v, tombstone_walk& w) const override;
     bool holds_sequence(void const* v) const override;
     bool may_forget() const override { return may_forget_; }
     void forget(void* v, version_vector const& stable, version_vector const& settled) const override;

@@ -150,9 +150,11 @@ public:
     /// If `other` is null, the other side has nothing.
     virtual void join(void* v, void const* other, join_context const& j) const = 0;
 
-    /// Counters replace what these closed runs have added by one sum for each node. Nothing else changes, and no marks
+    /// Counters replace what these closed runs have added by one sum for each node, and free their tombstones. No marks
     /// are set. Two states are joined only when both have folded the same runs.
     virtual void fold(void*, folded_runs const&) const {}
+    /// Marks or frees the tombstones of counters, between two turns. Afterwards the value may be vacant.
+    virtual void sweep(void*, tombstone_walk&) const {}
 
     /// True if a text or a list in it has elements. While the cluster has a node that cannot read these types, the
     /// value cannot be erased: call changes_sequence() of its owner first, so that nothing is half erased.

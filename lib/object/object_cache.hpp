@@ -64,6 +64,8 @@ public:
     /// Evicts objects while those that stay have more bytes than this. Looks at 256 objects at most, so that the
     /// executor can do other things. True: call it again soon.
     bool make_room(std::size_t bytes_max);
+    /// For an object that nobody pins.
+    void evict(object& o);
     /// The object has changed: it does not leave, as the state that is being saved lacks the change.
     void stay(object& o);
     /// A write of its state was answered. `may_leave`: evicts it if it is leaving.
@@ -92,7 +94,6 @@ private:
 
     void hold(object& o);
     void leave(object& o);
-    void evict(object& o);
 };
 
 } // namespace dunlin

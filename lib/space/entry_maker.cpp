@@ -52,6 +52,7 @@ std::vector<object*> entry_maker::flush(std::vector<object*> const& all, std::si
         ++from;
     }
     removed_before_ = f.removed_before;
+    tombstones_ += f.tombstones;
     if (said.empty()) return said;
     require(named_.slots().size() + dependencies_max <= entry_bounds::writers_max,
             "one change takes away what over 61,439 writers wrote, and no entry can say that; erase in smaller steps");

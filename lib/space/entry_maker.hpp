@@ -42,6 +42,8 @@ public:
     made next();
     /// The last entry that was made.
     entry_body const& body() const { return body_; }
+    /// How many tombstones the entries have made since the last call.
+    std::size_t take_tombstones() { return std::exchange(tombstones_, 0); }
 
 private:
     heads& known_;
@@ -56,6 +58,7 @@ private:
     std::uint64_t stamp_ = 0;
     std::size_t ahead_ = 0; // entries with nothing but dependencies
     std::size_t removed_before_ = 0; // see delta_writer
+    std::size_t tombstones_ = 0;
     bool is_first_ = true;
 
     void depend_on_named();

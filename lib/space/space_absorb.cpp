@@ -22,20 +22,22 @@ bool space_body::absorb(entry const& e, entry_body const& body) {
     stamps_.see_of_peer(e.stamp);
     auto position = publish(e, prior);
     turn_.begin_applying();
-    join_entry(e, body, position);
+    auto tombstones = join_entry(e, body, position);
     turn_.end_applying();
+    tombstones_.note(tombstones);
     closer_.apply_changes();
     notify_watches();
     make_room();
     return true;
 }
 
-/// `row`: the log row from which the entry is replayed; 0: the entry is new.
-void space_body::join_entry(entry const& e, entry_body const& body, std::uint64_t position, std::uint64_t row) {
+/// `row`: the log row from which the entry is replayed; 0: the entry is new. Returns the number of new tombstones.
+std::size_t space_body::join_entry(entry const& e, entry_body const& body, std::uint64_t position, std::uint64_t row) {
     boost::container::small_vector<std::uint32_t, 8> slots{table_.intern(e.writer)};
     for (auto& w : body.writers) slots.push_back(table_.intern(w));
     dot const at(slots[0], e.number);
     boost::container::small_vector<object*, 8> joined;
+    std::size_t tombstones = 0;
     each_object_delta(body.delta, [&](object_delta const& one) {
         auto& type = types_.named(one.type);
         bool unknown = cold_.needs(type, one.key, at);
@@ -46,7 +48,7 @@ void space_body::join_entry(entry const& e, entry_body const& body, std::uint64_
         if (o) {
             objects_.stay(*o); // its queued state lacks this
             decoder in(one.delta);
-            delta_reader a{in, {slots.data(), slots.size()}, at, e.stamp, self_, &types_.kinds(), &table_};
+            delta_reader a{in, {slots.data(), slots.size()}, at, e.stamp, self_, &types_.kinds(), &table_, &tombstones};
             type.ops->join_delta(o->value(), a);
             o->changed |= type.ops->touched_by(one.delta);
             bool was_dirty = o->dirty;
@@ -75,6 +77,7 @@ void space_body::join_entry(entry const& e, entry_body const& body, std::uint64_
         note_change(*o, std::exchange(o->changed, 0), true, at);
         if (!store_ && !o->pins && o->fields().vacant(o->value())) objects_.forget(*o);
     }
+    return tombstones;
 }
 
 void space_body::note_change(object& o, std::uint64_t members, bool remote, dot at, bool ephemeral) {

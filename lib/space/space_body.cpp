@@ -55,6 +55,7 @@ void space_body::own(writer_id const& w) {
     checks_.own(self_);
     stamps_.own(self_);
     waits_.own(self_);
+    tombstones_.poll().own(w);
     gossip_.own(*this, w);
     contact_.own(*gossip_);
     if (setup_.alone) gossip_->set_synced();
@@ -77,6 +78,7 @@ void space_body::stop() {
     stopped_ = true;
     gossip_.stop();
     figures_.stop();
+    tombstones_.stop();
     rows_.moved();
     waits_.fail_all(node_errc::stopped);
     indexes_.stop();
@@ -126,6 +128,7 @@ bool space_body::has_sent_all() {
 /// Called at least ten times a second while there are links. False: the replication has to wait.
 bool space_body::look_around() {
     closer_.look();
+    tombstones_.look();
     look_whether_awake();
     if (now() >= ephemerals_due_) {
         ephemerals_due_ = now() + std::chrono::seconds(1);
@@ -142,6 +145,7 @@ void space_body::peer_up(peer_number p, node_id const& node, bool counted) {
         gossip_.act();
     }
     ephemerals_.peer_up(p, node);
+    tombstones_.poll().peer_up(p, node);
 }
 void space_body::peer_down(peer_number p) {
     contact_.link_closed(p);
@@ -151,6 +155,7 @@ void space_body::peer_down(peer_number p) {
         gossip_.act();
     }
     ephemerals_.peer_down(p);
+    tombstones_.poll().peer_down(p);
 }
 void space_body::congested(peer_number p, bool is) {
     if (!stopped_ && gossip_) {
@@ -172,6 +177,7 @@ void space_body::receive(peer_number from, space_message&& content) {
     }
     // While a state is being joined nothing is applied: what is dropped here is pulled later.
     if (stopped_ || shut_out_ || !gossip_ || rebuilding()) return;
+    if (auto w = std::get_if<word::progress>(&content)) return tombstones_.receive(from, *w);
     if (store_) log_.rows_were_cut(store_->first_row()); // another space may have had rows of ours cut
     gossip_->receive(from, std::move(content), now(), gossip_.out());
     was_full_ = was_full_ || full();

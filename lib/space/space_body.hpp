@@ -12,7 +12,7 @@
 // Files   space_turn: from changes to entries; _absorb: entries of peers; _objects: load, evict; _types: the program's
 //         structs; _disk: save entries; _reopen: after the file has failed; _join: a state from a peer; _list: pages of
 //         objects for programs and peers; _expiry; _ephemerals; _waiting: waits and watches; _rights; _closing: our own
-//         run has ended; _start; space_body.cpp: stop, links
+//         run has ended; _tombstones; _start; space_body.cpp: stop, links
 // Threads the executor of the space, which may differ from the node's. The store answers through `on_executor`.
 //
 // Folder lib/space/: the life of a space: turns, entries of peers, saving, and the order of all this. Read next:
@@ -50,7 +50,7 @@ public:
     /// All types and fields, the kind of each field, and the node that declared it.
     void schema_json(boost::json::object& out) const { schema_.to_json(out); }
     std::size_t resident() const { return objects_.size(); }
-    std::size_t resident_bytes() const { return objects_.bytes(); }
+    std::size_t resident_bytes() const override { return objects_.bytes(); }
     /// Size of the deltas that wait for objects that are not in memory.
     std::size_t pending_bytes() const { return cold_.received.bytes(); }
     space_figures figures();
@@ -279,6 +279,13 @@ private:
     void outdated() override;
     void run_has_ended(bool has_spoken);
 
+    // tombstones of counters (space_tombstones.cpp)
+    tombstone_collector tombstones_{*this, setup_, heads_};
+    bool may_free_tombstones() const override;
+    std::uint64_t log_position() const override { return log_.next_position(); }
+    bool is_checkpointed(std::uint64_t position, std::uint64_t& row) override;
+    void tombstones_are_freed(object& o) override;
+
     removed_nodes removed_;
     boost::system::error_code shut_out_; // why changes are refused; empty: they are not
     rights rights_;
@@ -311,7 +318,7 @@ private:
     void row_not_written(type_and_key const& name, write_result const& r) override;
     void relocate(object_type& type, struct_ops const& ops);
 
-    void join_entry(entry const& e, entry_body const& body, std::uint64_t position, std::uint64_t row = 0);
+    std::size_t join_entry(entry const& e, entry_body const& body, std::uint64_t position, std::uint64_t row = 0);
     void see_head(std::uint32_t slot);
     std::vector<entry_log::span> spans_here(std::vector<entry_span> const& runs);
     template <class F> void open_own(char const* type_name, char const* key, F then);

@@ -58,6 +58,7 @@ void space_body::committed() {
     make_room();
     take_in_again();
     closer_.look();
+    tombstones_.look();
 }
 
 void space_body::mark_dirty(object& o, std::uint64_t position) {

@@ -33,6 +33,7 @@
 #include "stamp_clock.hpp"
 #include "state_intake.hpp"
 #include "stored_space.hpp"
+#include "tombstone_collector.hpp"
 #include "turn.hpp"
 #include "watch_notifier.hpp"
 
@@ -53,6 +54,7 @@ class host_of_parts : public answer_host,
                       public rights_host,
                       public row_host,
                       public saver_host,
+                      public tombstone_host,
                       public waits_host {
 protected:
     ~host_of_parts() = default;

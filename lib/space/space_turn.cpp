@@ -107,6 +107,7 @@ std::uint64_t space_body::seal_turn(std::size_t bytes) {
         if (auto number = make_entry(changed, from, bytes)) made = number;
     ephemerals_.end_turn();
     for (auto o : changed) unpin(*o);
+    tombstones_.note(entries_.take_tombstones());
     closer_.apply_changes();
     notify_watches();
     return made;

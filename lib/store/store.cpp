@@ -86,6 +86,7 @@ std::string store::name(name_kind kind, std::uint32_t number) const { return cor
 store_state store::state() const { return core_->state(); }
 std::size_t store::queued_bytes() const { return core_->queued_bytes(); }
 std::uint64_t store::first_row() const { return core_->first_row(); }
+std::uint64_t store::checkpoint_row() const { return core_->checkpoint_row(); }
 std::uint64_t store::file_bytes() const { return core_->file_bytes(); }
 std::uint64_t store::log_bytes() const { return core_->log_bytes(); }
 

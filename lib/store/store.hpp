@@ -89,6 +89,8 @@ public:
     std::size_t queued_bytes() const;
     /// The first row that is left in the log, as of the last commit.
     std::uint64_t first_row() const;
+    /// A start replays only the rows of the log above this one.
+    std::uint64_t checkpoint_row() const;
     /// The size of the file with its WAL, and of the log in it, as of the last commit or checkpoint.
     std::uint64_t file_bytes() const;
     std::uint64_t log_bytes() const;

@@ -215,6 +215,7 @@ void store::core::after_commit(commit_result const& result, std::size_t count) {
 }
 
 void store::core::note_sizes() {
+    checkpoint_row_ = file_.checkpoint_row();
     file_bytes_ = file_.bytes();
     log_bytes_ = file_.log_bytes();
 }

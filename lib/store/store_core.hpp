@@ -48,6 +48,7 @@ public:
     store_state state() const { return state_; }
     std::size_t queued_bytes() const { return queued_bytes_; }
     std::uint64_t first_row() const { return first_row_; }
+    std::uint64_t checkpoint_row() const { return checkpoint_row_; }
     std::uint64_t file_bytes() const { return file_bytes_; }
     std::uint64_t log_bytes() const { return log_bytes_; }
 
@@ -110,7 +111,7 @@ private:
     std::optional<any_io_executor> work_; // under mutex_: keeps the executor running while answers are due
     std::atomic<store_state> state_ = store_state::closed; // written by steps
     std::atomic<std::size_t> queued_bytes_ = 0;
-    std::atomic<std::uint64_t> first_row_ = 0;
+    std::atomic<std::uint64_t> first_row_ = 0, checkpoint_row_ = 0;
     std::atomic<std::uint64_t> file_bytes_ = 0, log_bytes_ = 0;
 
     store_file file_; // from here on: used by steps only

@@ -327,6 +327,7 @@ private:
     void on(peer& p, word::state_chunk& w, instant now, actions& out);
     void on(peer& p, word::busy& w, instant now, actions& out);
     void on(peer&, word::ephemerals&, instant, actions&) {} // see ephemeral_table.hpp
+    void on(peer&, word::progress&, instant, actions&) {}   // see progress_poll.hpp
     void on(peer& p, word::closed& w, instant now, actions& out);
     void send_closed(peer& p, actions& out, bool outdated = false);
     bool understands(peer& p, space_message const& content, instant now, actions& out);

@@ -211,12 +211,20 @@ struct closed {
     bool outdated = false;                           // the receiver is an old copy, and has missed closings
     bool operator==(closed const&) const = default;
 };
+/// "I am this run, and have applied exactly these entries" (progress_poll.hpp). May be ignored.
+struct progress {
+    bool reply = false; // the sender asks for the same
+    writer_id writer;
+    std::uint64_t closing = 0; // the runs of so many closings are not in `applied`
+    id_vector applied;
+    bool operator==(progress const&) const = default;
+};
 
 } // namespace word
 
-using space_message =
-    std::variant<word::digest, word::same, word::heads, word::pull, word::range, word::push, word::durable,
-                 word::behind, word::state_pull, word::state_chunk, word::busy, word::ephemerals, word::closed>;
+using space_message = std::variant<word::digest, word::same, word::heads, word::pull, word::range, word::push,
+                                   word::durable, word::behind, word::state_pull, word::state_chunk, word::busy,
+                                   word::ephemerals, word::closed, word::progress>;
 /// `space` is the name of the space. In a message that was read, it points into the session, and is valid until the
 /// next read.
 struct in_space {

@@ -19,16 +19,17 @@ enum : std::uint8_t {
     space_last = 26,
     may_ignore = 0x80,
     ephemerals = may_ignore | 27, // the last ones of space_message
-    closed = may_ignore | 28
+    closed = may_ignore | 28,
+    progress = may_ignore | 29
 };
-static_assert((closed & ~may_ignore) - space_first + 1 == std::variant_size_v<space_message>);
+static_assert((progress & ~may_ignore) - space_first + 1 == std::variant_size_v<space_message>);
 
 inline std::uint8_t of(space_message const& content) {
     auto k = std::uint8_t(space_first + content.index());
     return k > space_last ? std::uint8_t(k | may_ignore) : k;
 }
 inline bool is_in_space(std::uint8_t k) {
-    return (k >= space_first && k <= space_last) || k == ephemerals || k == closed;
+    return (k >= space_first && k <= space_last) || (k >= ephemerals && k <= progress);
 }
 /// Which alternative of space_message it is.
 inline std::size_t index_of(std::uint8_t k) { return std::size_t((k & ~may_ignore) - space_first); }

@@ -163,6 +163,12 @@ struct message_reader::fields {
         w.origin = in.u64();
         w.outdated = flag_of(in);
     }
+    void get(word::progress& w) {
+        w.reply = flag_of(in);
+        w.writer = writer();
+        w.closing = in.u();
+        w.applied = vector();
+    }
     void get(word::ping& w) { w.token = in.u(); }
     void get(word::pong& w) { w.token = in.u(); }
     void get(word::close& w) {

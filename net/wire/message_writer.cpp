@@ -136,6 +136,12 @@ struct message_writer::fields {
         out.u64(w.origin);
         out.u8(w.outdated);
     }
+    void operator()(word::progress const& w) {
+        out.u8(w.reply);
+        writer(w.writer);
+        out.u(w.closing);
+        vector(w.applied);
+    }
 
     void operator()(in_space const& w) { in(w.space, w.content); }
     void operator()(word::ping const& w) {

@@ -101,6 +101,8 @@ struct maker {
             }
             return c;
         }
+        case 13:
+            return word::progress{bool(below(2)), writer(), any(), vector()};
         default:
             return word::closed{any(), random(), random(), bool(below(2))};
         }

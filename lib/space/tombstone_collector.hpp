@@ -1,0 +1,94 @@
+// Tombstone collector: frees what resets and erases leave of counters (crdt/counter.hpp), in memory and in the file.
+//
+//   idle ─▶ marking: reads all objects, and loads those with tombstones ─▶ waiting: until the peers have seen the
+//             ▲                                                            resets (progress_poll.hpp)
+//             └── the next objects, or idle ◀── sweeping ◀─────────────────┘
+//
+// Each node collects by itself; no entry is made. A collection begins when the new tombstones are an eighth of all
+// objects, so its cost is spread over the erases. One more runs each day, for objects that were erased while they were
+// not in memory, and for tombstones of runs that have been closed since.
+//
+// Until the first closing a node may go back to the first release, which relies on tombstones. So until then, the
+// collector also waits until all members have the resets, and until no start would replay them.
+// Size     the names of at most 65,536 objects. They are not pinned: one that is evicted waits for the next collection.
+// Threads  the executor of the space.
+#pragma once
+#include "../../net/gossip/progress_poll.hpp"
+#include "../index/indexes.hpp"
+#include "../object/object_cache.hpp"
+#include "space_setup.hpp"
+
+namespace dunlin {
+
+/// What the collector needs from its space.
+class tombstone_host {
+public:
+    /// Objects can be loaded and saved now, and no node of the cluster needs tombstones.
+    virtual bool may_free_tombstones() const = 0;
+    /// True if no start replays the entries before this position of the log. If not, begins a checkpoint. The space
+    /// notes their last row in `row`, which is 0 in the first call.
+    virtual bool is_checkpointed(std::uint64_t position, std::uint64_t& row) = 0;
+    virtual std::uint64_t log_position() const = 0;
+    virtual std::size_t resident_bytes() const = 0;
+    virtual void each_object(object_type* type, std::int64_t after, std::size_t limit, object_page done) = 0;
+    virtual void open(object_type& type, std::string key, open_handler handler) = 0;
+    virtual void unpin(object& o) = 0;
+    virtual object* in_memory(object_type& type, std::string_view key) = 0;
+    /// Its row has to be written. The object may be gone after this call.
+    virtual void tombstones_are_freed(object& o) = 0;
+    virtual void end_running_turn() = 0;
+    /// Calls f soon, unless the space has stopped by then.
+    virtual void later(std::function<void()> f) = 0;
+    virtual std::weak_ptr<void const> life() const = 0;
+
+protected:
+    ~tombstone_host() = default;
+};
+
+class tombstone_collector {
+public:
+    tombstone_collector(tombstone_host& host, space_setup const& setup, heads const& known);
+    progress_poll& poll() { return poll_; }
+    void receive(peer_number from, word::progress const& said);
+
+    /// An entry has made so many tombstones.
+    void note(std::size_t tombstones) {
+        if (!tombstones) return;
+        new_bytes_ += tombstones * tombstone_bytes;
+        look();
+    }
+    /// Begins a collection if one is due. An idle collector has no timer, which would keep the executor running.
+    void look();
+    void stop();
+
+private:
+    enum class stage : std::uint8_t { idle, marking, waiting, sweeping, stopped };
+    static constexpr std::size_t tombstone_bytes = 200; // with its key in a map
+
+    tombstone_host& host_;
+    space_setup const& setup_;
+    heads const& known_;
+    progress_poll poll_;
+    std::unique_ptr<timer> timer_;
+    stage stage_ = stage::idle;
+    instant due_, not_before_;                   // of the daily collection, and of one for a few tombstones
+    std::size_t new_bytes_ = 0, cold_bytes_ = 0; // of tombstones since the last collection; of cold objects in it
+
+    std::optional<std::int64_t> after_; // the hash up to which objects were read; none: all were read
+    std::vector<type_and_key> marked_;
+    std::size_t loaded_bytes_ = 0, loads_ = 0;
+    std::uint64_t position_ = 0, row_ = 0; // of the log, when the objects were marked
+    slot_set informed_;
+
+    instant now() const { return setup_.clock->steady_now(); }
+    void read_page();
+    void mark(object& listed);
+    void load_has_ended();
+    void wait(std::chrono::milliseconds waited);
+    void sweep();
+    void end();
+    void give_up() { rest(setup_.closing.every / 24); }
+    void rest(instant at_most);
+};
+
+} // namespace dunlin

@@ -1,0 +1,45 @@
+// Progress poll: finds the writers that have seen all that this node had at some moment.
+//
+//   begin() ─▶ own_progress(true) to each peer ─▶ its answer ─▶ hear()
+//
+// A writer counts only when this node has also applied all that it wrote before its answer. So each entry that still
+// comes from it was made with that knowledge. Heads cannot tell this: they do not say which run of a node sends them.
+// Threads  the executor of the space.
+#pragma once
+#include "../../crdt/type/ops_context.hpp"
+#include "replication.hpp"
+#include <map>
+
+namespace dunlin {
+
+class progress_poll {
+public:
+    explicit progress_poll(heads const& known) : known_(known) {}
+    void own(writer_id const& w) { own_ = w; }
+    void peer_up(peer_number p, node_id const& node) { peers_[p] = {node, std::nullopt}; }
+    void peer_down(peer_number p) { peers_.erase(p); }
+    /// Nothing if there are too many writers for a message.
+    std::optional<word::progress> own_progress(bool reply) const;
+
+    /// The moment is now.
+    void begin();
+    void hear(peer_number from, word::progress const& answer);
+    /// The linked peers that do not count yet.
+    std::vector<peer_number> missing() const;
+    /// The writers that count: also this run, and closed runs, which write nothing more.
+    slot_set informed() const;
+
+private:
+    struct peer {
+        node_id node;
+        std::optional<writer_number> last; // its last entry when it had seen everything
+    };
+    heads const& known_;
+    writer_id own_;
+    std::map<peer_number, peer> peers_;
+    version_vector wanted_;
+
+    bool counts(peer const& p) const { return p.last && known_.covers(p.last->writer, p.last->number); }
+};
+
+} // namespace dunlin

@@ -1,0 +1,48 @@
+// When an answer proves that a writer has seen all that this node had.
+#include <dunlin/net/gossip/progress_poll.hpp>
+#include <gtest/gtest.h>
+
+namespace dunlin {
+namespace {
+
+struct polled_peer : testing::Test {
+    writer_id me{{1}, 1}, earlier{{2}, 1}, peer{{2}, 2};
+    writers table;
+    heads known{table};
+    progress_poll poll{known};
+
+    polled_peer() {
+        poll.own(me);
+        poll.peer_up(7, peer.node);
+        for (auto& w : {me, earlier, peer}) apply(w, 3);
+        poll.begin();
+    }
+    void apply(writer_id const& w, std::uint64_t number) { known.adopt(table.intern(w), {number, 0, {}, {}}); }
+    void answer(std::uint64_t of_mine, std::uint64_t own, std::uint64_t closing = 0) {
+        poll.hear(7, {false, peer, closing, {{me, of_mine}, {earlier, 3}, {peer, own}}});
+    }
+    bool counts(writer_id const& w) const { return poll.informed().has(table.find(w)); }
+};
+
+TEST_F(polled_peer, counts_when_it_has_what_we_had_at_the_beginning) {
+    apply(me, 9);
+    answer(2, 3);
+    answer(3, 3, 1);
+    EXPECT_EQ(poll.missing(), std::vector<peer_number>{7});
+    answer(3, 3);
+    EXPECT_TRUE(counts(peer) && counts(me));
+    EXPECT_FALSE(counts(earlier)) << "its last entry may still be on its way";
+    poll.begin();
+    EXPECT_FALSE(counts(peer));
+}
+
+TEST_F(polled_peer, counts_only_when_we_have_what_it_wrote_before) {
+    answer(3, 4);
+    EXPECT_FALSE(counts(peer));
+    answer(3, 5);
+    apply(peer, 4);
+    EXPECT_TRUE(counts(peer));
+}
+
+} // namespace
+} // namespace dunlin
