@@ -71,6 +71,19 @@ void list_body::elements::encode(state_writer& s) const {
     }
 }
 
+void list_body::elements::decode_content(record& r, bool has_child, state_reader& l) {
+    if (kind) {
+        r.set_at = take_version(l.in);
+        r.value = l.in.bytes(value_bytes_max);
+        if (!l.in.ok() || !check_value(kind, r.value)) return l.in.fail();
+    }
+    if (has_child) {
+        if (kind) return l.in.fail();
+        child->decode(r.make_child(), l);
+        if (child->vacant(r.child_value()) && !l.is_copy) l.in.fail();
+    }
+}
+
 void list_body::elements::decode(state_reader& l) {
     order.decode(l, kind);
     if (++l.depth > depth_max) l.in.fail();
@@ -109,16 +122,7 @@ void list_body::elements::decode(state_reader& l) {
             if (!is_free || r.moved_at == list_version()) return l.in.fail();
             place(r, *unit);
         }
-        if (kind) {
-            r.set_at = take_version(l.in);
-            r.value = l.in.bytes(value_bytes_max);
-            if (!l.in.ok() || !check_value(kind, r.value)) return l.in.fail();
-        }
-        if (how & record::changed) {
-            if (kind) return l.in.fail();
-            child->decode(r.make_child(), l);
-            if (child->vacant(r.child_value()) && !l.is_copy) l.in.fail();
-        }
+        decode_content(r, how & record::changed, l);
         bool says_something = !r.is_blank() || l.is_copy; // a copy lacks undeclared fields
         if (!says_something || !order.is_there(r.place) || order.is_shown(r.place) == r.lives.empty()) l.in.fail();
     }

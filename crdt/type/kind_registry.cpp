@@ -83,98 +83,82 @@ type_ops const* kind_registry::kind(std::string_view text) {
     return nullptr;
 }
 
-type_ops const* kind_registry::parse(std::string_view& rest, unsigned depth) {
-    if (rest.empty() || depth > depth_max) {
-        rest = "?";
-        return nullptr;
-    }
-    auto whole = rest;
-    auto name = cut_name(rest);
-    if (!name.empty() && !may_stand_behind_a_name(rest)) {
-        rest = "?";
-        return nullptr;
-    }
-    auto from = rest;
-    auto value_kind = [&](std::size_t at) { return at < rest.size() && rest[at] >= 'a' && rest[at] <= 'z'; };
-    auto keep = [&](std::size_t n, auto make) -> type_ops const* {
-        std::string text(whole.substr(0, whole.size() - rest.size() + n));
-        rest.remove_prefix(n);
-        auto it = kinds_.find(text);
-        if (it == kinds_.end()) {
-            it = kinds_.emplace(text, name.empty() ? make() : later_kind(name, make())).first;
-            fresh_.push_back(it);
-        }
-        return it->second.get();
+/// The type at the beginning of `kind`, if it has no parameter.
+static type_ops const* fixed_type(std::string_view kind, unsigned depth) {
+    for (auto type : {&counter::of(), &flag::of(), &disable_wins_flag::of(), &text::of(), &expiry::of()})
+        if (kind.starts_with(type->kind())) return type;
+    return kind.starts_with('B') && !depth ? &bounded_counter::of() : nullptr; // not allowed below a map
+}
+
+/// A type whose parameter is a kind of value; null: there is none with this letter.
+static std::unique_ptr<type_ops const> make_type_of_values(char letter, char value) {
+    auto undeclared = [](auto access) {
+        access.is_declared = false;
+        return access;
     };
-    switch (rest[0]) {
-    case 'C':
-        rest.remove_prefix(1);
-        return &counter::of();
-    case 'B':
-        if (depth) break; // not allowed below a map
-        rest.remove_prefix(1);
-        return &bounded_counter::of();
-    case 'F':
-        rest.remove_prefix(1);
-        return &flag::of();
-    case 'D':
-        rest.remove_prefix(1);
-        return &disable_wins_flag::of();
-    case 'A':
-        rest.remove_prefix(1);
-        return &text::of();
-    case 'E':
-        if (rest.size() < 2 || rest[1] != 'i') break;
-        rest.remove_prefix(2);
-        return &expiry::of();
+    switch (letter) {
     case 'P':
     case 'R':
     case 'X':
     case 'N':
     case 'V':
-        if (!value_kind(1)) break;
-        return keep(2, [&] {
-            auto access = latest<raw_value>::access(from[1]);
-            access.is_declared = false;
-            return make_register_ops(access, register_view(from[0]));
-        });
+        return make_register_ops(undeclared(latest<raw_value>::access(value)), register_view(letter));
     case 'T':
-        if (!value_kind(1)) break;
-        return keep(2, [&] {
-            auto access = ephemeral<raw_value>::access(from[1]);
-            access.is_declared = false;
-            return std::make_unique<ephemeral_ops>(access);
-        });
+        return std::make_unique<ephemeral_ops>(undeclared(ephemeral<raw_value>::access(value)));
     case 'S':
     case 'G':
-        if (!value_kind(1)) break;
-        return keep(2, [&] { return make_set_ops(from[0], from[1]); });
+        return make_set_ops(letter, value);
     case 'W':
-        if (!value_kind(1)) break;
-        return keep(2, [&] { return make_remove_wins_ops(from[1]); });
-    case 'L': {
-        if (value_kind(1)) return keep(2, [&] { return make_list_ops(from[1], nullptr); });
-        rest.remove_prefix(1);
-        auto child = parse(rest, depth + 1);
-        if (!child) return nullptr;
-        return keep(0, [&] { return make_list_ops(0, child); });
+        return make_remove_wins_ops(value);
+    case 'L':
+        return make_list_ops(value, nullptr);
+    default:
+        return nullptr;
     }
-    case 'M': {
-        if (!value_kind(1)) break;
-        rest.remove_prefix(2);
-        auto child = parse(rest, depth + 1);
-        if (!child) return nullptr;
-        return keep(0, [&] { return make_map_ops(from[1], *child); });
-    }
-    case '{': {
+}
+
+/// Reads a kind with parameters from the beginning of `rest`. Null: there is none.
+std::unique_ptr<type_ops const> kind_registry::make_type(std::string_view& rest, unsigned depth) {
+    if (rest.size() < 2) return nullptr;
+    char const letter = rest[0], value = rest[1];
+    if (letter == '{') {
         auto end = rest.find('}');
-        if (end == rest.npos || end == 1) break;
-        auto of = std::string(rest.substr(1, end - 1));
-        return keep(end + 1, [&]() -> std::unique_ptr<type_ops const> { return std::make_unique<struct_ops>(of); });
+        if (end == rest.npos || end == 1) return nullptr;
+        std::string name(rest.substr(1, end - 1));
+        rest.remove_prefix(end + 1);
+        return std::make_unique<struct_ops>(name);
     }
+    bool const has_value = value >= 'a' && value <= 'z';
+    rest.remove_prefix(has_value ? 2 : 1);
+    bool const has_child = letter == (has_value ? 'M' : 'L');
+    if (!has_child) return has_value ? make_type_of_values(letter, value) : nullptr;
+    auto child = parse(rest, depth + 1);
+    if (!child) return nullptr;
+    if (letter == 'M') return make_map_ops(value, *child);
+    return make_list_ops(0, child);
+}
+
+type_ops const* kind_registry::parse(std::string_view& rest, unsigned depth) {
+    auto refuse = [&rest]() -> type_ops const* {
+        rest = "?";
+        return nullptr;
+    };
+    if (rest.empty() || depth > depth_max) return refuse();
+    auto whole = rest;
+    auto name = cut_name(rest);
+    if (!name.empty() && !may_stand_behind_a_name(rest)) return refuse();
+    if (auto type = fixed_type(rest, depth)) {
+        rest.remove_prefix(type->kind().size());
+        return type;
     }
-    rest = "?";
-    return nullptr;
+    auto made = make_type(rest, depth);
+    if (!made) return refuse();
+    auto [it, is_new] = kinds_.try_emplace(std::string(whole.substr(0, whole.size() - rest.size())));
+    if (is_new) {
+        it->second = name.empty() ? std::move(made) : later_kind(name, std::move(made));
+        fresh_.push_back(it);
+    }
+    return it->second.get();
 }
 
 } // namespace dunlin

@@ -59,6 +59,7 @@ private:
     std::vector<ops_by_kind::iterator> fresh_; // made for the kind that is being read
     std::size_t lines_ = 0;
 
+    std::unique_ptr<type_ops const> make_type(std::string_view& rest, unsigned depth);
     type_ops const* parse(std::string_view& rest, unsigned depth);
 };
 

@@ -54,9 +54,6 @@ std::vector<object*> entry_maker::flush(std::vector<object*> const& all, std::si
     removed_before_ = f.removed_before;
     tombstones_ += f.tombstones;
     if (said.empty()) return said;
-    require(named_.slots().size() + dependencies_max <= entry_bounds::writers_max,
-            "one change takes away what over 61,439 writers wrote, and no entry can say that; erase in smaller steps");
-    for (auto slot : named_.slots().subspan(1)) builder_.index(slot, table_);
     depend_on_named();
     return said;
 }
@@ -64,6 +61,9 @@ std::vector<object*> entry_maker::flush(std::vector<object*> const& all, std::si
 /// Peers refuse an entry that names a writer on which no entry of this run depends. The first entry of a run depends
 /// only on the latest heads, but a delta may name other writers. This adds them as dependencies.
 void entry_maker::depend_on_named() {
+    require(named_.slots().size() + dependencies_max <= entry_bounds::writers_max,
+            "one change takes away what over 61,439 writers wrote, and no entry can say that; erase in smaller steps");
+    for (auto slot : named_.slots().subspan(1)) builder_.index(slot, table_);
     auto& depends = known_[self_].dependencies;
     for (auto slot : named_.slots().subspan(1)) {
         auto number = known_[slot].number;
