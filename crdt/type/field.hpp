@@ -113,7 +113,7 @@ struct header {
 };
 
 class field {
-    static constexpr std::uint32_t quiet = 1, attached = 2;
+    static constexpr std::uint32_t quiet = 1, attached = 2, type_flag = 4;
     std::uint32_t link_ = quiet;
 
 protected:
@@ -137,6 +137,9 @@ protected:
         return touch();
     }
     undo_log* undo() const { return link_ & attached ? head().up->undo(head()) : nullptr; }
+    /// One bit that a type may use as it likes. A move does not copy it.
+    bool has_type_flag() const { return link_ & type_flag; }
+    void set_type_flag(bool on) { link_ = on ? link_ | type_flag : link_ & ~type_flag; }
 
 public:
     bool is_attached() const { return link_ & attached; }
@@ -151,7 +154,7 @@ public:
         auto offset = std::size_t(reinterpret_cast<char*>(this) - reinterpret_cast<char*>(&h));
         require(offset % 8 == 0 && offset / 8 < 65536 && member < 1024,
                 "a struct of fields is at most 512 KiB and has at most 1,023 members; split it");
-        link_ = std::uint32_t(offset / 8) << 16 | member << 6 | attached;
+        link_ = std::uint32_t(offset / 8) << 16 | member << 6 | attached | (link_ & type_flag);
     }
     /// The turn is over: the next change has to be reported again.
     void settle() {

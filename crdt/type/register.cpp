@@ -3,9 +3,10 @@
 namespace dunlin {
 
 register_body::register_body(register_body&& other) noexcept
-    : field(static_cast<field&&>(other)), change_(other.change_), has_beside_(std::exchange(other.has_beside_, false)),
-      at_(other.at_) {
-    if (has_beside_)
+    : field(static_cast<field&&>(other)), change_(other.change_), at_(other.at_) {
+    set_type_flag(other.has_beside());
+    other.set_type_flag(false);
+    if (has_beside())
         beside_ = other.beside_;
     else
         stamp_ = other.stamp_;
@@ -13,9 +14,9 @@ register_body::register_body(register_body&& other) noexcept
 }
 
 register_body::kept_beside& register_body::make_beside() {
-    if (!has_beside_) {
+    if (!has_beside()) {
         beside_ = new kept_beside{stamp_, {}, {}};
-        has_beside_ = true;
+        set_type_flag(true);
     }
     return *beside_;
 }
@@ -23,7 +24,7 @@ register_body::kept_beside& register_body::make_beside() {
 void register_body::free_beside() {
     std::unique_ptr<kept_beside> gone(beside_);
     stamp_ = gone->stamp;
-    has_beside_ = false;
+    set_type_flag(false);
 }
 
 std::vector<bytes_view> register_body::values_of(bytes_view shown) const {

@@ -70,21 +70,21 @@ class register_body : public field {
         bool near = false;
         std::shared_ptr<void const> together{}; // of `joined`: the join of all writes, once it was read
     };
-    enum class change : std::uint8_t { none, written, added, erased };
+    enum class change : std::uint32_t { none, written, added, erased }; // some CPUs store a single byte more slowly
     change change_ = change::none;
-    bool has_beside_ = false;
     dot at_; // of the write that is shown; none: empty
     union {  // few registers keep something beside, so the pointer takes the place of the stamp
         std::uint64_t stamp_ = 0;
         kept_beside* beside_;
     };
 
-    std::uint64_t& shown_stamp() { return has_beside_ ? beside_->stamp : stamp_; }
-    std::uint64_t shown_stamp() const { return has_beside_ ? beside_->stamp : stamp_; }
-    kept_beside* beside() const { return has_beside_ ? beside_ : nullptr; }
+    bool has_beside() const { return has_type_flag(); }
+    std::uint64_t& shown_stamp() { return has_beside() ? beside_->stamp : stamp_; }
+    std::uint64_t shown_stamp() const { return has_beside() ? beside_->stamp : stamp_; }
+    kept_beside* beside() const { return has_beside() ? beside_ : nullptr; }
     kept_beside& make_beside();
     void drop_beside() {
-        if (has_beside_) free_beside();
+        if (has_beside()) free_beside();
     }
     void free_beside();
 
