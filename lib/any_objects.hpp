@@ -23,7 +23,7 @@ class any_ref;
 
 struct changed_object {
     std::string key;     // empty: more objects than the watch can remember (1,024), so list them
-    bool erased = false; // with an empty key: one of these objects was, and a list does not show it any more
+    bool erased = false; // with an empty key: at least one object was erased, so list() no longer shows it
 };
 
 /// Reports the states of one object.
@@ -146,9 +146,9 @@ public:
         return wait_for<void(boost::system::error_code, listed_keys)>(std::forward<Token>(token),
                                                                       listing(std::move(type), cursor, limit));
     }
-    /// The same in the order of an indexed field (query.hpp), and of the keys where values are equal. Only for an order
-    /// in which the program on this node has queried the objects before: else the error is not_indexed. The cursor
-    /// counts objects, so a page may repeat or miss some that have moved since the page before it.
+    /// Like list() above, but ordered by an indexed field (query.hpp), and by key where values are equal. The program
+    /// on this node must have run a query in this order before; otherwise the error is not_indexed. The cursor counts
+    /// objects, so a page may repeat or miss objects that have moved since the previous page.
     template <class Token = default_token> auto list(std::string type, std::string field, bool greatest_first,
                                                      page_cursor cursor, std::size_t limit,
                                                      Token&& token = Token()) const {

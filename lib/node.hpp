@@ -99,10 +99,10 @@ public:
     /// Sets the handler for problems that belong to no call: a damaged row, a clock far off, a disk that fails. It runs
     /// on the node's executor. Without a handler, alarms are written to standard error, one line each.
     void on_alarm(std::function<void(std::string const&)> handler);
-    /// Sets the handler for alarms and events, with their fields: see log.hpp. What repeats comes less and less often.
-    /// It runs on the node's executor. Without one, alarms go only where on_alarm says.
+    /// Sets the handler for alarms and events, with their fields: see log.hpp. Repeated messages are logged less and
+    /// less often. The handler runs on the node's executor. Without it, alarms are reported only as on_alarm describes.
     void on_log(log_handler handler);
-    /// What the node does, and how it is: see stats.hpp.
+    /// The present figures of the node, about its activity and its health: see stats.hpp.
     node_stats stats() const;
     /// Ready: the file is open, and the node has heard from the cluster or waited for sync_deadline. Peers that are
     /// lost later do not change this.

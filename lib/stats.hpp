@@ -62,8 +62,8 @@ struct peer_stats {
     node_id node{};
     std::string name, address;
     bool linked = false;
-    /// Changes that the peer has not confirmed to have, and how long ago the first of them was made. Of a peer that was
-    /// not linked since this node started, only the changes that this node has made since then are known to be missing.
+    /// How many changes the peer has not confirmed, and the age of the oldest. If the peer was never linked since this
+    /// node started, only the changes that this node has made since its start are counted.
     std::uint64_t lag_changes = 0;
     double lag_seconds = 0;
     std::uint64_t unsent_bytes = 0; // in the queue of its link

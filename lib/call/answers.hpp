@@ -37,7 +37,7 @@ public:
             }
             auto there = on_executor_; // a copy: the host may be gone before this call has returned
             auto kept = std::make_shared<std::tuple<decltype(answer)...>>(std::move(answer)...);
-            // The reference goes along, so that the host ends on its own executor.
+            // The function holds a reference to the host, so that the host is destroyed on its own executor.
             there([this, f = std::move(f), kept, alive = std::move(alive)]() mutable {
                 if (!host_.stopped()) std::apply([&](auto&... a) { f(std::move(a)...); }, *kept);
             });

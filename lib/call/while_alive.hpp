@@ -5,7 +5,7 @@
 
 namespace dunlin {
 
-/// Wraps `f`, which uses the owner: a call does nothing if the owner is gone. During a call the owner stays.
+/// Wraps `f`, which uses the owner. A call does nothing if the owner is gone; otherwise it keeps the owner alive.
 template <class Owner, class F> auto while_alive(std::weak_ptr<Owner> owner, F f) {
     return [owner = std::move(owner), f = std::move(f)](auto&&... arguments) mutable {
         if (auto alive = owner.lock()) f(std::forward<decltype(arguments)>(arguments)...);

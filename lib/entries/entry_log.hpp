@@ -49,15 +49,15 @@ public:
     void lost(std::uint64_t first, std::uint64_t last);
     /// The row of an appended entry; 0 if it is not saved yet.
     std::uint64_t row_of(std::uint64_t position) const;
-    /// The stored states of all objects have the entries before this position: forgets in which rows these are.
+    /// Forgets the row numbers of the entries before this position. All stored objects must include these entries.
     void forget_rows_before(std::uint64_t position);
     /// The first row with an entry that `have` lacks; 0: there is none.
     std::uint64_t first_row_above(version_vector const& have) const;
-    /// The stamp of the first entry that `have` lacks, if it lacks so many. Of rows that were found at start, no stamps
-    /// are known: then that of the first entry after them.
+    /// The stamp of the first entry that `have` lacks, given how many entries it lacks. Stamps are not known for rows
+    /// that were found at start: for an entry in these rows, returns the stamp of the first entry after them.
     std::uint64_t oldest_stamp_above(version_vector const& have, std::uint64_t lacking) const;
-    /// Called when all rows were found. Drops entries above these heads, as nothing connects them. What comes before
-    /// the entries that the rows have without a gap counts as dropped.
+    /// Called when all rows were found. Drops entries above these heads, because they follow a gap. For each writer,
+    /// only the last range of entries without a gap is kept: earlier entries count as dropped.
     void begin(version_vector const& heads);
     std::uint64_t last_row() const { return rows_.empty() ? 0 : rows_.back().id; }
 

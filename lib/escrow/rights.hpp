@@ -79,9 +79,9 @@ protected:
 class move_witnesses {
 public:
     virtual bool knows_witnesses() const = 0;
-    /// Enough of them are linked. So rights that are put into the reserve can be moved out again.
+    /// True if enough witnesses are linked, so that rights in the reserve can be moved out again.
     virtual bool reaches_witnesses() const = 0;
-    /// Enough of them have this move on disk. So another run of this node cannot move the same rights.
+    /// True if enough witnesses have this move on disk. Then no other run of this node can move the same rights.
     virtual bool is_witnessed(std::uint64_t number,
                               std::vector<std::pair<std::uint32_t, std::uint64_t>> const& seen) const = 0;
     /// The node can receive rights from this one.

@@ -95,11 +95,11 @@ void expiry_sweeper::leases_changed(std::int64_t ended_ms, bool came_back) {
 
 void expiry_sweeper::contact_changed() {
     contact_ = time_.steady_now();
-    note_who_is_heard();
+    note_contact();
 }
 
 /// Called before anything may be erased, and when a link is made or broken.
-void expiry_sweeper::note_who_is_heard() {
+void expiry_sweeper::note_contact() {
     if (!contacts_.hears_somebody()) deaf_ = time_.steady_now();
 }
 
@@ -160,7 +160,7 @@ void expiry_sweeper::wake_at(std::int64_t at_ms) {
 void expiry_sweeper::step() {
     auto now = now_ms();
     host_.look_whether_awake();
-    note_who_is_heard();
+    note_contact();
     std::size_t visited = 0;
     try {
         while (!due_.empty() && std::get<0>(*due_.begin()) <= now && visited < visits_max) {
@@ -183,7 +183,7 @@ void expiry_sweeper::look_at(object& o) {
     auto it = all_.find(&o);
     if (stopped_ || it == all_.end() || it->second.due_ms > now_ms() || !host_.may_change()) return;
     host_.look_whether_awake();
-    note_who_is_heard();
+    note_contact();
     try {
         visit(o, now_ms());
         host_.end_step();

@@ -29,7 +29,7 @@
 
 namespace dunlin {
 
-/// Which members this node can hear. Whoever cannot be heard may have extended a deadline.
+/// Which members this node is in contact with. Any other member may have extended a deadline unnoticed.
 class member_contact {
 public:
     /// The greatest number of nodes that may erase expired objects, this one included.
@@ -70,7 +70,7 @@ public:
     /// Loads an object and calls look_at() for it.
     virtual void load_due(due_item const& item, std::function<void()> done) = 0;
     virtual void load_cold(type_and_key const& name, std::function<void()> done) = 0;
-    /// Those that may have deadlines and for which deltas wait.
+    /// The objects that are not in memory, have pending deltas, and may have deadlines.
     virtual std::vector<type_and_key> cold_that_ends() = 0;
 
 protected:
@@ -101,8 +101,8 @@ public:
     void forget(object& o);
     /// The object was loaded because its row says that it has expired: checks it now.
     void look_at(object& o);
-    /// A lease ended at `ended_ms`, earlier than it had said; or a run whose lease had ended came back. Checks all
-    /// elements that depend on leases.
+    /// Checks all elements that depend on leases. Called when a lease has ended early, at `ended_ms`, or when a run
+    /// whose lease had ended came back.
     void leases_changed(std::int64_t ended_ms, bool came_back);
     /// A link was made or broken. What the other side knows may have to arrive before anything is erased.
     void contact_changed();
@@ -153,7 +153,7 @@ private:
     std::int64_t free_at(object const& o, std::int64_t deadline, bool by_lease, std::int64_t now) const;
     std::int64_t goes_at(object const& o, std::int64_t deadline, deadline_setters const& set_by, bool by_lease,
                          std::int64_t now) const;
-    void note_who_is_heard();
+    void note_contact();
     void sweep();
     void load_cold();
     void one_loaded(std::size_t& waiting);

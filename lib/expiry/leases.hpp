@@ -54,7 +54,7 @@ public:
     /// This run announces something in the running turn. Renews its lease if necessary.
     void announced();
     struct news {
-        std::int64_t ended_ms = never_ms; // a lease ended at this time, earlier than it had said; never_ms: none
+        std::int64_t ended_ms = never_ms; // a lease ended early, at this time; never_ms: no lease did
         bool came_back = false;           // a run whose lease had ended has a lease again
     };
     /// The object with the leases has changed.

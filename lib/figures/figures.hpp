@@ -47,7 +47,7 @@ struct space_figures {
     };
     space_stats shown;
     std::map<node_id, lag> lags; // of the peers that were linked in this run
-    lag lag_of_others;           // what a peer lacks at least that was not
+    lag lag_of_others;           // the least lag of a peer that was never linked in this run
 };
 
 struct node_figures {

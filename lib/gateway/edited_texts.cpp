@@ -54,7 +54,7 @@ struct edit_request {
 };
 } // namespace
 
-/// An offset inside a character gives the position of that one.
+/// An offset inside a character gives the position of that character.
 std::size_t edited_texts::shown::position_of(std::size_t offset) const {
     std::size_t before = 0;
     while (before < wide.size() && wide[before] + before < offset) ++before;

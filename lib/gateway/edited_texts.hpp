@@ -1,4 +1,4 @@
-// Edited texts: the versions of texts that browsers show, so that each can say on which one it made an edit.
+// Edited texts: the versions of texts that browsers show. With each edit, a browser names the version that it edited.
 //
 //   GET   /v1/SPACE/TYPE/KEY?text=PATH      {"text":"Milk","version":"5f2c-17"}
 //   PATCH /v1/SPACE/TYPE/KEY?text=PATH      {"version":"5f2c-17","at":4,"erase":0,"insert":"!"}
@@ -47,8 +47,8 @@ public:
     explicit edited_texts(std::string prefix) : prefix_(std::move(prefix)) {}
     /// Appends the text and its version. `place`: made from this path; a watch always uses the same one.
     void show(object const& o, std::string const& path, text_place& place, std::string& out);
-    /// Makes an edit, and appends the version that its author sees. Call it in an atomic. If that succeeds, call
-    /// `edited` right behind it: only then do all new characters have the names by which a version knows them.
+    /// Makes an edit, and appends the version that its author sees. Call it in an atomic. If the atomic succeeds, call
+    /// `edited` immediately: a version refers to characters by id, and only then do all new characters have their ids.
     void edit(object& o, std::string const& path, std::string_view request, std::string& out);
     void edited(object const& o);
 };

@@ -30,7 +30,7 @@ class type_feed final : public feed {
         keys_.assign(keys.begin(), keys.end());
         listed_ = next;
     }
-    /// Some of the changed objects have no name here. A list has them all, but for those that were erased.
+    /// The watch could not remember all changed keys. Listing again finds the objects, except for erased ones.
     void list_again(change_record const& change) {
         if (change.erased)
             throw boost::system::system_error(reworded(make_error_code(node_errc::overloaded),

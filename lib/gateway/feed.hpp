@@ -1,4 +1,4 @@
-// Feed: the states that somebody watches, one after the other. It keeps no queue: who reads late gets the latest state.
+// Feed: the states that a client watches, one after the other. There is no queue: a slow reader gets the latest state.
 #pragma once
 #include "../any_objects.hpp"
 #include <boost/asio/awaitable.hpp>
@@ -8,8 +8,8 @@ namespace dunlin::web {
 class feed {
 public:
     virtual ~feed() = default;
-    /// Throws if there is nothing to watch, for example because the type is not known. changed() does the same if this
-    /// was not called.
+    /// Throws if there is nothing to watch, for example because the type is not known. If begin() was not called,
+    /// changed() throws instead.
     virtual awaitable<void> begin() { co_return; }
     /// Waits until there is something new. The first time, that is the present state. False: the node has stopped.
     virtual awaitable<bool> changed() = 0;

@@ -56,8 +56,8 @@ public:
 
     /// Adds a page: `write` answers GET requests for this path. It runs on the node's executor and must not wait.
     void page(std::string path, std::function<void(gateway_page&)> write) const;
-    /// The same for a function that sees the request, also one that changes something, and that may wait. If the path
-    /// ends with a slash, it answers for everything below it too. `for_all`: also for clients without a token.
+    /// Adds a page whose function receives the request and may wait. The function also gets requests that change
+    /// something. A path that ends with a slash covers all paths below it. `for_all`: clients need no token.
     using answer_function = std::function<awaitable<void>(gateway_request const&, gateway_page&)>;
     void page(std::string path, answer_function answer, bool for_all = false) const;
 
@@ -76,8 +76,8 @@ public:
 
     /// Answers a request that a server of your own has received from `client`. For ?watch and WebSockets use serve().
     awaitable<response> handle(request q, boost::asio::ip::tcp::endpoint client) const;
-    /// Takes over a connection from a server of your own, with the request that it has read, and answers that and all
-    /// that follow.
+    /// Takes over a connection from a server of your own. `first` is the request that your server has already read. The
+    /// gateway answers this request and all later ones.
     void serve(boost::asio::ip::tcp::socket from, request const& first) const;
 };
 

@@ -18,7 +18,7 @@ namespace dunlin::web {
 
 std::vector<page> inspector_pages(std::shared_ptr<node_body> const& node);
 bool is_inspected(target const& t);
-/// Null: then `a` has the problem.
+/// On failure, returns null and writes the error to `a`.
 std::unique_ptr<feed> inspect(node_body& node, target const& t, response& a);
 
 /// A file of the page. The build makes the list (cmake/embed.cmake).

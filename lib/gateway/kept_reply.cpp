@@ -49,7 +49,7 @@ awaitable<reply_keeper> reply_keeper::open(space in, request const& q) {
     co_return out;
 }
 
-/// Counting the repetition gives an entry that comes after the change. So whoever has it has the change too.
+/// Counting the repetition makes an entry after the original change. So a node with this entry has the change too.
 receipt reply_keeper::repeat(space const& in, response& a) const {
     if (kept_->request.value() != request_) {
         a.problem(422, "This Idempotency-Key was used for another request. Each request needs its own.");

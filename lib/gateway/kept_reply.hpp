@@ -1,4 +1,4 @@
-// Kept reply: the first answer to a request with an Idempotency-Key. Who repeats the request gets it again.
+// Kept reply: the first answer to a request with an Idempotency-Key. A repeated request gets the same answer.
 //
 // It is an object in the space of the request, and is written in the same atomic as the change. So every node that
 // has the change also knows the answer. A node that has heard of neither accepts the request once more: the change is
@@ -46,7 +46,7 @@ public:
     static awaitable<reply_keeper> open(space in, request const& q);
 
     bool has_answer() const { return kept_.exists(); }
-    /// The answer that was given first. The receipt is for everybody who must have it.
+    /// Writes the first answer to `a` again. Waiting on the receipt also waits for the original change.
     receipt repeat(space const& in, response& a) const;
     /// Keeps the answer, but removes a body that is too large. Call it in the atomic that makes the change.
     void keep(response& a) const;

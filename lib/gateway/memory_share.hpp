@@ -1,4 +1,4 @@
-// Memory share: what one connection needs of the memory for which all connections together have a limit.
+// Memory share: the bytes that one connection uses. They count towards a limit that all connections share.
 #pragma once
 #include <cstddef>
 

@@ -27,7 +27,7 @@ public:
     /// Answers at once if nothing has to be waited for.
     outcome begin(request const& q, target& t, response& a);
     awaitable<void> finish(request const& q, target& t, response& a);
-    /// Null: then `a` has the problem.
+    /// On failure, returns null and writes the error to `a`.
     std::unique_ptr<feed> watch(target& t, response& a);
     void add(served_index index) { indexes_.push_back(std::move(index)); }
 

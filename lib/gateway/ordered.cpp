@@ -14,7 +14,7 @@ constexpr std::size_t rows_usual = 100, rows_max = 1000;
 class ordered_feed final : public feed {
     ordered_list const list_;
     query_body const what_;
-    std::shared_ptr<reported_page> told_ = std::make_shared<reported_page>();
+    std::shared_ptr<reported_page> reported_ = std::make_shared<reported_page>();
     index_page rows_;
 
 public:
@@ -26,7 +26,7 @@ public:
     }
     awaitable<bool> changed() override {
         using answer = void(boost::system::error_code, std::optional<index_page>);
-        auto found = co_await wait_for<answer>(asio::use_awaitable, what_.next(told_));
+        auto found = co_await wait_for<answer>(asio::use_awaitable, what_.next(reported_));
         if (found) rows_ = std::move(*found);
         co_return found.has_value();
     }

@@ -1,5 +1,5 @@
-// Pages: what is at a fixed path. Most only answer GET requests, with one text, such as /livez. pages_of() lists those
-// of every gateway.
+// Pages: the answers at fixed paths, such as /livez. Most pages answer only GET requests, with one text. pages_of()
+// lists the pages that every gateway has.
 #pragma once
 #include "../../net/system/seams.hpp"
 #include "response.hpp"
@@ -18,8 +18,8 @@ struct page {
     std::string path;                     // "/livez"
     bool is_open = false;                 // also without a token
     std::function<void(response&)> write; // runs on the node's executor, and does not wait
-    /// If it is there, it answers instead of `write`: all methods, and also what is below a path that ends with a
-    /// slash.
+    /// If set, this function answers instead of `write`, for all methods. If `path` ends with a slash, the function
+    /// also answers for all paths below it.
     std::function<awaitable<void>(request const&, target const&, response&)> answer = {};
 
     bool is_at(std::string_view asked) const {

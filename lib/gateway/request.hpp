@@ -1,4 +1,4 @@
-// Request: one HTTP request, as texts that lie in the bytes of the client.
+// Request: one HTTP request, as string views into the bytes that the client has sent.
 //
 // The reader looks at the same bytes again whenever more have arrived. It is strict where readers could differ about
 // the end of a request: a proxy in front would otherwise see other requests than the gateway.
@@ -55,7 +55,7 @@ public:
 
     /// `bytes` begin with the request and hold all that has arrived since.
     state read(std::string_view bytes);
-    /// Of a complete request. Its texts lie in the bytes of the last read().
+    /// The request, once it is complete. Its views point into the bytes of the last read().
     request const& found() const { return request_; }
     /// How many bytes the request has. As long as it is incomplete: how many it needs at least.
     std::size_t size() const { return size_; }

@@ -59,8 +59,8 @@ void response::problem(boost::system::system_error const& e) {
     std::string_view name = text;
     name = name.starts_with("dunlin.") ? name.substr(0, name.find(": ")) : std::string_view();
     auto advice = name.empty() ? text : text.substr(std::min(name.size() + 2, text.size()));
-    bool is_said = subject.empty() || advice.find(subject) != advice.npos;
-    problem(status_of(e.code()), is_said ? advice : subject + ": " + advice, name);
+    bool names_subject = subject.empty() || advice.find(subject) != advice.npos;
+    problem(status_of(e.code()), names_subject ? advice : subject + ": " + advice, name);
 }
 
 void response::problem(unsigned with_status, std::string_view detail, std::string_view code) {

@@ -1,7 +1,7 @@
 // Run on: a coroutine of the gateway waits for one that runs on the executor of a space.
 //
-// co_spawn(executor, work, use_awaitable) does the same, but it passes a cancellation on by an address. If the
-// cancellation arrives when the work has ended, nothing is at that address any more.
+// co_spawn(executor, work, use_awaitable) does the same, but forwards a cancellation through a pointer. That pointer
+// dangles if the cancellation arrives after the work has ended.
 #pragma once
 #include "../../net/system/stop_signal.hpp"
 #include <boost/asio/associated_cancellation_slot.hpp>

@@ -74,7 +74,7 @@ awaitable<bool> server::accept_one() {
     co_return !is_lack_of_room(ec);
 }
 
-/// That of the files as they are now, if they can be used.
+/// The certificate for a new connection: read again if its files have changed and are usable.
 certificate const* server::present_certificate() {
     if (!certificate_) return nullptr;
     auto& problem = certificate_->refresh();

@@ -29,7 +29,7 @@ public:
     std::string_view operator[](std::size_t n) const { return n < size_ ? segments_[n] : std::string_view(); }
 
     bool has_query() const { return !parameters_.empty(); }
-    /// Those that were not taken out.
+    /// The parameters that were not taken out yet.
     std::vector<std::pair<std::string, std::string>> const& parameters() const { return parameters_; }
     /// Takes a parameter out. One without "=" has an empty value.
     std::optional<std::string> take(std::string_view name);

@@ -2,7 +2,7 @@
 //
 //   body    notes/shopping    chapters/3/body     a path as operations have it (crdt/type/operation.hpp)
 //
-// A position in a list means the element that is there when find() is called first. Then the place follows that one.
+// A position in a list selects an element at the first call of find(). Later calls follow that element if it moves.
 // Errors  bad_operation: the path leads to no text, or its element of a list was erased.
 #pragma once
 #include "../../crdt/list.hpp"
@@ -24,7 +24,7 @@ public:
 
     /// Null: nothing was ever written there, or its element of a map does not exist.
     text const* find(object const& o);
-    /// As find() has seen it last.
+    /// The path as of the last call of find().
     std::vector<std::string> const& path() const { return path_; }
 };
 

@@ -94,7 +94,7 @@ certificate::certificate(std::string chain_file, std::string key_file)
         throw boost::system::system_error(reworded(make_error_code(node_errc::bad_option), problem_));
 }
 
-/// Differs if another file is at one of the places, or was written again.
+/// A stamp of the two files. It changes when either file is replaced or written again.
 certificate::stamp certificate::now() const {
     stamp all{};
     auto at = all.begin();

@@ -82,9 +82,9 @@ public:
     ~indexes();
 
     one& of(object_type& type, indexed_field const& field);
-    /// The index by the field with this name; null: nobody has asked for one.
+    /// The index on the field with this name; null: no query has asked for this index.
     one* find(object_type const& type, std::string_view field) const;
-    /// Returns nothing if objects must be read or loaded first. That begins now if read() was called before.
+    /// Returns nothing if objects must be read or loaded first. If read() was called before, this starts to load them.
     std::optional<index_page> page(one& x, index_range const& range);
     std::optional<std::size_t> rank(one& x, bytes_view key, index_range const& range);
     /// Calls the handler when the index contains everything that is applied now, and has other rows in the range than

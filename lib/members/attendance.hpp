@@ -36,7 +36,7 @@ public:
     /// The roster and its lines were read.
     void read_roster(std::set<node_id> const& roster, std::map<node_id, line> const& lines, ms now);
 
-    /// When a node was last heard, by this node or by its line in the roster, whichever is later. 0: neither says.
+    /// The last contact with `n`: as this node saw it or as the roster records it, whichever is later. 0: unknown.
     ms last_heard(node_id const& n, ms now) const;
     bool all_there() const;
     /// The lines that this node must write now. If `since` is 0, it must erase the line.

@@ -114,8 +114,8 @@ std::optional<closing_call> open_call(closing_view const& v, closing_object cons
 std::set<node_id> not_answered(closing_call const& c, closing_object const& o) {
     std::set<node_id> all;
     for (auto& n : c.asked) {
-        auto said = o.answers.find(name_of(n));
-        if (n != c.caller && (!said || said->value() != answer_to(c))) all.insert(n);
+        auto reply = o.answers.find(name_of(n));
+        if (n != c.caller && (!reply || reply->value() != answer_to(c))) all.insert(n);
     }
     return all;
 }

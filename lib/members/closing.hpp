@@ -97,8 +97,8 @@ public:
     void take(step what, closing_view const& v, closing_object& o, std::uint64_t id) const;
     /// True if a call is open or there are runs to close: then call next() again soon.
     bool is_wanted(closing_view const& v, closing_object const& o) const;
-    /// If this node has answered the open call, or made it: the closed runs as they will be after the closing. It must
-    /// take no more entries of them. Otherwise the result is empty.
+    /// The closed runs as they will be after the open call, if this node has made or answered that call; otherwise
+    /// empty. This node must take no more entries of these runs.
     static closed_runs promised(closing_view const& v, closing_object const& o);
     /// The number of a later run of this node that has written here, or 0. That happens if the clock was ahead in that
     /// run. Then the present run looks like one that is over.

@@ -1,9 +1,9 @@
-// Common entries: those that every node has which can still write. Texts and lists free markers by them
-// (crdt/sequence/collect.hpp).
+// Common entries: the entries that have reached every node that can still write. Texts and lists use them to decide
+// which markers can be freed (crdt/sequence/collect.hpp).
 //
-// A call for a closing names the last entries that its caller has, of all writers (closing.hpp). Who answers has them
-// too. So with closing n, everybody has what call n names. A copy of a file may have missed the latest closing, and
-// still goes on (net/gossip/closed_runs.hpp). Therefore everything here is one closing later:
+// A call for a closing names the last entry of each writer that the caller has (closing.hpp). A node answers only if it
+// has these entries too. So after closing n, every node has the entries of call n. But a node may run from a copy of a
+// file that has missed the latest closing (net/gossip/closed_runs.hpp). Therefore this class lags by one closing:
 //
 //   stable    what call n - 1 names
 //   settled   what call n - 2 names: all nodes have taken it for stable since closing n - 1
@@ -45,8 +45,8 @@ private:
 
     static closing_call call(closing_object const& o, std::uint64_t number) {
         closing_call c;
-        auto said = o.closings.find(std::to_string(number));
-        return said && c.read(said->value()) ? c : closing_call();
+        auto stored = o.closings.find(std::to_string(number));
+        return stored && c.read(stored->value()) ? c : closing_call();
     }
     static std::uint64_t number_of(closing_call const& c, writer_id const& w, bool closed_before) {
         if (c.others.empty()) return 0;

@@ -1,5 +1,5 @@
-// Folding: finds the writers that are settled runs (net/gossip/closed_runs.hpp). Counters keep one sum for those of a
-// node.
+// Folding: finds the writers that are settled runs (net/gossip/closed_runs.hpp). A counter keeps one sum for all
+// settled runs of a node.
 //
 // The table of writers grows when objects are read. So each use first looks at the writers that are new in it.
 // Threads  the executor of the table's space.

@@ -17,9 +17,9 @@ class object_trimmer {
 public:
     explicit object_trimmer(heads const& known) : known_(known), common_(known.table()), folding_(known.table()) {}
 
-    /// Frees what texts and lists remember of erased parts, as far as no node needs it any more. Objects in memory
-    /// forget with each closing, all others when they are loaded: a later change must not refer to what other nodes
-    /// forget next. `closings`: null if they were not read yet.
+    /// Frees the markers of erased parts of texts and lists that no node needs any more. This is done at each closing
+    /// for objects in memory, and on loading for all others. Otherwise a later change could refer to a marker that
+    /// other nodes are about to free. `closings`: null if they were not read yet.
     void forget_markers(object& o, closing_object const* closings) {
         if (!closings || o.in_turn || !(o.fields().may_forget() || o.undeclared)) return;
         common_.look(known_.closed(), *closings);

@@ -15,7 +15,7 @@ closing_view run_closer::view() const {
 void run_closer::cluster_is(cluster_view view_of_roster) {
     cluster_ = std::move(view_of_roster);
     due_ = {};
-    if (object_) promised_ = closing::promised(view(), said());
+    if (object_) promised_ = closing::promised(view(), agreement());
     look();
 }
 
@@ -24,15 +24,15 @@ void run_closer::look() {
     if (!object_ || now < due_ || !host_.may_close_runs()) return;
     due_ = now + look_again;
     auto seen = view();
-    auto what = steps_.next(seen, said());
+    auto what = steps_.next(seen, agreement());
     if (what == closing::step::call && now < call_after_) return;
     if (what == closing::step::none) {
         if (auto later = closing::later_run(seen)) host_.later_run_found(later);
-        if (!steps_.is_wanted(seen, said())) due_ = now + look_rarely;
+        if (!steps_.is_wanted(seen, agreement())) due_ = now + look_rarely;
         return;
     }
     host_.end_running_turn(); // the step is an entry of its own
-    steps_.take(what, seen, said(), random_.next());
+    steps_.take(what, seen, agreement(), random_.next());
     host_.end_turn_on_disk();
     if (what == closing::step::withdraw) call_after_ = now + 10 * look_again;
 }
@@ -41,7 +41,7 @@ void run_closer::apply() {
     changed_ = false;
     due_ = {};
     auto const before = known_.closed().closing();
-    while (auto next = said().closings.find(std::to_string(known_.closed().closing() + 1))) {
+    while (auto next = agreement().closings.find(std::to_string(known_.closed().closing() + 1))) {
         closing_call c;
         if (!c.read(next->value())) break;
         auto then = known_.closed();
@@ -52,11 +52,11 @@ void run_closer::apply() {
         host_.runs_are_closed();
         due_ = time_.steady_now() + look_again; // the next closing waits until all nodes know this one
     }
-    promised_ = closing::promised(view(), said());
+    promised_ = closing::promised(view(), agreement());
 }
 
 std::set<node_id> run_closer::waits_for() const {
-    return object_ ? steps_.waits_for(view(), said()) : std::set<node_id>();
+    return object_ ? steps_.waits_for(view(), agreement()) : std::set<node_id>();
 }
 
 std::optional<std::uint64_t> run_closer::last_of(writer_id const& w) const {

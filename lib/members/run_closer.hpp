@@ -17,7 +17,7 @@ class closing_host {
 public:
     /// What this node knows now.
     virtual closing_view view_of_closing(cluster_view const& cluster, bool is_new) const = 0;
-    /// A change can be made now, and is not refused. This node can read what the others have said.
+    /// True if a change would be accepted now, and this node can read the calls and answers of the other nodes.
     virtual bool may_close_runs() const = 0;
     virtual void end_running_turn() = 0;
     /// Makes an entry of the running turn. It is sent when it is on disk, because a crash must not undo it.
@@ -48,7 +48,7 @@ public:
     }
     /// Takes the next step if it is time for one.
     void look();
-    /// Any object has changed.
+    /// Called for every changed object. Notes whether it is the object with the closings.
     void changed(object const& o) { changed_ = changed_ || &o == object_; }
     void apply_changes() {
         if (changed_) apply();
@@ -78,7 +78,7 @@ private:
     bool changed_ = false;
     instant due_{}, call_after_{}, started_{};
 
-    closing_object& said() const { return *static_cast<closing_object*>(object_->value()); }
+    closing_object& agreement() const { return *static_cast<closing_object*>(object_->value()); }
     closing_view view() const;
 };
 

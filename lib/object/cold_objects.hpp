@@ -39,8 +39,8 @@ public:
     bool set_unknown(type_and_key const& name, version_vector const& needs);
     /// An unknown object needs this entry too. False: the object is not unknown.
     bool needs(object_type& type, std::string_view key, dot at);
-    /// A state that reaches so far has the object. True: it replaces the object, which is known now. False: it lacks
-    /// entries, and its successor has to reach at least as far.
+    /// A peer's state with the version vector `reach` has arrived for an unknown object. True: the state replaces the
+    /// object, which is known now. False: the state lacks needed entries, and the next state must cover `reach` too.
     bool replace(type_and_key const& name, version_vector const& reach);
     void set_known(type_and_key const& name) { unknown_.erase(name); }
 
@@ -52,7 +52,7 @@ public:
     /// The name in a damaged row may be wrong too. It is right if its hash is that of the row.
     bool is_named(list_item const& row) const;
     std::vector<type_and_key> with_deltas() const;
-    /// Those with deltas, and those that are unknown.
+    /// The objects that have pending deltas or are unknown.
     std::vector<type_and_key> all() const;
 
 private:

@@ -30,7 +30,8 @@ public:
     virtual void touched(object& o) = 0;
     /// As touched(), but never refuses: the program may only want to read the object.
     virtual void take_in_turn(object& o) = 0;
-    /// May an expired object be emptied now? Not in an atomic of another space, nor if no entry could say it.
+    /// True if an expired object may be emptied now. False in an atomic of another space, or if the erase would not fit
+    /// into an entry.
     virtual bool may_begin_anew(object& o) const = 0;
     virtual void rights_changed(object& o) = 0;
     /// The wall clock.
@@ -44,8 +45,8 @@ public:
     virtual writers& table() = 0;
     /// Adds the ephemeral fields that the schema names but the program's struct does not have.
     virtual void show_undeclared_ephemerals(object const& o, boost::json::object& out) const = 0;
-    /// Where a change adds how to undo it; null outside of an atomic. Each write of a value asks, so this is no virtual
-    /// call.
+    /// The log in which changes record how to undo them; null outside of an atomic. Not virtual, because every write of
+    /// a value calls it.
     undo_log* undo() const { return undo_to_; }
 
 protected:

@@ -6,8 +6,8 @@
 //                                   ▼
 //                                leaving: its state is being saved ─▶ saved(): gone
 //
-// Objects that are leaving do not count as staying: else more and more would be evicted until the disk answers. An
-// object whose state is saved goes at once.
+// make_room() does not count objects that are leaving: otherwise it would evict more and more until the disk answers.
+// An object whose state is already saved is evicted at once.
 // Cost     measuring an object takes time that grows with its size. So a busy object is measured less and less often.
 // Threads  the executor of the space.
 #pragma once
@@ -31,7 +31,7 @@ public:
     virtual void save_state(object& o) = 0;
     /// The object is not evicted before its rights are put back (rights.hpp).
     virtual bool has_rights(object& o) const = 0;
-    /// False: not at the moment.
+    /// Puts the rights of the object back into the reserve. False: that is not possible at the moment.
     virtual bool put_rights_back(object& o) = 0;
 
 protected:
@@ -49,11 +49,11 @@ public:
     object& make(object_type& type, std::string_view key);
     void forget(object& o);
     void pin(object& o);
-    /// False: others still pin it. True: it has to be released or forgotten.
+    /// Removes one pin. True: it was the last pin, and the caller must release or forget the object.
     [[nodiscard]] bool unpin(object& o);
     /// Nobody pins the object, or it was used again: it is now the most recently used.
     void release(object& o);
-    /// The object replaces one that had so many pins, and was perhaps leaving.
+    /// `o` replaces an older object, and takes over its pins and whether it was leaving.
     void replace(object& o, std::uint32_t pins, bool was_leaving);
 
     // ---- memory
@@ -61,14 +61,14 @@ public:
     /// All objects in memory are pinned.
     bool nothing_is_idle() const { return idle_.empty() && leaving_.empty(); }
     void measure(object& o);
-    /// Evicts objects while those that stay have more bytes than this. Looks at 256 objects at most, so that the
+    /// Evicts objects until the remaining ones use at most `bytes_max`. Looks at 256 objects at most, so that the
     /// executor can do other things. True: call it again soon.
     bool make_room(std::size_t bytes_max);
-    /// For an object that nobody pins.
+    /// Evicts an object, which must not be pinned.
     void evict(object& o);
     /// The object has changed: it does not leave, as the state that is being saved lacks the change.
     void stay(object& o);
-    /// A write of its state was answered. `may_leave`: evicts it if it is leaving.
+    /// The store has answered a write of the object's state. With `may_leave`, an object that is leaving is evicted.
     void saved(object& o, bool may_leave);
 
     // ---- objects that are being loaded
@@ -79,7 +79,7 @@ public:
     /// Somebody waits for the object.
     bool is_awaited(type_and_key const& name) const;
     std::size_t loads() const { return loading_.size(); }
-    /// The object was loaded, or that has failed: returns all that wait for it. Nothing: it was not being loaded.
+    /// Ends a load, successful or not, and returns the waiting handlers. Nothing: the object was not being loaded.
     std::optional<std::vector<open_handler>> end_load(type_and_key const& name);
     /// Ends all loads.
     std::vector<open_handler> end_loads();

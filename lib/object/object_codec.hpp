@@ -32,7 +32,7 @@ public:
     void set_space(std::uint32_t n) { space_ = n; }
 
     // ---- names
-    /// A type without a number gets one.
+    /// The number of the type in the file. Assigns a number if the type has none yet.
     std::uint32_t number_of(object_type& type) const;
     object_type& type_of(std::uint32_t number) const;
     std::uint32_t number_of(writer_id const& w) const;

@@ -1,5 +1,5 @@
-// Object rows: reads, writes and deletes the rows of a space in the file, at times when what is read is complete
-// (row_writes.hpp).
+// Object rows: reads, writes and deletes the rows of a space in the file. Reads wait for queued writes, so that they
+// miss nothing (row_writes.hpp).
 //
 //   read_page()   rows in the order of their hashes, with all deltas for them
 //   erase_all()   deletes all rows of a space of the file
@@ -36,12 +36,12 @@ public:
     /// `file`: null if there is none. Then only moved() and erase_all() may be called.
     object_rows(store* file, answers const& answer, row_host& host) : file_(file), answer_(answer), host_(host) {}
 
-    /// Reads the next rows of the space. This waits for deltas that are being written, because they cannot be seen. No
-    /// others are written until `then` has returned.
+    /// Reads the next rows of the space. First waits for deltas that are being written, because the read would miss
+    /// them. No further deltas are written until `then` has returned.
     void read_page(list_query query, page_reader then);
     /// Writes or deletes a row that is not one of an object of the space.
     void write_other(store_write write, std::function<void(write_result const&)> then);
-    /// Calls `then` when all queued rows are on disk: a listing would overtake them. Not if the file fails.
+    /// Calls `then` when all queued rows are on disk, so that a listing sees them. If the file fails, there is no call.
     void when_written(std::function<void()> then);
     /// Loads rows, in this order, when all queued rows are on disk. If one cannot be loaded, `then` is not called.
     void load(std::vector<object_name> const& names, std::function<void(std::vector<object_state>&&)> then);

@@ -1,6 +1,6 @@
-// Packing: which objects take less room in the file than their states (lib/store/packed.hpp).
+// Packing: decides which objects the store may compress (lib/store/packed.hpp).
 //
-// Only those that may have texts or lists: the first release can read the rows of all others.
+// Only objects that may have texts or lists are compressed, so the first release can still read the rows of all others.
 #pragma once
 #include "../store/packed.hpp"
 #include "object.hpp"

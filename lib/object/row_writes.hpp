@@ -1,7 +1,8 @@
 // Row writes: the rows of a space that are being written, and who waits for that.
 //
-// The store answers loads and listings before it takes queued writes. So whoever reads rows waits until those that are
-// being written are on disk. While a page of rows is read, no delta is written to a row: it would be in neither.
+// The store answers loads and listings before it takes queued writes. So a reader waits until the queued rows are on
+// disk. While a page of rows is read, no delta is written to a row: the reader would find that delta neither in the
+// page nor among the pending deltas.
 // Threads the executor of the space.
 #pragma once
 #include "object.hpp"
@@ -33,7 +34,7 @@ public:
 
     // ---- rows of a state that is received, and rows that are deleted
     void begin() { ++others_; }
-    /// True: it was the last one.
+    /// Ends one of these writes. True: no other is left.
     bool end() { return --others_ == 0; }
     bool has_others() const { return others_ != 0; }
     bool none() const { return objects_.empty() && !others_; }
@@ -43,7 +44,7 @@ public:
     void end_page() { --pages_; }
 
     void wait(std::function<void()> f) { waiting_.push_back(std::move(f)); }
-    /// Something was written, loaded or joined: those who wait look again.
+    /// Takes the waiting functions. Call them after a write, a load or a join, so that they check again.
     std::vector<std::function<void()>> take_waiting() { return std::exchange(waiting_, {}); }
 
 private:

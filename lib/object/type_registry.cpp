@@ -73,7 +73,7 @@ bool type_registry::add_line(bytes_view text) {
     return true;
 }
 
-/// Adds the struct, and all that have maps of it at any depth, to `to`. Returns those that are new there.
+/// Adds the struct to `to`, and every type that holds it in a map at any depth. Returns the names that are new in `to`.
 std::vector<std::string> type_registry::add_with_holders(std::string_view type, names& to) const {
     std::vector<std::string> todo{std::string(type)}, added;
     while (!todo.empty()) {

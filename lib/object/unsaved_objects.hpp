@@ -1,4 +1,4 @@
-// Unsaved objects: those in memory whose rows lack changes, nearly in the order of these rows in the file.
+// Unsaved objects: the objects in memory with changes that are not in their rows yet, roughly in the order of the rows.
 //
 // SQLite writes whole pages. If many rows are written in random order, each costs a page of the table and one of its
 // index. In the order of the file, they share these pages. So there is a list for each range of hashes, and next() goes
@@ -20,7 +20,7 @@ public:
         while (it != list.begin() && std::prev(it)->since > o.since) --it;
         list.insert(it, o);
     }
-    /// The next object to write of those that were changed before this position of the log; null: there is none.
+    /// The next object to write, among the objects changed before this log position; null: there is none.
     object* next(std::uint64_t before) {
         for (std::size_t tried = 0; tried < ranges_.size(); ++tried) {
             if (auto& list = ranges_[at_]; !list.empty() && list.front().since < before) return &list.front();
@@ -28,7 +28,7 @@ public:
         }
         return nullptr;
     }
-    /// The object whose row lacks the oldest entry; null: there is none.
+    /// The object with the oldest change that is not in its row yet; null: there is none.
     object* oldest() {
         object* found = nullptr;
         for (auto& list : ranges_)

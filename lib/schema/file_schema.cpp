@@ -20,7 +20,7 @@ constexpr char const *schema_type = "dunlin.schema", *schema_object_key = "schem
 /// The functions of a struct expect a header before it. This header belongs to no object.
 struct lone_schema {
     header above;
-    schema_object said;
+    schema_object content;
 };
 
 class schema_reader final : public store_sink {
@@ -49,7 +49,7 @@ class schema_reader final : public store_sink {
         fields().check(c);
         if (!look.finished()) return;
         delta_reader a{in, slots, dot(slots[0], number), stamp, writers::none, &none_};
-        fields().join_delta(&schemas_[space].said, a);
+        fields().join_delta(&schemas_[space].content, a);
     }
 
 public:
@@ -89,11 +89,11 @@ public:
             state_reader l{in, slots, writers::none, &none_};
             if (!slots_of(numbers, slots)) return false;
             l.slots = slots;
-            fields().decode(&found.said, l);
+            fields().decode(&found.content, l);
             if (!in.finished()) return false;
-            for (auto line : found.said.lines)
-                if (!schemas_[space].said.lines.contains(line))
-                    from_row_[space].emplace(line, found.said.lines.said_by(line));
+            for (auto line : found.content.lines)
+                if (!schemas_[space].content.lines.contains(line))
+                    from_row_[space].emplace(line, found.content.lines.said_by(line));
         }
         return pending_deltas::read(row.deltas, [&](pending_deltas::record const& r) {
             std::vector<std::uint32_t> numbers{r.writer}, slots;
@@ -108,7 +108,7 @@ public:
         for (auto& [number, name] : spaces_) {
             bool whole = !type_ || row(number, file.load(number, type_, object_hash(schema_type, schema_object_key),
                                                          schema_object_key));
-            auto all = kinds_of(schemas_[number].said.lines, table_);
+            auto all = kinds_of(schemas_[number].content.lines, table_);
             for (auto& [line, by] : from_row_[number]) {
                 schema_line l;
                 if (read_line(line, l))

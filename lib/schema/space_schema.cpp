@@ -39,13 +39,13 @@ bool space_schema::learn(bytes_view delta, node_id const& by) {
     for (auto n = head / 2; n && in.ok(); --n) {
         in.u32();
         decoder set(in.bytes());
-        auto said = set.u();
-        if (said & 1) return false;
-        for (auto k = said / 2; k && set.ok(); --k) {
+        auto set_head = set.u();
+        if (set_head & 1) return false;
+        for (auto k = set_head / 2; k && set.ok(); --k) {
             auto line = set.bytes();
             if (set.u() != 1) return false;
             if (set.ok()) {
-                tell_of_kinds(line, by);
+                warn_of_two_kinds(line, by);
                 types_.add_line(line);
             }
         }
@@ -61,23 +61,23 @@ void space_schema::describe(object_type& type, node_id const& self) {
     add_known(types_.kinds(), type.name, all); // operations by name can change undeclared fields too
     for (auto& l : all) {
         if (lines.contains(l)) continue;
-        tell_of_kinds(l, self);
+        warn_of_two_kinds(l, self);
         lines.insert(l);
         types_.add_line(l);
     }
 }
 
 /// Raises an alarm, once, if programs give one name to fields of different kinds. Both fields are kept.
-void space_schema::tell_of_kinds(bytes_view text, node_id const& by) const {
+void space_schema::warn_of_two_kinds(bytes_view text, node_id const& by) const {
     schema_line l;
     if (!object_ || !read_line(text, l) || types_.kinds().find(l.type, field_id(l.name, l.kind))) return;
     if (!types_.kinds().names(l.type, l.name)) return;
-    std::string said = "the field " + json_name(l.name) + " of " + json_name(l.type) +
-                       " has another kind than before: " + json_name(l.kind) + " says node " + to_hex(view_of(by));
+    std::string warning = "the field " + json_name(l.name) + " of " + json_name(l.type) +
+                          " has another kind than before: " + json_name(l.kind) + " says node " + to_hex(view_of(by));
     auto all = kinds_of(lines_of(*object_), table_);
     for (auto& [kind, who] : all[{std::string(l.type), std::string(l.name)}])
-        if (kind != l.kind) said += ", " + json_name(kind) + (who.empty() ? " says this node" : " says node " + who);
-    alarm_(said + "; both are kept, as two fields: give one of them another name");
+        if (kind != l.kind) warning += ", " + json_name(kind) + (who.empty() ? " says this node" : " says node " + who);
+    alarm_(warning + "; both are kept, as two fields: give one of them another name");
 }
 
 void space_schema::to_json(boost::json::object& out) const {

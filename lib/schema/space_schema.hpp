@@ -21,11 +21,11 @@ public:
 
     /// Adds the lines of this type that the object lacks. They are sent in the same entry, before the change.
     void describe(object_type& type, node_id const& self);
-    /// Learns the lines in a delta of the object before it is joined, as the rest of the entry needs them. If the entry
-    /// is refused, they stay: they only name things, and their number is bounded. False: the delta removes a line. No
-    /// node does that, and a node that starts again could not read what others write.
+    /// Learns the lines in a delta of the schema object before the delta is joined, because the rest of the entry needs
+    /// them. The lines stay even if the entry is refused: they are only names, and their number is bounded. False: the
+    /// delta removes a line. No correct node does that: after a restart, nodes could not read that field.
     bool learn(bytes_view delta, node_id const& by);
-    /// Learns all lines of the object, or of one that a peer has sent.
+    /// Learns all lines of a schema object: our own, or a copy that a peer has sent.
     void learn_all(object const& o);
     void to_json(boost::json::object& out) const;
 
@@ -35,7 +35,7 @@ private:
     std::function<void(std::string const&)> alarm_;
     object* object_ = nullptr;
 
-    void tell_of_kinds(bytes_view line, node_id const& by) const;
+    void warn_of_two_kinds(bytes_view line, node_id const& by) const;
 };
 
 } // namespace dunlin

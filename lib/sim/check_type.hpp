@@ -188,28 +188,29 @@ template <class L> class lattice_laws {
         value_codec<L>::put(out, x);
         return out.take();
     }
-    static std::string told(L const& a) { return "a = " + text(a); }
-    static std::string told(L const& a, L const& b) { return told(a) + ", b = " + text(b); }
+    static std::string operands(L const& a) { return "a = " + text(a); }
+    static std::string operands(L const& a, L const& b) { return operands(a) + ", b = " + text(b); }
 
 public:
     static void alone(L const& a) {
-        must(join(a, a) == a, "the lattice's join is not idempotent: a with a is not a", told(a));
-        must(join(a, L()) == a && join(L(), a) == a, "L() is not the lattice's bottom: a with L() is not a", told(a));
+        must(join(a, a) == a, "the lattice's join is not idempotent: a with a is not a", operands(a));
+        must(join(a, L()) == a && join(L(), a) == a, "L() is not the lattice's bottom: a with L() is not a",
+             operands(a));
         auto b = bytes(a);
         L back{};
-        must(value_codec<L>::get(b, back) != fit::none, "the lattice's decode refuses what encode wrote", told(a));
-        must(back == a, "the lattice's decode reads another value than encode wrote", told(a, back));
-        must(bytes(back) == b, "the lattice's encode writes one value in two ways", told(a));
+        must(value_codec<L>::get(b, back) != fit::none, "the lattice's decode refuses what encode wrote", operands(a));
+        must(back == a, "the lattice's decode reads another value than encode wrote", operands(a, back));
+        must(bytes(back) == b, "the lattice's encode writes one value in two ways", operands(a));
     }
 
 private:
     static void of_two(L const& a, L const& b) {
         auto ab = join(a, b), ba = join(b, a);
-        must(ab == ba, "the lattice's join is not commutative", told(a, b));
-        must(bytes(ab) == bytes(ba), "the lattice's encode writes one value in two ways", told(a, b));
-        must(!(a == b) || bytes(a) == bytes(b), "the lattice's encode writes one value in two ways", told(a, b));
+        must(ab == ba, "the lattice's join is not commutative", operands(a, b));
+        must(bytes(ab) == bytes(ba), "the lattice's encode writes one value in two ways", operands(a, b));
+        must(!(a == b) || bytes(a) == bytes(b), "the lattice's encode writes one value in two ways", operands(a, b));
         must(join(ab, b) == ab && join(ab, a) == ab,
-             "the lattice's join is not idempotent: (a with b) with b is not a with b", told(a, b));
+             "the lattice's join is not idempotent: (a with b) with b is not a with b", operands(a, b));
     }
     static void damage(L const& a) {
         auto whole = bytes(a);
@@ -237,7 +238,7 @@ public:
             of_two(a, b);
             for (auto& c : met_)
                 must(join(join(a, b), c) == join(a, join(b, c)), "the lattice's join is not associative",
-                     told(a, b) + ", c = " + text(c));
+                     operands(a, b) + ", c = " + text(c));
         }
         if (met_.size() == 5) met_.erase(met_.begin());
         met_.push_back(a);
@@ -373,14 +374,14 @@ template <class T, class Change, class... Rules> type_report check_type(Change c
             sim::rig::lattice_laws<T>::alone(one);
             return x.join(one) ? std::optional<T>(std::move(one)) : std::nullopt;
         };
-        auto all_that_was_said = [](joined<T> const& x, done<T> const& seen) {
+        auto is_join_of_all = [](joined<T> const& x, done<T> const& seen) {
             T all{};
             for (T const& one : seen.carried()) all.join(one);
             return x.value() == all ? std::string()
                                     : "shown is " + sim::rig::text(x.value()) + ", and was said " + sim::rig::text(all);
         };
         return [&](auto... adapted) {
-            return type_report(sim::rig::check_field<joined<T>>(join, all_that_was_said, adapted...));
+            return type_report(sim::rig::check_field<joined<T>>(join, is_join_of_all, adapted...));
         }(sim::rig::of_value<T>(rules)...);
     }
 }

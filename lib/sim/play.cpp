@@ -33,7 +33,7 @@ class run {
     std::map<std::vector<std::uint64_t>, state> met_;
     std::size_t count_ = 0; // number of operations so far
     unsigned step_ = 0;
-    std::vector<std::string> told_;
+    std::vector<std::string> history_;
 
     one& any(chance& c) { return all_[c.below(all_.size())]; }
     std::uint64_t any_clock(chance& c) {
@@ -51,23 +51,23 @@ class run {
     }
     doing doing_at(one& x, chance& c) {
         x.self->clock = any_clock(c);
-        return {x.seen, count_, step_, x.self->clock, told_};
+        return {x.seen, count_, step_, x.self->clock, history_};
     }
     /// The shadow absorbs the new entry at once. The entry goes into the log, from which others may absorb it later.
-    void say(one& x, std::optional<entry> const& e, std::size_t first) {
+    void publish(one& x, std::optional<entry> const& e, std::size_t first) {
         if (!e) return;
         sealed s{*e, {}, x.name + std::to_string(e->number)};
         for (auto o = first; o < count_; ++o) s.operations.add(o);
         must(x.shadow->absorb(s.e) == absorbed::yes, "the shadow lacks something");
-        told_.push_back("  that is entry " + s.name + " of " + std::to_string(e->bytes()) + " bytes");
+        history_.push_back("  that is entry " + s.name + " of " + std::to_string(e->bytes()) + " bytes");
         log_.push_back(std::move(s));
     }
     void turn(one& x, chance& c) {
-        told_.push_back(x.name + " changes it");
+        history_.push_back(x.name + " changes it");
         auto now = doing_at(x, c);
         auto first = count_;
         auto e = x.self->turn([&] { operate(x, now, c); });
-        say(x, e, first);
+        publish(x, e, first);
         if (e)
             must(e->bytes() <= p_.delta_bytes, "the bound of a delta's bytes", std::to_string(e->bytes()) + " bytes");
     }
@@ -76,7 +76,8 @@ class run {
     }
     void atomic(one& x, chance& c) {
         auto how = c.below(3); // 0: throws, 1: answers false, 2: stays
-        told_.push_back(x.name + (how == 2 ? " changes it in an atomic" : " changes it in an atomic that is undone"));
+        history_.push_back(x.name +
+                           (how == 2 ? " changes it in an atomic" : " changes it in an atomic that is undone"));
         auto before = x.seen;
         auto bytes = x.self->save();
         auto now = doing_at(x, c);
@@ -87,35 +88,35 @@ class run {
             if (how == 0) throw std::runtime_error("undone");
             return stays = how == 2;
         });
-        if (stays) return say(x, e, first);
+        if (stays) return publish(x, e, first);
         x.seen = before;
         must(x.self->save() == bytes, "an atomic that was undone has changed the state");
     }
     void erase(one& x, chance& c) {
         if (!x.self->may_erase()) return;
-        told_.push_back(x.name + " erases it");
+        history_.push_back(x.name + " erases it");
         auto now = doing_at(x, c);
         auto first = count_;
-        say(x, x.self->turn([&] { p_.erase(*x.self, now); }), first);
+        publish(x, x.self->turn([&] { p_.erase(*x.self, now); }), first);
         must(!x.self->live(), "something that was seen survives an erase");
     }
     void absorb(one& x, sealed const& s) {
         auto what = x.self->absorb(s.e);
         must(x.shadow->absorb(s.e) == what, "the shadow has seen something else");
         if (what != absorbed::yes) return;
-        told_.push_back(x.name + " hears of " + s.name);
+        history_.push_back(x.name + " hears of " + s.name);
         x.seen.add(s.operations);
     }
     void join(one& x, one& y) {
         if (&x == &y) return;
-        told_.push_back(x.name + " joins all of " + y.name);
+        history_.push_back(x.name + " joins all of " + y.name);
         auto theirs = y.self->save();
         x.self->join(theirs);
         x.shadow->join(theirs);
         x.seen.add(y.seen);
     }
     void check(one& x) {
-        if (x.self->size() == 1) told_.push_back("  " + x.name + " shows " + json_text(x.self->json()));
+        if (x.self->size() == 1) history_.push_back("  " + x.name + " shows " + json_text(x.self->json()));
         p_.compare(*x.self, x.seen);
         auto now = x.self->save();
         must(now.object_bytes() <= p_.state_bytes, "the bound of a state's bytes",
@@ -138,7 +139,7 @@ class run {
     void unseen(chance& c) {
         one x{"x", std::make_unique<replica>(writer(60), p_.types, 0, p_.kinds), nullptr, {}};
         one y{"y", std::make_unique<replica>(writer(61), p_.types, 1, p_.kinds), nullptr, {}};
-        told_.push_back("y changes it, and x another that it erases then; y joins all of x");
+        history_.push_back("y changes it, and x another that it erases then; y joins all of x");
         for (auto each : {&x, &y}) {
             auto now = doing_at(*each, c);
             each->self->turn([&] { operate(*each, now, c); });
@@ -173,7 +174,7 @@ class run {
     /// Every replica absorbs all entries, each in another order.
     void settle() {
         chance c(plan_.seed, "settle");
-        told_.push_back("then everything reaches everybody");
+        history_.push_back("then everything reaches everybody");
         for (auto& x : all_) {
             shuffle(log_, c);
             for (bool more = true; more;) {
@@ -199,7 +200,7 @@ public:
                             {}});
     }
     /// True if an entry was made.
-    bool said() const { return !log_.empty(); }
+    bool made_entry() const { return !log_.empty(); }
     /// Plays the history. If it fails, `at` is the number of the step that failed.
     std::optional<failure> operator()(std::size_t& at) {
         failure f;
@@ -222,7 +223,7 @@ public:
             f.detail = "which is no std::exception";
         }
         f.seed = plan_.seed;
-        f.history = std::move(told_);
+        f.history = std::move(history_);
         return f;
     }
 };
@@ -265,14 +266,14 @@ failure shortest(subject const& p, plan now, failure found) {
     return found;
 }
 
-std::optional<failure> play_one(subject const& p, std::uint64_t seed, bool& said) {
+std::optional<failure> play_one(subject const& p, std::uint64_t seed, bool& made_entry) {
     chance c(seed, "steps");
     plan all{seed, {}};
     for (auto n = p.steps / 2 + c.below(p.steps + 1); n; --n) all.steps.push_back(c());
     std::size_t at = 0;
     run whole(p, all);
     auto f = whole(at);
-    said |= whole.said();
+    made_entry |= whole.made_entry();
     if (!f) return {};
     all.steps.resize(at);
     return shortest(p, std::move(all), std::move(*f));
@@ -281,10 +282,10 @@ std::optional<failure> play_one(subject const& p, std::uint64_t seed, bool& said
 } // namespace
 
 std::optional<failure> play(subject const& p, std::uint64_t first_seed, std::uint64_t count) {
-    bool said = false;
+    bool made_entry = false;
     for (auto seed = first_seed; seed - first_seed < count; ++seed)
-        if (auto f = play_one(p, seed, said)) return f;
-    if (said) return {};
+        if (auto f = play_one(p, seed, made_entry)) return f;
+    if (made_entry) return {};
     return failure{"nothing was ever changed, so nothing was tried", {}, first_seed, {}};
 }
 

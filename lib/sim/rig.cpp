@@ -13,11 +13,11 @@ std::optional<entry> replica::seal() {
     for (auto o : changed) {
         auto start = out.size();
         delta_writer f{out, table, at, clock};
-        bool said = o->type().flush(o->value(), f);
-        must(said == (out.size() > start), "flush said nothing and wrote something, or the other way round");
+        bool has_delta = o->type().flush(o->value(), f);
+        must(has_delta == (out.size() > start), "flush said nothing and wrote something, or the other way round");
         std::size_t n = 0;
         while (objects_[n].get() != o) ++n;
-        if (said) e.deltas.emplace_back(n, std::string(out.view().substr(start)));
+        if (has_delta) e.deltas.emplace_back(n, std::string(out.view().substr(start)));
     }
     must(touched_.empty(), "flush touched its object");
     if (e.deltas.empty()) return {};
@@ -37,11 +37,11 @@ std::vector<entry> replica::seal_in_parts(std::size_t full_at_bytes) {
         delta_writer f{out, table, dot(self_, e.number), clock};
         f.full_at_bytes = full_at_bytes;
         auto o = changed[n];
-        bool said = o->type().flush(o->value(), f);
-        must(said == (out.size() > 0), "flush said nothing and wrote something, or the other way round");
-        must(said || !f.more, "a full entry with nothing in it");
+        bool has_delta = o->type().flush(o->value(), f);
+        must(has_delta == (out.size() > 0), "flush said nothing and wrote something, or the other way round");
+        must(has_delta || !f.more, "a full entry with nothing in it");
         if (!f.more) ++n;
-        if (!said) continue;
+        if (!has_delta) continue;
         std::size_t at = 0;
         while (objects_[at].get() != o) ++at;
         e.deltas.emplace_back(at, std::string(out.view()));

@@ -1,4 +1,4 @@
-// Catch-up: what a peer gets that lacks entries of a space: the next part of the log, or the whole state.
+// Catch-up: reads what is sent to a peer that lacks entries of a space: the next part of the log, or the whole state.
 //
 //   read_log()    ─▶ entries from rows of the file and from memory; and whether the state would be much less
 //   read_state()  ─▶ the next piece of the state (state_sender.hpp)

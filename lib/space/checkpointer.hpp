@@ -22,8 +22,8 @@ public:
     virtual bool may_checkpoint() const = 0;
     virtual void end_running_turn() = 0;
     virtual void save_state(object& o) = 0;
-    /// Writes the deltas of an object that is not in memory, if any from before this position of the log wait.
-    /// False: there are none, or it cannot be done now.
+    /// Writes the pending deltas of one object that is not in memory, if they begin before this log position. False: no
+    /// object has such deltas, or they cannot be written now.
     virtual bool save_waiting_deltas(std::uint64_t before) = 0;
     /// Loads an object with deltas from earlier runs. False: there is none.
     virtual bool load_replayed() = 0;
@@ -49,9 +49,9 @@ public:
     checkpointer(checkpoint_host& host, std::size_t log_bytes_max) : host_(host), log_bytes_max_(log_bytes_max) {}
 
     // ---- changed objects
-    /// The row of the object lacks the entries from this position of the log on.
+    /// Notes that the object has changes, from this log position on, that are not in its row yet.
     void add(object& o, std::uint64_t position);
-    /// The object whose row lacks the oldest entry; null: all rows are up to date.
+    /// The object with the oldest change that is not in its row yet; null: all rows are up to date.
     object* oldest() { return unsaved_.oldest(); }
     /// Writes at once all objects that were changed before this position.
     void save_all(std::uint64_t before);

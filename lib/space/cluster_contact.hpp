@@ -1,7 +1,7 @@
-// Cluster contact: how many members share a space, and whether this node can hear them. Who erases what has expired, or
-// moves rights, has to know this, because a member that cannot be heard may have made other changes.
+// Cluster contact: how many members share a space, and whether this node is in contact with them. The expiry sweeper
+// and the rights need to know this, because a member without contact may have made changes that this node has not seen.
 //
-// When this process was suspended, its links may have missed data. Until all of them are replaced, nobody is heard.
+// After this process was suspended, its links may have missed data. There is no contact until all links are replaced.
 // Threads  the executor of the space.
 #pragma once
 #include "../../net/gossip/replication.hpp"
@@ -16,7 +16,7 @@ public:
     using nanoseconds = std::chrono::nanoseconds;
 
     explicit cluster_contact(heads const& known) : known_(known) {}
-    /// Called when this run has its writer. Before that, nobody is heard.
+    /// Called when this run has its writer. Before that, there is no contact with any member.
     void own(replication const& machine) { machine_ = &machine; }
 
     /// What the roster says: the number of other members that have a file, and of other nodes without one.
@@ -25,7 +25,7 @@ public:
     void link_closed(peer_number p);
     std::size_t links() const { return links_; }
 
-    /// How long this process was suspended since the last call; 0 without links, as new ones have missed nothing.
+    /// How long this process was suspended since the last call. 0 if there are no links: then no link has missed data.
     nanoseconds missed(nanoseconds steady, std::chrono::milliseconds wall);
     /// These links may have missed data, and will be replaced.
     void distrust(std::vector<peer_number> links) { distrusted_ = std::move(links); }
@@ -42,7 +42,7 @@ public:
     bool is_witnessed(std::uint64_t number,
                       std::vector<std::pair<std::uint32_t, std::uint64_t>> const& seen) const override;
     bool is_near(node_id const& node) const override { return machine_ && machine_->is_near(node); }
-    /// So many of the other members with a file are more than half of them. True if there are none.
+    /// True if `nodes` is more than half of the other members with a file, or if there are no such members.
     bool are_most(std::size_t nodes) const { return others_ && (*others_ == 0 || nodes > *others_ / 2); }
 
 private:

@@ -19,7 +19,7 @@ std::vector<object*> entry_maker::flush(std::vector<object*> const& all, std::si
     f.full_at_writers = writers_wanted;
     f.removed_before = removed_before_;
     f.ephemerals = &ephemerals;
-    std::vector<object*> said;
+    std::vector<object*> in_entry;
     types_.clear();
     while (from < all.size() && out.size() < bytes && named_.slots().size() < writers_wanted) {
         auto o = all[from];
@@ -42,7 +42,7 @@ std::vector<object*> entry_maker::flush(std::vector<object*> const& all, std::si
                 members &= o->made_by->touched_by(out.view().substr(delta)); // ephemerals are in no entry
             out.patch(delta - 1, out.size() - delta);
             if (t == types_.size()) types_.push_back(o->type);
-            said.push_back(o);
+            in_entry.push_back(o);
             o->changed |= members;
         } else
             out.resize(before_it);
@@ -53,9 +53,9 @@ std::vector<object*> entry_maker::flush(std::vector<object*> const& all, std::si
     }
     removed_before_ = f.removed_before;
     tombstones_ += f.tombstones;
-    if (said.empty()) return said;
+    if (in_entry.empty()) return in_entry;
     depend_on_named();
-    return said;
+    return in_entry;
 }
 
 /// Peers refuse an entry that names a writer on which no entry of this run depends. The first entry of a run depends

@@ -2,8 +2,8 @@
 //
 //   flush() ─▶ the deltas of some objects ─▶ next(), next() ... ─▶ entries
 //
-// An entry depends on everything that this node had applied before it. It names what none of our earlier entries has
-// named. If that is more than fits into one entry, entries with nothing but dependencies come before it.
+// An entry depends on everything that this node had applied before it. It lists only the dependencies that our earlier
+// entries have not listed. If these do not fit into one entry, entries that contain only dependencies are made first.
 // Bounds   4,096 dependencies an entry, 61,439 writers whose changes it takes away.
 // Threads  the executor of the space.
 #pragma once

@@ -7,8 +7,8 @@
 namespace dunlin {
 
 namespace {
-/// No clock is that far ahead: such a value is refused, as none could replace it. If a stamp is less far ahead, nodes
-/// that have seen it give their next values a later one.
+/// A value whose stamp is further ahead than this is refused: no clock is so wrong, and no later value could replace
+/// it. A stamp that is less far ahead is accepted, and nodes that have seen it give their next values later stamps.
 constexpr std::chrono::milliseconds ephemeral_ahead_max = std::chrono::hours(24 * 365);
 
 auto when_of(auto const& x) { return std::pair(x.stamp, x.writer); }
@@ -59,19 +59,19 @@ void ephemeral_exchange::publish() {
             later_than(table_.find(c.type, c.key, ephemeral_table::erased));
             later_than(table_.find(c.type, c.key, c.field, c.below));
         }
-        bool as_said = c.stamp == a.stamp;
+        bool same_stamp = c.stamp == a.stamp;
         bool taken = table_.take(std::move(c), ephemeral_table::here, now_ms, gone);
-        if (!taken || !as_said) show(*o, a.field, a.below);
+        if (!taken || !same_stamp) show(*o, a.field, a.below);
         if (a.field != ephemeral_table::erased) changed(*o->type, o->key, a.field, false);
     }
     dropped(gone);
     ask_links();
 }
 
-void ephemeral_exchange::receive(peer_number from, word::ephemerals& said) {
-    table_.note_sender(from, said);
+void ephemeral_exchange::receive(peer_number from, word::ephemerals& received) {
+    table_.note_sender(from, received);
     auto latest = hybrid_clock::of(clock_.wall_now() + ephemeral_ahead_max);
-    for (auto& c : said.list) {
+    for (auto& c : received.list) {
         host_.see_stamp_of_peer(std::min(c.stamp, latest), c.stamp > latest);
         if (c.stamp <= latest) take(std::move(c), from);
     }

@@ -25,7 +25,7 @@ public:
     virtual void see_stamp_of_peer(std::uint64_t stamp, bool impossible) = 0;
     /// Ephemeral fields of this object have changed.
     virtual void ephemerals_changed(object_type& type, std::string_view key, std::uint64_t members, bool remote) = 0;
-    virtual void send_ephemerals(peer_number to, word::ephemerals&& said) = 0;
+    virtual void send_ephemerals(peer_number to, word::ephemerals&& values) = 0;
     /// Calls idle() as soon as the link has nothing else to send.
     virtual void when_link_is_idle(peer_number p) = 0;
 
@@ -42,13 +42,13 @@ public:
     // ---- values of this program
     /// Fields put their new values here when they are flushed.
     std::vector<ephemeral_update>& flushed() { return flushed_; }
-    /// Takes them for this object. `erased`: the turn has erased it before.
+    /// Collects the values in flushed() as values of `o`. `erased`: the turn had erased the object before it set them.
     void collect(object& o, bool erased, std::uint64_t stamp);
     /// Sends what was collected.
     void end_turn();
 
     // ---- values of others
-    void receive(peer_number from, word::ephemerals& said);
+    void receive(peer_number from, word::ephemerals& received);
     /// An entry has erased the object.
     void erased(object_type const& type, std::string_view key, std::uint64_t stamp, writer_id const& by);
 
@@ -72,7 +72,7 @@ public:
 private:
     struct change {
         object* of;
-        ephemeral_update said;
+        ephemeral_update update;
     };
     type_registry& types_;
     clock& clock_;

@@ -1,5 +1,5 @@
 // Gossip runner: runs the replication machine of a space (net/gossip/replication.hpp). The machine has no clock and no
-// links: this calls it when it is time, and does what it asks for.
+// links. So the runner calls the machine when a tick is due, and carries out the actions that the machine returns.
 //
 //   runner->receive(..., runner.out()) ─▶ act() ─▶ messages to links, alarms, events of the space
 //   while there are links: a tick when the machine wants one, but at least ten a second
@@ -15,7 +15,7 @@ namespace dunlin {
 
 class gossip_runner {
 public:
-    /// What the space hears of it.
+    /// The callbacks by which the runner informs the space.
     struct events {
         std::function<bool()> tick;           // before the machine's. False: the machine has to wait
         std::function<void()> copies_changed; // more disks may have copies of some entries

@@ -1,4 +1,4 @@
-// Listing: what reads all objects of a space or of a type, a page at a time.
+// Listing: functions that read all objects of a space or of a type, a page at a time.
 // Threads  the executor of the space.
 #pragma once
 #include "space_body.hpp"

@@ -41,7 +41,7 @@ public:
 
     /// Reads the rows from `first` to `last`. Those up to `joined` are not needed: a joined state has their entries.
     void begin(std::uint64_t first, std::uint64_t last, std::uint64_t joined);
-    /// What was read is in use.
+    /// Ends the rereading. Call it when the space has taken over the replayed entries.
     void end() { reading_ = 0; }
     bool is_reading() const { return reading_ != 0; }
 

@@ -2,7 +2,7 @@
 
 namespace dunlin {
 
-/// Makes the vectors of both sides. Again only if there are new writers, as closed runs have no heads.
+/// Makes the version vectors of both sides. Repeats this only for new writers: they may be closed runs, without heads.
 void object_joiner::look() {
     auto& table = ours_.table();
     if (std::exchange(writers_, table.size()) == table.size()) return;

@@ -12,7 +12,7 @@ namespace dunlin {
 
 class object_joiner {
 public:
-    /// `ours`, `theirs`: the heads of the space and of the state. They must stay.
+    /// `ours`, `theirs`: the heads of the space and of the state. Both must outlive the joiner.
     object_joiner(heads const& ours, heads const& theirs, std::uint32_t self)
         : ours_(ours), theirs_(theirs), self_(self), folding_(ours.table()) {}
 
@@ -21,7 +21,7 @@ public:
     void join(object& ours, object* theirs, bool is_known = true);
     /// All entries that the state includes.
     version_vector const& reach();
-    /// True if these are all entries that this space has seen.
+    /// True if the state includes all entries that this space has seen.
     bool reaches_all_of_ours();
 
 private:

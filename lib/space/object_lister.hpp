@@ -41,7 +41,7 @@ public:
     void list(object_type* type, std::int64_t after, std::size_t limit, object_page done);
     /// The same for a peer, as bytes.
     void list_states(std::int64_t after, std::size_t limit, std::function<void(state_page&&)> then);
-    /// Returns those that wait for a page. The caller answers them.
+    /// Returns the handlers that still wait for a page. The caller must answer them.
     std::vector<object_page> stop();
 
 private:

@@ -109,7 +109,7 @@ state_page object_pages::states(std::int64_t after, std::size_t limit, list_page
     return page;
 }
 
-/// Adds the objects in memory with after < hash <= last. If they are more than a piece, lowers `last`; else true.
+/// Adds the objects in memory with after < hash <= last. False: they do not fit into one piece, and `last` was lowered.
 bool object_pages::add_resident_states(std::int64_t after, std::size_t limit, state_page& to) const {
     std::vector<object*> all;
     for (auto& [name, t] : types_) each_resident(*t, after, to.last, limit, [&](object& o) { all.push_back(&o); });

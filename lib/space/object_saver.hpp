@@ -41,9 +41,9 @@ public:
     virtual void row_is_queued(std::int64_t ends_ms) = 0;
     /// The write of an object in memory has failed. It is done again later.
     virtual void state_not_saved(type_and_key const& name, write_result const& r) = 0;
-    /// The write of another object has failed. It is unknown until a peer's state replaces it.
+    /// The write of an object that is not in memory has failed. The object is unknown until a peer's state replaces it.
     virtual void row_not_written(type_and_key const& name, write_result const& r) = 0;
-    /// The queue of the store is shorter now. Some may wait for that.
+    /// The queue of the store is shorter now, so calls that wait for room may go on.
     virtual void check_room() = 0;
     /// Objects may be evicted again, and entries of peers taken that were refused.
     virtual void make_room() = 0;
@@ -64,18 +64,18 @@ public:
           log_(log), checkpointer_(*this, log_bytes_max) {}
 
     // ---- objects in memory
-    /// The row of the object lacks the entries from this position of the log on.
+    /// Notes that the object has changes, from this log position on, that are not in its row yet.
     void changed(object& o, std::uint64_t position) {
         if (file_ && !o.dirty && !cold_.is_unknown(o))
             checkpointer_.add(o, position); // the row of an unknown one stays
     }
-    /// The same, but the whole state has to be written: the row lacks more than these entries.
+    /// Like changed(), but the whole state must be written, because the deltas alone would not complete the row.
     void mark_unsaved(object& o, std::uint64_t position);
     static constexpr std::size_t large_object_bytes = 64 << 10; // from this size on only changes are saved
     /// Keeps the delta of a large object. `was_dirty`: its row lacked entries before this one.
     void keep_delta(object& o, bool was_dirty, entry const& e, entry_body const& body, bytes_view delta);
     void save(object& o);
-    /// Saves the objects that have more than all entries: a state from a peer.
+    /// Saves the objects that were changed by a peer's state. These changes are in no entry of the log.
     void save_joined();
 
     // ---- objects that are not in memory

@@ -8,8 +8,8 @@ namespace dunlin {
 
 // ---- entries
 
-/// An entry may name writers only as far as its author had seen them by its dependencies. Finds that out for each index
-/// of the entry. False: it names others.
+/// An entry may refer only to changes that its author had seen, according to its dependencies. For each writer in the
+/// entry, finds the last number that the author had seen. False: the author had seen nothing of one of these writers.
 static bool find_seen(entry const& e, entry_body const& body, heads const& of, std::vector<std::uint64_t>& seen) {
     for (auto& d : body.dependencies) seen[d.writer] = d.number;
     auto& before = of.of(e.writer).dependencies;

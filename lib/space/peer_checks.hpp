@@ -16,7 +16,7 @@ public:
     virtual bool rows_mislead() const = 0;
     /// This copy of the space does not fit the runs that the others have closed.
     virtual void outdated() = 0;
-    /// False: too many objects are in memory. None is evicted before a state is complete whose rows stay.
+    /// False: too many objects are in memory. No object is evicted while a state is received in place.
     virtual bool has_room_for_state() const = 0;
 
 protected:

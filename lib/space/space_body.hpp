@@ -105,7 +105,7 @@ public:
     void leave();
     void look_whether_awake() override;
     bool is_runs(object const& o) const override { return leases_.is(o); }
-    /// The object is in memory although its row could not be read. Only objects that a space cannot work without are.
+    /// True if the object is in memory although its row is unreadable. Only objects that the space itself needs can be.
     bool is_unknown(object const& o) const override { return cold_.is_unknown(o); }
     void end_step() override;
     void find_due(due_query query, std::function<void(std::vector<due_item> const*)> done) override;
@@ -253,7 +253,7 @@ private:
     ephemeral_exchange ephemerals_;
     gossip_runner gossip_;
     instant ephemerals_due_{};
-    std::map<type_and_key, std::uint64_t> cold_told_; // objects being loaded for watches, and their changed fields
+    std::map<type_and_key, std::uint64_t> watch_loads_; // objects being loaded for watches, and their changed fields
 
     // disk
     std::uint64_t objects_hold_ = 0; // see stored_space

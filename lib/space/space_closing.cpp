@@ -64,8 +64,8 @@ void space_body::later_run_found(std::uint32_t run) {
     if (setup_.run_has_ended) setup_.run_has_ended(run, false);
 }
 
-/// This copy of the space does not fit the runs that the others have closed, so nothing that it says may count any
-/// more. If its file has lost entries, it waits for their state instead.
+/// This copy of the space does not fit the runs that the other nodes have closed, so its changes must not count any
+/// more. If the file has lost entries, the space waits for the state of a peer instead.
 void space_body::outdated() {
     if (shut_out_ || rows_mislead()) return;
     auto why = explained(node_errc::outdated, "space " + setup_.name);

@@ -3,7 +3,7 @@
 
 namespace dunlin {
 
-constexpr std::size_t cold_told_max = 1024; // objects that are loaded at a time
+constexpr std::size_t watch_loads_max = 1024; // objects that are loaded at a time
 
 /// Notifies watches of ephemeral values. A cold object is loaded if its type is watched, as only the object itself
 /// shows whether it is erased; once for all values that come meanwhile. If nothing can be loaded now, or too much is
@@ -12,14 +12,14 @@ void space_body::ephemerals_changed(object_type& type, std::string_view key, std
     if (auto o = find(type, key)) return note_change(*o, members, remote, dot(), true);
     if (!type.watches) return;
     type_and_key name{&type, std::string(key)};
-    auto it = cold_told_.find(name);
-    if (it != cold_told_.end()) return void(it->second |= members);
-    if (rebuilding() || cold_told_.size() >= cold_told_max)
+    auto it = watch_loads_.find(name);
+    if (it != watch_loads_.end()) return void(it->second |= members);
+    if (rebuilding() || watch_loads_.size() >= watch_loads_max)
         return watches_.note(type, {name.key, members, false, remote, dot(), true}, true);
-    cold_told_.emplace(name, members);
+    watch_loads_.emplace(name, members);
     open(type, name.key, while_running([this, name, remote](boost::system::error_code, object* o) {
-             change_record c{name.key, cold_told_[name], o && !o->shows(), remote, dot(), true};
-             cold_told_.erase(name);
+             change_record c{name.key, watch_loads_[name], o && !o->shows(), remote, dot(), true};
+             watch_loads_.erase(name);
              watches_.note(*name.type, c, true);
              if (o) unpin(*o);
              notify_watches();

@@ -116,7 +116,7 @@ void space_body::state_finished(bool ok) {
     });
 }
 
-/// Also called when the file was read again: calls all that waited for one of them.
+/// Resumes the calls that waited for the end of a join. Also called when the file was read again.
 void space_body::join_has_ended() {
     auto waiting = std::exchange(after_joining_, {});
     for (auto& w : waiting) w();

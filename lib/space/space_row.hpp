@@ -30,8 +30,8 @@ public:
     /// The stored states of all objects include the log up to this row.
     void raise_checkpoint_row(std::uint64_t row);
     std::uint64_t checkpoint_row() const { return checkpoint_row_; }
-    /// The store has refused only this write. What relies on it has to wait, as the checkpoint row does: see
-    /// checkpoint_write. Call this once for each write that has failed.
+    /// True if the store has refused only this write, and the file still works. The checkpoint row, and all else that
+    /// relies on the write, must wait: see checkpoint_write. Call this once for each failed write.
     bool is_refused(write_result const& r);
     /// The file was opened again, with this checkpoint row. True: a write that ends a join was not answered.
     bool reopened(std::uint64_t checkpoint_row);

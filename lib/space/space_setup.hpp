@@ -1,4 +1,4 @@
-// Space setup: what a space is made with. The node gives it; a test can give it too.
+// Space setup: the settings and callbacks with which a node, or a test, constructs a space.
 #pragma once
 #include "../../net/gossip/replication.hpp"
 #include "../../net/system.hpp"
@@ -36,7 +36,7 @@ struct space_setup {
     std::function<void(std::function<void()>)> on_executor;
     std::shared_ptr<thread_check> threads = std::make_shared<thread_check>(); // the node's if they share an executor
 
-    /// Of the deltas that wait for objects that are not in memory.
+    /// The memory limit for deltas that wait for objects that are not in memory.
     std::size_t pending_bytes_max() const { return memory_bytes / 4; }
     /// When the log above a checkpoint is longer than this, the next one is due.
     std::size_t log_above_checkpoint() const {

@@ -25,7 +25,7 @@ using done_handler = boost::asio::any_completion_handler<void(boost::system::err
 class waits_host {
 public:
     using error_code = boost::system::error_code;
-    /// Why nobody can wait any more. Empty: they can.
+    /// The error with which new waits fail. Empty: they do not fail.
     virtual error_code ended() const = 0;
     virtual bool is_saved(dot change) const = 0;
     /// Why nothing is saved at the moment. Empty: the file is open.

@@ -4,10 +4,10 @@
 namespace dunlin {
 
 /// Raises an alarm at most once a minute, as every entry of that peer would raise it.
-void stamp_clock::tell() {
+void stamp_clock::raise_alarm() {
     auto now = time_.steady_now();
-    if (told_ && now - *told_ < std::chrono::minutes(1)) return;
-    told_ = now;
+    if (last_alarm_ && now - *last_alarm_ < std::chrono::minutes(1)) return;
+    last_alarm_ = now;
     auto latest = writers::none;
     for (std::uint32_t k = 0; k < known_.size(); ++k)
         if (k != self_ && (latest == writers::none || known_[k].stamp > known_[latest].stamp)) latest = k;

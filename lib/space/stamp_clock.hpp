@@ -23,7 +23,7 @@ public:
     void see(std::uint64_t stamp) { stamps_.see(stamp, time_.wall_now()); }
     /// The stamp of something that a peer has just sent. `impossible`: no clock is that far ahead.
     void see_of_peer(std::uint64_t stamp, bool impossible = false) {
-        if (stamps_.see(stamp, time_.wall_now()) || impossible) tell(); // one of the two clocks is wrong
+        if (stamps_.see(stamp, time_.wall_now()) || impossible) raise_alarm(); // one of the two clocks is wrong
     }
 
 private:
@@ -32,9 +32,9 @@ private:
     std::function<void(node_alarm const&)> alarm_;
     std::uint32_t self_ = writers::none;
     hybrid_clock stamps_;
-    std::optional<std::chrono::nanoseconds> told_; // the last alarm
+    std::optional<std::chrono::nanoseconds> last_alarm_;
 
-    void tell();
+    void raise_alarm();
 };
 
 } // namespace dunlin

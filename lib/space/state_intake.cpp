@@ -5,7 +5,7 @@ namespace dunlin {
 
 // ---- receiving
 
-/// A space without any row can receive a state where it stays.
+/// A space without any row can receive a state in place: directly into its own rows.
 void state_intake::take(std::string piece) {
     bool has_no_row = file_ && first_.is_fresh() && !cold_.has_unknown() && progress_.is(join_progress::stage::fitting);
     receiver_.take(std::move(piece), has_no_row);

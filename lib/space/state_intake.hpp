@@ -61,8 +61,8 @@ public:
     bool is_empty() const { return !receiver_.get(); }
 
     // ---- after a start, or when the file is open again
-    /// `joined`: what the file has of progress(), written after `last_row`. `is_new`: it has nothing of the space.
-    /// False: it cannot be read.
+    /// Restores progress() from `joined`, the bytes that the file stored after log row `last_row`. `is_new`: the file
+    /// has nothing of this space. False: the stored progress cannot be read.
     bool found(bytes_view joined, std::uint64_t last_row, bool is_new);
     /// Begins the join again from the first row.
     void join_again();

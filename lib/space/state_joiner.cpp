@@ -69,8 +69,7 @@ object_state state_joiner::no_row(type_and_key const& name) const {
 }
 
 /// Joins the objects that were in no page: here they have only waiting deltas or are unknown, and the state does not
-/// have them. After that, every object is known that a row without a name could have been, unless the state lacks
-/// something.
+/// have them. Afterwards a damaged row without a name can no longer hide an object, unless the state lacks entries.
 bool state_joiner::join_rest() {
     for (auto& name : host_.cold_names())
         if (!host_.in_memory(*name.type, name.key) && !join_cold(name, no_row(name), nullptr)) return false;

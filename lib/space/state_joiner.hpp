@@ -51,10 +51,10 @@ public:
     virtual void write_joined(object const& o, std::string state) = 0;
     /// A damaged row with this hash, whose name is lost, hides no object any more.
     virtual void forget_nameless(std::uint64_t hash) = 0;
-    /// The join has changed the object, or has left it as it was. Called only for those that somebody watches.
+    /// Reports whether the join has changed the object. Called only for objects that are watched.
     virtual void note_joined(object const& o, bool has_changed) = 0;
 
-    /// One of these is called last.
+    /// The joiner ends by calling one of the following functions.
     virtual void rows_are_joined() = 0;
     virtual void join_failed(std::string const& why) = 0;
 

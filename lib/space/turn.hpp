@@ -31,7 +31,7 @@ public:
     std::vector<object*> take(std::initializer_list<object const*> first = {});
 
     // ---- when it ends
-    /// It has changes now. True: the caller posts the end of the turn.
+    /// Called when the turn has changes. True: the caller must post the end of the turn.
     bool plan_end() {
         if (end_ == end::posted || is_atomic()) return false;
         end_ = end::posted;
@@ -44,7 +44,7 @@ public:
     // ---- atomics and entries of peers
     bool is_atomic() const { return phase_ == phase::atomic; }
     bool is_applying() const { return phase_ == phase::applying; }
-    /// Returns where changes add how to undo them.
+    /// Returns the log in which changes record how to undo them.
     undo_log& begin_atomic();
     void end_atomic();
     /// Undoes all changes of the turn, and returns its objects.

@@ -16,7 +16,7 @@
 
 namespace dunlin {
 
-/// What the space knows and a piece has to be checked with.
+/// The checks of a piece that only the space can make.
 class state_checks {
 public:
     /// The state begins with these heads. False: it cannot be taken.
@@ -25,7 +25,7 @@ public:
     virtual bool accepts(entry const& e, entry_body const& body, heads const& before) = 0;
     /// Learns the names of the fields in the objects that follow. `schema`: the state of the schema object, or empty.
     virtual bool learn_schema(bytes_view schema) = 0;
-    /// False: too many objects are in memory. None is evicted before a state is complete whose rows stay.
+    /// False: too many objects are in memory. No object is evicted while a state is received in place.
     virtual bool has_room_for_state() const = 0;
 
 protected:
@@ -34,7 +34,7 @@ protected:
 
 class incoming_state {
 public:
-    /// `in_place`: the rows are written where they stay.
+    /// `in_place`: the state is written directly into the rows of the space (first_state.hpp).
     incoming_state(writers& table, type_registry& types, object_codec const& codec, state_checks& checks,
                    bool is_in_place)
         : heads(table), in_place(is_in_place), types_(types), codec_(codec), checks_(checks) {}
@@ -48,7 +48,7 @@ public:
     [[nodiscard]] bool read(bytes_view piece, std::uint32_t space, std::int64_t now_ms, rows& out);
     /// No piece with objects is missing.
     bool whole() const { return begun_ && !ranges_.empty() && ranges_.back().last == std::int64_t(hash_max); }
-    /// The state has all that has to be reached. Heads that cannot be read demand nothing.
+    /// True if the state includes all entries that the heads in `join` count, or if these heads cannot be read.
     bool covers(join_progress const& join) const;
     bool covers(dunlin::heads const& other, std::uint32_t except) const;
     /// An object that is not in memory has changed: notes it for the watches of its type.
@@ -57,8 +57,8 @@ public:
     dunlin::heads heads; // as of the last entry
     bool const in_place;
     std::map<type_and_key, object_state> objects; // without a file: the rows
-    /// Changes for watches: by type the key, and whether the object is erased. A watch reports only so many keys one by
-    /// one, so not many more are kept.
+    /// Changes for watches: type -> key -> whether the object is erased. A watch reports only a limited number of keys,
+    /// so this map does not grow much beyond that limit.
     std::map<std::string, std::map<std::string, bool>> changed;
     // Only in place: changed objects that later entries have changed too, and the first deadline (0: none).
     std::set<type_and_key> late;

@@ -23,11 +23,11 @@ std::uint64_t join_progress::last_joined_row(bytes_view stored, std::uint64_t la
 }
 
 void join_progress::write(encoder& out, bool ends, bytes_view hidden) const {
-    auto said = hidden.empty() ? stage_ : stage::ahead;
-    if (said == stage::fitting && !last_joined_row_ && !ends) return;
-    out.u8(std::uint8_t(said));
+    auto written = hidden.empty() ? stage_ : stage::ahead;
+    if (written == stage::fitting && !last_joined_row_ && !ends) return;
+    out.u8(std::uint8_t(written));
     out.u64(ends ? last_row_now : last_joined_row_);
-    if (said != stage::fitting) out.raw(hidden.empty() ? bytes_view(heads_) : hidden);
+    if (written != stage::fitting) out.raw(hidden.empty() ? bytes_view(heads_) : hidden);
 }
 
 void join_progress::begin(heads const& of_state) {

@@ -16,13 +16,13 @@ namespace dunlin {
 /// What the receiver needs from its space.
 class receiver_host {
 public:
-    /// `in_place`: its rows are written where they stay.
+    /// `in_place`: the state is written directly into the rows of the space (first_state.hpp).
     virtual std::shared_ptr<incoming_state> make_state(bool in_place) = 0;
-    /// The space of the file that has its rows; 0: there is no file.
+    /// The space of the file that gets the rows of the incoming state; 0: there is no file.
     virtual std::uint32_t place_of_state(bool in_place) = 0;
     /// All rows of the piece are on disk. `ok` is false if it cannot be taken: the transfer has to be given up.
     virtual void piece_is_written(bool ok) = 0;
-    /// Saves how far hidden rows may reach, before they do, and how far a join is.
+    /// Saves the progress of a join, and which entries hidden rows may include. Called before these rows are written.
     virtual void save_progress() = 0;
     /// The hidden rows are deleted. The space can use its rows again.
     virtual void hidden_rows_are_gone() = 0;
@@ -41,7 +41,7 @@ public:
     state_receiver(receiver_host& host, object_rows& rows, first_state& first)
         : host_(host), rows_(rows), first_(first) {}
 
-    /// Takes the next piece. `may_stay`: if a state begins with it, its rows can be written where they stay.
+    /// Takes the next piece. `may_stay`: a state that begins with this piece may be written in place.
     void take(std::string piece, bool may_stay);
     /// The state that is being received, or that is complete and being joined. Null: there is none.
     incoming_state* get() const { return state_.get(); }

@@ -151,8 +151,8 @@ store::core::nanoseconds store::core::rest(nanoseconds now) {
     return file_.is_open() ? store_runner::until_woken : nanoseconds(0);
 }
 
-/// Reads, and callers that need room, wait for a transaction. So it ends early if there is a read. But on a slow disk
-/// it has to be worth its sync.
+/// Reads, and callers that need room, wait for the running transaction. So a transaction ends early if a read waits.
+/// But on a slow disk the transaction must first do enough work to be worth its sync.
 bool store::core::is_long_enough(nanoseconds transaction) const {
     using std::chrono::milliseconds;
     if (transaction > milliseconds(20)) return true;

@@ -118,7 +118,7 @@ public:
     std::uint64_t last_row() const { return now_.next_row - 1; }
     std::uint64_t first_row() const { return now_.first_row; }
     std::uint64_t log_bytes() const { return now_.log_bytes; }
-    /// Of the database and its WAL.
+    /// The size of the database and its WAL.
     std::uint64_t bytes() const;
     /// SQLite's integrity_check, for tools and tests. Reads the whole file. "ok" or what is wrong.
     std::string integrity_check();

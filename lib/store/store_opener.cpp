@@ -54,14 +54,14 @@ boost::system::error_code store_opener::open_or_move(store_options const& option
     return error == store_errc::damaged_file ? check_and_open(options, to, summary, true) : error;
 }
 
-/// `heard`: the sink has already received a part of the contents. Then a sound file is not opened now.
+/// `sink_used`: the sink has already received a part of the contents. Then a sound file is not opened now.
 boost::system::error_code store_opener::check_and_open(store_options const& options, store_sink& sink,
-                                                       store_summary& summary, bool heard) {
+                                                       store_summary& summary, bool sink_used) {
     file_.close();
     auto error = file_.look_again(options);
     file_.close();
     suspect_ = bool(error);
-    if (!error) return heard ? make_error_code(store_errc::reopen_needed) : open_or_move(options, sink, summary);
+    if (!error) return sink_used ? make_error_code(store_errc::reopen_needed) : open_or_move(options, sink, summary);
     if (error != store_errc::damaged_file || !options.moves_damaged) return error;
     if (auto failure = store_file::move_aside(options, summary.moved_to)) return failure;
     suspect_ = false;

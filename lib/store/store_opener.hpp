@@ -8,7 +8,7 @@
 
 namespace dunlin {
 
-/// Passes everything on.
+/// A sink that forwards every call to another sink.
 class passing_sink : public store_sink {
 protected:
     store_sink& to_;
@@ -37,7 +37,7 @@ class store_opener {
     bool suspect_ = false;  // a damaged page was read: look_again() checks the file before it is used again
 
     error_code open_or_move(store_options const& options, store_sink& sink, store_summary& summary);
-    error_code check_and_open(store_options const& options, store_sink& sink, store_summary& summary, bool heard);
+    error_code check_and_open(store_options const& options, store_sink& sink, store_summary& summary, bool sink_used);
     error_code without_names(store_options const& options, store_summary& summary);
     error_code move_marked(store_options const& options, std::string const& why, store_summary& summary);
 

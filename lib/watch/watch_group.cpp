@@ -71,7 +71,7 @@ void watch_group::catch_up(object_watch& w) {
 
 void watch_group::notify() {
     touched_ = false;
-    rung_.splice(rung_.end(), waiting_);
+    ready_.splice(ready_.end(), waiting_);
     post();
 }
 
@@ -79,12 +79,12 @@ void watch_group::look_at(object_watch& w) {
     catch_up(w);
     if (w.waits.is_linked()) w.waits.unlink();
     if (!w.is_asked()) return;
-    w.has_answer() ? rung_.push_back(w) : waiting_.push_back(w);
+    w.has_answer() ? ready_.push_back(w) : waiting_.push_back(w);
     post();
 }
 
 void watch_group::post() {
-    if (posted_ || rung_.empty()) return;
+    if (posted_ || ready_.empty()) return;
     posted_ = true;
     boost::asio::post(executor_, [self = boost::intrusive_ptr<watch_group>(this)] { self->notify_some(); });
 }
@@ -96,9 +96,9 @@ void watch_group::notify_some() {
         watch_group& of;
         ~others() { of.post(); }
     } later{*this};
-    for (int n = 0; n < told_at_once && !rung_.empty(); ++n) {
-        auto& w = rung_.front();
-        rung_.pop_front();
+    for (int n = 0; n < notified_at_once && !ready_.empty(); ++n) {
+        auto& w = ready_.front();
+        ready_.pop_front();
         catch_up(w);
         if (w.has_answer())
             w.deliver();

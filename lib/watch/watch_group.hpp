@@ -20,12 +20,12 @@ class watch_group : public boost::intrusive_ref_counter<watch_group> {
         boost::intrusive::list<object_watch, boost::intrusive::member_hook<object_watch, watch_hook, Hook>,
                                boost::intrusive::constant_time_size<false>>;
     static constexpr std::size_t news_max = 64;
-    static constexpr int told_at_once = 32;
+    static constexpr int notified_at_once = 32;
 
     boost::asio::any_io_executor executor_;
     bool const of_one_object_;
     list<&object_watch::in_group> lazy_, with_saved_; // watches that read news_ later; watches with `saved`
-    list<&object_watch::waits> waiting_, rung_;       // wait for a change; will be checked by notify_some()
+    list<&object_watch::waits> waiting_, ready_;      // wait for a change; will be checked by notify_some()
     std::size_t size_ = 0, up_to_date_ = 0;           // size of lazy_; how many of them have read all of news_
     std::deque<change_record> news_;                  // for one object, each is joined with all later changes
     std::uint64_t first_ = 0;                         // the number of news_[0]

@@ -71,8 +71,8 @@ void object_watch::join(change_record& to, change_record const& c) {
     if (c.last) to.last = c.last;
 }
 
-/// Changed objects without a name here can be found by listing all, but not those that were erased. So there is room
-/// for more of these.
+/// If a key is dropped here, a listing can still find a changed object, but not an erased object. So the watch keeps
+/// more keys of erased objects.
 void object_watch::merge(change_record const& c) {
     if (ready_.size() < (c.erased ? erased_max : keys_max) || ready_.contains(c.key)) {
         auto [it, fresh] = ready_.try_emplace(c.key, c);
