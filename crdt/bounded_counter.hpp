@@ -139,7 +139,7 @@ private:
     std::int64_t available_ = 0, total_ = 0, low_ = 0;
     body* body_ = nullptr;
 
-    /// Saturates: decoded numbers are not below zero, but the sum of invented ones could overflow.
+    /// Saturates. Decoded numbers are never negative, but the sum of forged numbers could overflow.
     static std::int64_t plus(std::int64_t a, std::int64_t b) { return saturated(wide_int(a) + b); }
     body& own_body() { return body_ ? *body_ : *(body_ = new body); }
     share const* find(std::uint32_t writer) const;

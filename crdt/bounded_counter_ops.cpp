@@ -40,19 +40,19 @@ public:
         auto& turn = b.body_->turn;
         auto& mine = b.make(f.at);
         mine.at = f.at;
-        unsigned said = (turn.deposited ? deposits : 0) | (turn.spent ? spends : 0) | (turn.pocketed ? pockets : 0) |
-                        (turn.wanted ? wants : 0) | (turn.gifts.empty() ? 0 : gifts);
-        f.out.u(said);
+        unsigned parts = (turn.deposited ? deposits : 0) | (turn.spent ? spends : 0) | (turn.pocketed ? pockets : 0) |
+                         (turn.wanted ? wants : 0) | (turn.gifts.empty() ? 0 : gifts);
+        f.out.u(parts);
         auto sum = [&](unsigned which, std::int64_t& all, std::int64_t n) {
             all = std::max<std::int64_t>(
                 0, bounded_counter::plus(all, n)); // below 0 only if somebody has invented our share
-            if (said & which) f.out.u(std::uint64_t(all));
+            if (parts & which) f.out.u(std::uint64_t(all));
         };
         sum(deposits, mine.deposited, turn.deposited);
         sum(spends, mine.spent, turn.spent);
         sum(pockets, mine.pocketed, turn.pocketed);
         sum(wants, mine.wanted, turn.wanted);
-        if (said & gifts) f.out.u(turn.gifts.size());
+        if (parts & gifts) f.out.u(turn.gifts.size());
         for (auto& g : turn.gifts) {
             mine.add_gift(g.to, g.sum);
             f.out.u(f.table.index(g.to));
@@ -80,11 +80,11 @@ public:
     void collect(void const*, removal&) const override {}
 
     void check(delta_validator& c) const override {
-        auto said = c.in.u();
-        if (said == 0 || said > all_parts) return c.in.fail();
+        auto parts = c.in.u();
+        if (parts == 0 || parts > all_parts) return c.in.fail();
         for (unsigned which = deposits; which <= wants; which *= 2)
-            if (said & which && !is_sum(c.in.u())) return c.in.fail();
-        if (!(said & gifts)) return;
+            if (parts & which && !is_sum(c.in.u())) return c.in.fail();
+        if (!(parts & gifts)) return;
         auto n = c.in.u();
         if (n == 0 || n >= c.writers) return c.in.fail(); // no gift to the author
         for (; n && c.in.ok(); --n) {
@@ -96,12 +96,12 @@ public:
         auto& b = at(v);
         auto& s = b.make(a.at);
         s.at = a.at;
-        auto said = a.in.u();
-        if (said & deposits) s.deposited = std::int64_t(a.in.u());
-        if (said & spends) s.spent = std::int64_t(a.in.u());
-        if (said & pockets) s.pocketed = std::int64_t(a.in.u());
-        if (said & wants) s.wanted = std::int64_t(a.in.u());
-        for (auto n = said & gifts ? a.in.u() : 0; n; --n) {
+        auto parts = a.in.u();
+        if (parts & deposits) s.deposited = std::int64_t(a.in.u());
+        if (parts & spends) s.spent = std::int64_t(a.in.u());
+        if (parts & pockets) s.pocketed = std::int64_t(a.in.u());
+        if (parts & wants) s.wanted = std::int64_t(a.in.u());
+        for (auto n = parts & gifts ? a.in.u() : 0; n; --n) {
             auto to = a.slots[a.in.u()];
             auto sum = std::int64_t(a.in.u());
             if (to == a.at.slot()) continue; // a table may name its author twice, but no writer gives to itself

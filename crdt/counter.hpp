@@ -27,7 +27,7 @@
 namespace dunlin {
 
 __extension__ using wide_int = __int128;
-/// The nearest that 64 bits can hold.
+/// The nearest number that fits into 64 bits.
 constexpr std::int64_t saturated(wide_int n) {
     constexpr auto least = std::numeric_limits<std::int64_t>::min(), most = std::numeric_limits<std::int64_t>::max();
     return n < least ? least : n > most ? most : std::int64_t(n);
@@ -62,7 +62,7 @@ public:
     counter& operator-=(std::int64_t n);
     counter& operator++() { return *this += 1; }
     counter& operator--() { return *this += -1; }
-    /// The value before.
+    /// Returns the value before the change.
     std::int64_t operator++(int) {
         auto before = total_;
         ++*this;

@@ -12,10 +12,10 @@ class disable_wins_flag_ops final : public type_ops {
     static body& at(void* v) { return *static_cast<body*>(v); }
     static body const& at(void const* v) { return *static_cast<body const*>(v); }
 
-    static bool settle(body& x, bool said) {
+    static bool settle(body& x, bool written) {
         x.change_ = change::none;
         x.settle();
-        return said;
+        return written;
     }
     template <class F> static void each(body const& x, F f) {
         x.enables_.each(f);
@@ -44,15 +44,15 @@ public:
             each(x, [&](dot d) {
                 if (forget || d.slot() != f.self()) r.add(d); // the new dot also removes the author's older one
             });
-        bool said = !forget || !r.empty();
-        if (said) {
+        bool written = !forget || !r.empty();
+        if (written) {
             f.out.u(r.size() * 3 + (forget ? 0 : unsigned(x.change_)));
             f.put(r);
         }
         x.enables_.clear();
         x.disables_.clear();
         if (!forget) (x.change_ == change::enable ? x.enables_ : x.disables_).assign(f.at);
-        return settle(x, said);
+        return settle(x, written);
     }
     std::size_t weigh(void const* v) const override {
         return 32 + 16 * (at(v).enables_.size() + at(v).disables_.size());

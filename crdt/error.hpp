@@ -3,7 +3,7 @@
 //   out_of_bound   a local change would exceed a bound (a counter's 64 bits, a string's 1 MiB); nothing has changed
 //   bad_operation  a change by name (operation.hpp) is not possible; nothing has changed
 //   not_utf8       bytes for a text are not UTF-8; nothing has changed
-//   too_few_rights the same for a spend of a bounded counter that this node cannot cover now
+//   too_few_rights this node has too few rights for a spend of a bounded counter; nothing has changed
 //   malformed      bytes from outside do not follow docs/wire.md; nothing of them was joined
 //
 // `require` checks for mistakes in the program, such as changing a struct on the wrong executor, or one public name for

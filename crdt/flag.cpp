@@ -9,10 +9,10 @@ class flag_ops final : public type_ops {
     static flag& at(void* v) { return *static_cast<flag*>(v); }
     static flag const& at(void const* v) { return *static_cast<flag const*>(v); }
 
-    static bool settle(flag& x, bool said) {
+    static bool settle(flag& x, bool written) {
         x.change_ = flag::change::none;
         x.settle();
-        return said;
+        return written;
     }
 
 public:
@@ -33,14 +33,14 @@ public:
             x.dots_.each([&](dot d) {
                 if (!on || d.slot() != f.self()) r.add(d); // the new dot also removes the author's older one
             });
-        bool said = on || !r.empty();
-        if (said) {
+        bool written = on || !r.empty();
+        if (written) {
             f.out.u(r.size() * 2 + on);
             f.put(r);
         }
         x.dots_.clear();
         if (on) x.dots_.assign(f.at);
-        return settle(x, said);
+        return settle(x, written);
     }
     std::size_t weigh(void const* v) const override { return 32 + 16 * at(v).dots_.size(); }
     void rollback(void* v) const override { settle(at(v), false); }

@@ -157,11 +157,11 @@ public:
 
     bool flush(void* v, delta_writer& f) const override {
         f.more = false;
-        bool said = in(v) && at(v).elements_->flush(f);
+        bool written = in(v) && at(v).elements_->flush(f);
         if (f.more) return true;
         free_if_vacant(v);
         at(v).settle();
-        return said;
+        return written;
     }
     std::size_t weigh(void const* v) const override { return in(v) ? in(v)->weigh() : 0; }
     void rollback(void* v) const override {
@@ -179,7 +179,7 @@ public:
     }
     void drop(void*, removal const&) const override {}
     void join(void* v, void const* other, join_context const& j) const override {
-        if (!other || !in(other)) return; // what is gone there, every node has erased
+        if (!other || !in(other)) return; // all nodes have erased what the other side no longer has
         make_in(v).join(*in(other), j);
         free_if_vacant(v);
     }

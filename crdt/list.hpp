@@ -16,10 +16,10 @@
 //             | i n less that of the id before
 //   version := u 0: never | u count + 1, i the entry's stamp less its own; in a state: u its own
 //
-// A sequence of units holds the order, and the values that were inserted. An element is called by the unit with which
-// it began. What is known of it beyond that stands in a record (list_elements.hpp): where it was moved to, which value
-// was set, its field, and the changes that keep it alive. An erase names those that it has seen; the element is erased
-// when none is left. A move inserts a unit for the element and erases the one before it.
+// A sequence of units holds the order and the inserted values. An element is identified by its first unit. All else
+// about the element is in a record (list_elements.hpp): where it was moved to, which value was set, its field, and the
+// changes that keep it alive. An erase names the changes that it has seen; the element is erased when no change is
+// left. A move inserts a new unit for the element and erases the unit where the element was shown before.
 //
 // An erased value is freed at once. A field that was erased, and a value that had been set or moved, stay until every
 // node knows of the erase, because another node may still change them.
@@ -74,7 +74,7 @@ public:
 
     /// Remembers the element at this position; at size(), the end.
     list_cursor cursor(std::size_t at) const;
-    /// Where the element is now. If it was erased: where it was. Nothing, if nobody remembers it any more.
+    /// The position of the element now, or where it was if it was erased. Nothing if that place is no longer known.
     std::optional<std::size_t> position(list_cursor const& c) const;
 
 protected:
@@ -87,7 +87,7 @@ protected:
     void set_bytes(std::size_t at, bytes_view value);
     /// Valid until the next change.
     bytes_view bytes(std::size_t at) const;
-    /// Null, if nothing was ever written to it.
+    /// Null if nothing was ever written to the element.
     void const* child(std::size_t at) const;
     void* make_child(std::size_t at);
     void check_position(std::size_t at, std::size_t count) const;
@@ -227,7 +227,7 @@ public:
         });
     }
     void push_back(argument x) { insert(this->size(), x); }
-    /// Inserts all of them as one run, which nothing can come between.
+    /// Inserts all values as one run: concurrent inserts cannot come between them.
     template <std::ranges::input_range Range> void insert_all(std::size_t at, Range const& many) {
         std::vector<std::string> bytes;
         for (auto const& x : many) with_bytes(x, [&](bytes_view b) { bytes.emplace_back(b); });

@@ -45,20 +45,20 @@ bool list_body::elements::flush(delta_writer& f) {
     bool edits = order.flush(f);
     auto changes = f.more ? 0 : write_changes(f, edits);
     f.erased = above;
-    bool said = edits || changes;
-    if (said)
+    bool written = edits || changes;
+    if (written)
         f.out.patch(start, changes * 4 + edits * 2 + removes);
     else
         f.out.resize(start);
     if (!f.more) end_turn();
-    return said;
+    return written;
 }
 
-std::uint64_t list_body::elements::write_changes(delta_writer& f, bool said) {
+std::uint64_t list_body::elements::write_changes(delta_writer& f, bool written) {
     id_writer ids{order, f};
     std::uint64_t n = 0;
     for (; written_ < steps.size(); ++written_) {
-        f.more = (said || n) && f.full();
+        f.more = (written || n) && f.full();
         if (f.more) break;
         n += write_change(steps[written_], ids, f);
         if (f.more) break;
@@ -66,7 +66,7 @@ std::uint64_t list_body::elements::write_changes(delta_writer& f, bool said) {
     return n;
 }
 
-/// Returns false, and writes nothing, if there is nothing to say about the record.
+/// Returns false, and writes nothing, if the record has no change to send.
 bool list_body::elements::write_change(step& s, id_writer& ids, delta_writer& f) {
     auto& r = *s.of;
     bool has_ended = r.marks & record::ended;
@@ -110,7 +110,7 @@ bool list_body::elements::write_change(step& s, id_writer& ids, delta_writer& f)
     return true;
 }
 
-/// The turn is over. What others drop when they see that the first unit of an element is erased, is dropped here too.
+/// Ends the turn. Drops the same data that other nodes drop when they see that the first unit of an element is erased.
 void list_body::elements::end_turn() {
     for (auto& s : steps) {
         auto& r = *s.of;
@@ -213,7 +213,7 @@ void list_body::elements::join_delta(delta_reader& a) {
         auto unit = ids.unit();
         unsigned how = a.in.u8();
         bool is_known = unit && !moved_.contains(key(*unit)) && (how != record::ended || records_.contains(key(*unit)));
-        record unused(*this, sequence::edge); // for what is said of an element that nobody can refer to any more
+        record unused(*this, sequence::edge); // takes the changes of an element that no node can refer to any more
         auto& r = is_known ? record_of(*unit) : unused;
         join_change(ids, r, how, seen);
         if (is_known) changed.push_back(&r);
@@ -265,7 +265,7 @@ void list_body::elements::join_change(id_reader& ids, record& r, unsigned how, r
     if (how & record::changed) child->join_delta(r.make_child(), a);
 }
 
-/// The later one of two places wins; of two equally late ones the one that comes first in the list.
+/// Of two places, the later version wins. If the versions are equal, the place that comes first in the list wins.
 void list_body::elements::raise_place(record& r, unit_id unit, list_version at) {
     bool is_free = !records_.contains(key(unit)) && !moved_.contains(key(unit)) && !has_value(unit);
     if (!is_free || !order.is_there(unit) || at == list_version()) return; // only a malicious delta names such a place

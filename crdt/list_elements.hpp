@@ -1,4 +1,4 @@
-// Elements of a list: their order, and records of those about which there is more to say.
+// Elements of a list: their order, and a record for each element that needs more than its unit.
 //
 //   order     a sequence of units. An element is shown at one unit: the one with which it began, or, if it was moved,
 //             the one that its last move has inserted. The content of the unit is its value, or none if there is a
@@ -21,7 +21,7 @@
 
 namespace dunlin {
 
-/// Says which one of two concurrent changes is later. One that has seen the other is always later.
+/// Decides which of two concurrent changes is later. A change that has seen another change is always later.
 struct list_version {
     std::uint64_t stamp = 0, count = 0;
     auto operator<=>(list_version const&) const = default;
@@ -32,7 +32,7 @@ struct list_version {
 };
 
 struct list_body::record final : owner {
-    /// What this turn has done with it. fresh: it began in this turn.
+    /// What this turn has done with the element. fresh: the element was inserted in this turn.
     enum mark : unsigned { moved = 1, set = 2, changed = 4, ended = 8, fresh = 16, noted = 32 };
 
     elements& of;
@@ -52,7 +52,7 @@ struct list_body::record final : owner {
     void* child_value() const { return child + 1; }
     void* make_child();
     bool was_moved() const { return place != element; }
-    /// True if it says no more than the unit does.
+    /// True if the record adds nothing to what the unit holds.
     bool is_blank() const;
 
     void touched(header&) override;
@@ -93,7 +93,7 @@ public:
     elements(elements const&) = delete;
 
     bool is_vacant() const { return order.is_vacant() && records_.empty(); }
-    /// True if nothing is lost when it is freed.
+    /// True if this object can be freed without losing anything.
     bool is_unused() const { return is_vacant() && early_.empty(); }
     /// The record of the element that is shown at this unit, or null.
     record* find(unit_id shown) const;
@@ -118,7 +118,7 @@ public:
     void fold(folded_runs const& d);
     void sweep(tombstone_walk& w);
     void forget(version_vector const& stable, version_vector const& settled);
-    /// Erases the elements whose time has come, and what has ended below the others.
+    /// Erases the expired elements that are due, and what has expired inside the other elements.
     void end(expiry_walk& e);
 
     // ---- ephemerals in the elements (list_ephemerals.cpp)
@@ -148,7 +148,7 @@ private:
     boost::unordered_flat_map<std::uint64_t, std::unique_ptr<record>> records_; // by the first unit
     boost::unordered_flat_map<std::uint64_t, record*> moved_;                   // by the unit where they are shown
     removal seen_;            // the changes that keep alive what this turn has erased or moved
-    std::size_t written_ = 0; // of steps, by the entries of this turn so far
+    std::size_t written_ = 0; // how many of `steps` the entries of this turn have written so far
 
     static std::uint64_t key(unit_id x) { return std::uint64_t(x.author) << 32 | x.n; }
     record& record_of(unit_id element, bool* is_new = nullptr);
@@ -172,7 +172,7 @@ private:
 
     struct id_writer;
     struct id_reader;
-    std::uint64_t write_changes(delta_writer& f, bool said);
+    std::uint64_t write_changes(delta_writer& f, bool written);
     bool write_change(step& s, id_writer& ids, delta_writer& f);
     void end_turn();
 

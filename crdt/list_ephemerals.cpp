@@ -64,9 +64,9 @@ bool list_body::elements::flush_child(record& r, delta_writer& f) {
     put(f.path, table->id(first.slot()));
     f.path.u64(first.number());
     f.path.u32(n);
-    bool said = child->flush(r.child_value(), f);
+    bool written = child->flush(r.child_value(), f);
     f.path.resize(here);
-    return said;
+    return written;
 }
 
 bool list_body::elements::holds_ephemeral() const {
@@ -91,7 +91,8 @@ void list_body::elements::show(unit_id element, showing const& s) {
     if (has_record || may_have_one) child->show(record_of(element).make_child(), s);
 }
 
-/// Shows what came before its element. If only one entry was added, only elements of its author can be new.
+/// Shows the values that arrived before their elements. If only one entry was added, only elements of its author can be
+/// new.
 void list_body::elements::show_early(std::uint32_t author) {
     if (early_.empty()) return;
     encoder of;

@@ -20,7 +20,7 @@ list_version take_version(decoder& in) {
 }
 } // namespace
 
-/// Those that say more than their unit; for digests, only those of elements that are there.
+/// The records that hold more than their units do. For digests, only the records of elements that are not erased.
 std::vector<list_body::record const*> list_body::elements::sorted(state_writer const& s) const {
     std::vector<std::tuple<std::uint32_t, std::uint64_t, std::uint32_t, record const*>> all;
     for (auto& [unit, r] : records_) {
@@ -130,7 +130,7 @@ void list_body::elements::decode(state_reader& l) {
     show_early();
 }
 
-/// What only this side knows of stays: nothing else can have happened to it.
+/// A record that only this side has stays as it is: the other side cannot have changed it.
 void list_body::elements::join(elements const& other, join_context const& j) {
     order.join(other.order, j.mine, j.table);
     for (auto& [unit, theirs] : other.records_) {

@@ -230,7 +230,7 @@ public:
     }
     V const* find(argument k) const { return static_cast<V const*>(look(value_bytes<K>(k).view())); }
     bool contains(argument k) const { return find(k); }
-    /// Returns true if it was there.
+    /// Returns true if the key was in the map.
     bool erase(argument k) { return erase_key(value_bytes<K>(k).view()); }
 
     /// Pairs of key and child, in no order. Valid until the next change of the map.

@@ -19,12 +19,12 @@ bool map_ops::flush(void* v, delta_writer& f) const {
         f.out.u(gone.size());
         f.put(gone);
     }
-    std::uint64_t said = 0;
+    std::uint64_t written = 0;
     std::vector<std::uint32_t> vacant;
     std::size_t done = 0;
-    for (; done < r.changes.size() && !(said && f.full()); ++done) {
+    for (; done < r.changes.size() && !(written && f.full()); ++done) {
         auto p = r.changes[done];
-        said += flush_child(r, p, f);
+        written += flush_child(r, p, f);
         if (f.more) break;
         r.table_[p].payload->dirty = 0;
         if (!r.past_.empty()) r.past_.erase(r.table_[p].payload);
@@ -35,15 +35,15 @@ bool map_ops::flush(void* v, delta_writer& f) const {
     drop_positions(r.changes, done);
     if (f.more) { // positions must stay valid: empty rows are deleted with the last entry
         r.changes.insert(r.changes.end(), vacant.begin(), vacant.end());
-        f.out.patch(start, said * 2 + !gone.empty());
+        f.out.patch(start, written * 2 + !gone.empty());
         return true;
     }
     r.sweep(vacant);
-    if (!said && gone.empty()) {
+    if (!written && gone.empty()) {
         f.out.resize(start);
         return settle(x, false);
     }
-    f.out.patch(start, said * 2 + !gone.empty());
+    f.out.patch(start, written * 2 + !gone.empty());
     return settle(x, true);
 }
 

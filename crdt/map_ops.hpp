@@ -26,10 +26,10 @@ class map_ops final : public type_ops {
         r.table_.keys_are(key_);
         return r;
     }
-    static bool settle(body& x, bool said) {
+    static bool settle(body& x, bool written) {
         if (x.rows_ && x.rows_->table_.size() == 0) x.rows_.reset();
         x.settle();
-        return said;
+        return written;
     }
     bool may_erase(body& x, std::uint32_t at) const;
     struct made : map_body {};

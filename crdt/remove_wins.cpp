@@ -10,7 +10,7 @@ bool remove_wins_body::shown(std::uint32_t at) const {
     return row.key.mark() == settled ? row.payload.in() : row.key.mark() == added;
 }
 
-/// Returns true if it was in.
+/// Returns true if the element was in the set.
 bool remove_wins_body::change(bytes_view element, mark to) {
     if (element.size() > value_bytes_max) throw_out_of_bound("set: an element is at most 1 MiB");
     touch();
@@ -68,13 +68,13 @@ class remove_wins_ops final : public type_ops {
         x.size_ = 0;
         for (std::uint32_t p = 0; p < x.row_count(); ++p) x.size_ += x.rows_->elements[p].payload.in();
     }
-    static bool settle(body& x, bool said) {
+    static bool settle(body& x, bool written) {
         if (x.rows_ && x.rows_->elements.size() == 0) {
             x.rows_.reset();
             x.size_ = 0;
         }
         x.settle();
-        return said;
+        return written;
     }
     static rows const* settled(body const& x) {
         return x.rows_ && x.rows_->forgotten ? x.rows_->before.get() : x.rows_.get();
@@ -110,21 +110,22 @@ public:
         if (f.put_part_of(gone)) return true;
         r.before.reset();
         r.forgotten = false;
-        std::uint64_t said = 0;
+        std::uint64_t written = 0;
         f.out.u8(0);
         if (!gone.empty()) {
             f.out.u(gone.size());
             f.put(gone);
         }
         std::size_t done = 0;
-        for (; done < r.changed.size() && !(said && f.full()); ++done, ++said) one(r.elements[r.changed[done]], f);
+        for (; done < r.changed.size() && !(written && f.full()); ++done, ++written)
+            one(r.elements[r.changed[done]], f);
         f.more = done < r.changed.size();
         drop_positions(r.changed, done);
-        if (!said && gone.empty()) {
+        if (!written && gone.empty()) {
             f.out.resize(start);
             return settle(x, false);
         }
-        f.out.patch(start, said * 2 + !gone.empty());
+        f.out.patch(start, written * 2 + !gone.empty());
         return f.more || settle(x, true);
     }
     void rollback(void* v) const override {

@@ -71,10 +71,10 @@ class set_ops final : public type_ops {
         if (x.rows_ && x.rows_->elements.size() == 0) x.rows_.reset();
         x.size_ = x.rows_ ? x.rows_->elements.size() : 0;
     }
-    static bool settle(body& x, bool said) {
+    static bool settle(body& x, bool written) {
         count(x);
         x.settle();
-        return said;
+        return written;
     }
     /// The settled rows. After a clear in this turn, these are the rows from before it.
     static rows const* settled(body const& x) {
@@ -102,7 +102,7 @@ public:
         r.before.reset();
         r.cleared = false;
         std::vector<std::uint32_t> sweep;
-        std::uint64_t said = 0;
+        std::uint64_t written = 0;
         // The head contains the number of elements, so it is written at the end. Most turns have few: one byte is
         // reserved.
         f.out.u8(0);
@@ -111,9 +111,9 @@ public:
             f.put(gone);
         }
         std::size_t done = 0;
-        for (; done < r.changed.size() && !(said && f.full()); ++done) {
+        for (; done < r.changed.size() && !(written && f.full()); ++done) {
             auto p = r.changed[done];
-            said += one(r.elements[p], f);
+            written += one(r.elements[p], f);
             if (r.elements[p].key.mark() == body::removed)
                 sweep.push_back(p);
             else
@@ -126,16 +126,16 @@ public:
                 r.elements[p].payload.clear();
                 r.changed.push_back(p);
             }
-            f.out.patch(start, said * 2 + !gone.empty());
+            f.out.patch(start, written * 2 + !gone.empty());
             return true;
         }
         std::sort(sweep.begin(), sweep.end(), std::greater<>());
         for (auto p : sweep) r.elements.erase(p);
-        if (!said && gone.empty()) {
+        if (!written && gone.empty()) {
             f.out.resize(start);
             return settle(x, false);
         }
-        f.out.patch(start, said * 2 + !gone.empty());
+        f.out.patch(start, written * 2 + !gone.empty());
         return settle(x, true);
     }
     void rollback(void* v) const override {

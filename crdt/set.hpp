@@ -66,7 +66,7 @@ struct add_wins {
     using body = set_body;
     static constexpr char letter = 'S';
 };
-/// Elements are never erased, except with all that contains the set. To insert an element that is in is no change.
+/// Elements are erased only together with what contains the set. Inserting an element again is no change.
 struct grow_only {
     using body = set_body;
     static constexpr char letter = 'G';
@@ -115,21 +115,21 @@ public:
     set() = default;
     set(set&&) noexcept = default;
 
-    /// Returns true if it was not in. An element that is in is inserted again: it survives erases that have not seen
-    /// this.
+    /// Returns true if the element was not in the set. Otherwise the element is inserted again, and so survives erases
+    /// that have not seen this insert.
     bool insert(argument x) {
         value_bytes<T> bytes(x);
         if (grows_only && body::contains_bytes(bytes.view())) return false;
         return body::insert_bytes(bytes.view());
     }
-    /// Returns true if it was in. With remove_wins, this is a change even if it was not: it wins over concurrent
-    /// inserts.
+    /// Returns true if the element was in the set. With remove_wins, erasing an absent element is a change too: the
+    /// erase wins over concurrent inserts.
     bool erase(argument x)
         requires(!grows_only)
     {
         return body::erase_bytes(value_bytes<T>(x).view());
     }
-    /// Erases each element that is in.
+    /// Erases each element that is in the set.
     void clear()
         requires(!grows_only)
     {
@@ -138,8 +138,8 @@ public:
     void operator[](argument) const = delete; // a set has no [ ]: use insert(x) and contains(x)
     bool contains(argument x) const { return body::contains_bytes(value_bytes<T>(x).view()); }
 
-    /// The insert by which x is in, or one of several. None if x is not in, or was only inserted in this turn. For
-    /// callers that need to know the writer.
+    /// The dot of an insert that keeps x in the set; there may be several. None if x is absent, or was only inserted in
+    /// this turn. For callers that need to know the writer.
     dot said_by(argument x) const
         requires(std::same_as<body, set_body>)
     {

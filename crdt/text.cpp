@@ -39,7 +39,7 @@ std::string problem_with(std::string_view what) {
            ", does not belong to UTF-8: convert the text, or keep other bytes in a latest<std::string>";
 }
 
-// These two are not a part of their callers, which are short then.
+// These two functions are not inlined, so that their callers stay short.
 [[noreturn, gnu::noinline]] void refuse(std::string_view what) {
     throw boost::system::system_error(crdt_errc::not_utf8, problem_with(what));
 }
@@ -115,7 +115,7 @@ text::piece_range text::pieces(std::size_t at, std::size_t count) const {
     return {*this, at, at + std::min(count, size() - at)};
 }
 
-/// What stands in one piece from here on. `units`: how many code points that are.
+/// The text from `at` on that is contiguous in memory. Sets `units` to its number of code points.
 std::string_view text::piece(std::size_t at, std::size_t most, std::size_t& units) const {
     auto place = body_->units().before(std::uint32_t(at));
     auto& content = place.at->content;
@@ -183,11 +183,11 @@ public:
     bool flush(void* v, delta_writer& f) const override {
         f.more = false;
         if (at(v).body_ && at(v).body_->is_undone()) at(v).body_->rollback();
-        bool said = at(v).body_ && at(v).body_->flush(f);
+        bool written = at(v).body_ && at(v).body_->flush(f);
         if (f.more) return true;
         free_if_vacant(v);
         at(v).settle();
-        return said;
+        return written;
     }
     std::size_t weigh(void const* v) const override { return at(v).body_ ? at(v).body_->weigh() : 0; }
     void rollback(void* v) const override {
@@ -205,7 +205,7 @@ public:
     }
     void drop(void*, removal const&) const override {}
     void join(void* v, void const* other, join_context const& j) const override {
-        if (!other || !at(other).body_) return; // what is gone there, every node has erased
+        if (!other || !at(other).body_) return; // all nodes have erased what the other side no longer has
         body_of(v).join(*at(other).body_, j.mine, j.table);
         free_if_vacant(v);
     }

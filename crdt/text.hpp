@@ -11,7 +11,8 @@
 // and undo are not part of this type; the format has room for both.
 //
 // Size    16 bytes; from the first change on about 400, the content, and 12 bytes for each place where someone typed.
-// Cost    insert, erase, read at a position O(log n), next to the last one O(1); a delta 6 to 10 bytes a keystroke.
+// Cost    insert, erase, read at a position O(log n), next to the last one O(1); a delta 6 to 10 bytes a keystroke,
+//         without the name of the field.
 // Bounds  2^30 code points that one writer has inserted, and in all.
 // Errors  out_of_bound for a position that is not there, not_utf8 for other bytes.
 // Source  Weidner and Kleppmann, The Art of the Fugue, 2023 (arXiv 2305.00583).
@@ -38,7 +39,7 @@ public:
     text(text&& other) noexcept;
     ~text();
 
-    /// Replaces the text. What it begins and ends with stays if it is the same, so others can go on typing there.
+    /// Replaces the text. A prefix and a suffix that are unchanged are kept, so others can go on typing there.
     text& operator=(std::string_view now);
     text& operator=(text const& other) { return *this = other.str(); }
     void insert(std::size_t at, std::string_view what) { replace(at, 0, what); }
@@ -51,7 +52,7 @@ public:
     void replace(std::size_t at, std::size_t count, std::string_view what);
     void clear() { erase(0); }
 
-    /// How many code points it has.
+    /// The number of code points.
     std::size_t size() const;
     bool empty() const { return size() == 0; }
     std::string str() const { return slice(0); }
@@ -65,8 +66,8 @@ public:
     class piece_range;
     piece_range pieces(std::size_t at = 0, std::size_t count = npos) const;
 
-    /// Where the next visible character begins, and the one before: a caret goes there. A letter with an accent may be
-    /// two code points, a flag always is. At the ends, the position itself.
+    /// The position of the next or the previous visible character, for moving a caret. A letter with an accent may be
+    /// two code points, and a flag always is. At the ends of the text, these functions return `at`.
     std::size_t next_visible(std::size_t at) const;
     std::size_t previous_visible(std::size_t at) const;
 
@@ -75,35 +76,35 @@ public:
     class cursor;
     enum class keeps { left, right };
     cursor hold(std::size_t at, keeps neighbour = keeps::left) const;
-    /// Where it is now. If its character was erased: where that was.
+    /// The position of the cursor now. If its character was erased, the position where that character was.
     std::size_t position(cursor const& c) const;
-    /// Inserts at the cursor, and moves the cursor behind that.
+    /// Inserts at the cursor, and moves the cursor behind the inserted text.
     void insert(cursor& at, std::string_view what);
 
-    /// What somebody has seen of the text, to tell him later what has changed since, or to edit where he means. It
-    /// takes 12 bytes for each run of characters that were typed together.
+    /// Records which characters a user has seen. Use it to find out later what has changed, or to edit at positions of
+    /// that time. A version takes 12 bytes for each run of characters that were typed together.
     class version;
-    /// At this position, so many code points went, and then so many came: slice(at, inserted).
+    /// At position `at`, `erased` code points were replaced by `inserted` new ones: slice(at, inserted).
     struct edit {
         std::size_t at, erased, inserted;
         bool operator==(edit const&) const = default;
     };
     version seen() const;
-    /// From left to right: an editor that shows that version repeats them one after the other.
+    /// The edits since `v`, from left to right. An editor that shows `v` applies them in this order.
     std::vector<edit> edits_since(version const& v) const;
-    /// The place that had this position in that version.
+    /// A cursor at the place that had position `at` in version `in`.
     cursor hold(version const& in, std::size_t at, keeps neighbour = keeps::left) const;
 
-    /// Makes the change that somebody means who sees that version: erases what is left of these characters, and inserts
-    /// behind the character that stood before them there. Returns the position of what it inserted.
+    /// Makes a change whose positions refer to version `in`. Erases those of the `count` characters that still exist,
+    /// and inserts behind the character that preceded them in that version. Returns the position of the inserted text.
     std::size_t replace(version const& in, std::size_t at, std::size_t count, std::string_view what);
-    /// What he sees afterwards, without the changes of others: `count` characters at `at` gave way to those that are
-    /// now in [from, from + inserted). Call it after the turn of that change.
+    /// Version `in` after replace(), without the changes of others: `count` characters at `at` are replaced by those
+    /// that are now in [from, from + inserted). Call it after the turn of that change.
     version seen_after(version const& in, std::size_t at, std::size_t count, std::size_t from,
                        std::size_t inserted) const;
 
     /// Offsets for editors that count bytes, or units of UTF-16, as JavaScript does. An offset inside a code point
-    /// gives the position of that one.
+    /// gives the position of that code point.
     std::size_t utf8_offset(std::size_t at) const;
     std::size_t utf16_offset(std::size_t at) const;
     std::size_t from_utf8(std::size_t offset) const;
@@ -144,7 +145,7 @@ class text::cursor {
     dot first_; // of the character's author; none: that one began in a turn that was not over
     std::uint32_t author_, n_;
     bool is_behind_;
-    mutable std::size_t last_; // where it was when somebody asked
+    mutable std::size_t last_; // the position when it was last looked up
     cursor(dot first, std::uint32_t author, std::uint32_t n, bool is_behind, std::size_t at)
         : first_(first), author_(author), n_(n), is_behind_(is_behind), last_(at) {}
 };

@@ -108,7 +108,7 @@ std::size_t text::version::size() const {
     return all;
 }
 
-/// Its runs, with the numbers that the authors have now.
+/// The runs of the version, with the numbers that their authors have now.
 std::vector<text::unit_run> text::runs_of(version const& v) const {
     auto runs = v.runs_;
     auto now = authors();

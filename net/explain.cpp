@@ -139,8 +139,8 @@ std::string printable(std::string_view text) {
 }
 
 std::string remark_on(std::string const& value, system::system_error const& e) {
-    auto said = subject_of(e);
-    return said.starts_with(value) ? printable(std::string_view(said).substr(value.size())) : std::string();
+    auto subject = subject_of(e);
+    return subject.starts_with(value) ? printable(std::string_view(subject).substr(value.size())) : std::string();
 }
 
 namespace {

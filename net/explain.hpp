@@ -53,7 +53,7 @@ enum class file_use { read, write };
 /// Why the file at this path cannot be used, if that can be seen: " (there is no folder 'saves')". Call it only after a
 /// failure: where a system has more kinds of rights, it may be wrong about them.
 std::string path_problem(std::string const& path, file_use use);
-/// There is something that is no file, or there is no folder for a file: no attempt can succeed.
+/// True if the path names something other than a file, or its folder is missing. Then no attempt can succeed.
 bool is_no_place_for_a_file(std::string const& path);
 /// The file is on another disk than its folder: for example, one single file was mounted into a container.
 bool is_mounted_alone(std::string const& path);

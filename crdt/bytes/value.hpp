@@ -59,7 +59,7 @@ double bits_double(std::uint64_t bits);
 /// The number that these characters show, rounded exactly.
 double number_of(char const* first, char const* last);
 
-/// For a type that is no value. It has all members, so that checked_value reports the only error.
+/// Used for a type that cannot be a value. All members are declared, so that checked_value reports the only error.
 template <class T> struct value_codec {
     static constexpr char kind = 0;
     using view = T;

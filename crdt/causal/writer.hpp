@@ -46,8 +46,8 @@ class writers {
 public:
     static constexpr std::uint32_t none = ~std::uint32_t(0);
     static constexpr std::size_t writers_max = 1u << 19;
-    /// Writers that other nodes name are accepted up to here. The rest is for our own runs, so that no member can stop
-    /// us from writing.
+    /// Writers that other nodes name are accepted up to this number. The remaining slots are for our own runs, so that
+    /// no member can stop us from writing.
     static constexpr std::size_t foreign_max = writers_max - (1u << 12);
 
     /// The writer's slot, a new one if it has none. `none` when the table is full.

@@ -37,7 +37,8 @@ public:
         return holder == edge ? edge : unit_id{holder.author, authors[holder.author].remembered(holder.n).n};
     }
 
-    /// The highest of x and its ancestors that `is_inside`. Above one that is not inside, none is. `edge` is not.
+    /// Of x and its ancestors, the highest for which `is_inside` is true. `is_inside` must be false for `edge`, and for
+    /// all ancestors of an insertion for which it is false.
     template <class F> unit_id highest(std::vector<author> const& authors, unit_id x, F is_inside) {
         add(authors, x);
         for (auto outside = edge;;) {

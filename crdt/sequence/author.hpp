@@ -29,11 +29,11 @@ struct batch {
     std::uint64_t number;   // of the first entry
     std::uint32_t n, units; // the first unit, and how many each entry has inserted
 
-    /// The entry behind those that have inserted the units before `end`.
+    /// The number of the first entry after the entries that inserted the units before `end`.
     std::uint64_t behind(std::uint32_t end) const { return number + (end - n) / units; }
 };
 
-/// Units that one writer has erased, in one entry or one an entry.
+/// Units that one writer has erased: all in one entry, or one unit in each entry.
 struct erasure {
     std::uint64_t number; // of the first entry
     unit_id first;
@@ -52,13 +52,13 @@ class author {
 public:
     dot first;                       //  none, until the first turn in which it writes is over
     std::uint32_t end = 0;           // its next unit
-    std::uint32_t common = 0;        // every node has its units below
-    std::uint32_t covered = 0;       // a delta has said the same of its units below; not a part of the state
+    std::uint32_t common = 0;        // every node has the units below this number
+    std::uint32_t covered = 0;       // a delta has covered the units below this number; not a part of the state
     mutable std::uint32_t index = 0; // in the delta or the state that is being written
     std::vector<insertion> insertions;
     std::vector<batch> batches;
 
-    /// Its units below are old: a delta may stand before one of them without naming it (collect.hpp).
+    /// The units below this number are old: a delta may insert before an old unit without naming it (collect.hpp).
     std::uint32_t old_end() const { return std::max(common, covered); }
     /// The insertion of a unit, or null if it is not remembered.
     insertion const* find(std::uint32_t n) const {
@@ -71,7 +71,7 @@ public:
         auto i = find(n);
         return i ? *i : insertion{n, edge, edge, false};
     }
-    /// As if the unit had been inserted by itself.
+    /// The insertion that unit n would have if it had been inserted alone.
     insertion alone(std::uint32_t self, std::uint32_t n) const {
         auto i = find(n);
         if (!i) return {n, edge, edge, false};
@@ -101,7 +101,7 @@ public:
         }
         batches.push_back(b);
     }
-    /// The author's units up to an entry: all below the result.
+    /// The entries up to `number` have inserted exactly the units below the result.
     std::uint32_t through(std::uint64_t number) const {
         auto at = std::upper_bound(batches.begin(), batches.end(), number,
                                    [](std::uint64_t x, batch const& b) { return x < b.number; });
@@ -112,7 +112,7 @@ public:
         auto units = (number - b.number + 1) * b.units;
         return units < limit - b.n ? b.n + std::uint32_t(units) : limit;
     }
-    /// Every node has the units up to here: forgets what only helps to place concurrent ones.
+    /// Called when every node has the units up to here. Forgets the data that is only needed to place concurrent units.
     void forget(std::uint32_t up_to);
     std::size_t heap_bytes() const {
         return insertions.capacity() * sizeof(insertion) + batches.capacity() * sizeof(batch);
@@ -131,7 +131,7 @@ class author_index {
 public:
     static constexpr std::uint32_t none = ~std::uint32_t(0);
 
-    /// Its number in `all`, which only grows; or `none`.
+    /// The index of the author in `all`, or `none`. `all` only grows.
     std::uint32_t find(std::vector<author> const& all, dot first) {
         for (; count_ + recent < all.size(); ++count_)
             if (all[count_].first) known_.emplace(all[count_].first, count_);

@@ -2,6 +2,7 @@
 #include "../error.hpp"
 #include "collect.hpp"
 #include "delta.hpp"
+#include "delta_reader.hpp"
 #include "earlier_state.hpp"
 #include "integrate.hpp"
 #include "join.hpp"
@@ -82,7 +83,7 @@ template <class C> std::uint32_t body<C>::insert_some(std::uint32_t position, pi
     return size.units;
 }
 
-/// The next unit is told to others as if it stood before the first unit that is not settled.
+/// The next unit is sent to other nodes as if it stood before the first unit that is not settled.
 template <class C> typename body<C>::settled_run body<C>::skip_settled(place after) {
     auto const first = after.span().at(after.offset);
     if (shortcuts_ && shortcuts_->runs.contains(first)) return shortcuts_->runs.at(first);

@@ -49,7 +49,7 @@ struct range {
 /// Stands for the kind of a list's values where they need no check.
 constexpr char any_value = '?';
 
-/// A change that came from outside, for editors: at this position so many units went, and then so many came.
+/// A change from another node, for editors: at a position, some units were erased and then some were inserted.
 struct edit {
     std::uint32_t position, erased, inserted;
     bool operator==(edit const&) const = default;
@@ -81,7 +81,7 @@ public:
     };
     /// Between two units: stays behind the left one, or before the right one.
     anchor hold(std::uint32_t position, bool behind_left) const;
-    /// Where it is now. If its unit was erased: where that was. Nothing, if the marker of the unit is gone too.
+    /// The position of the anchor now, or where its unit was if that is erased. Nothing if the marker is gone too.
     std::optional<std::uint32_t> position(anchor const& a) const;
     /// The name of a unit on all nodes: its author's first entry here, and n. No dot before that turn is over.
     std::pair<dot, std::uint32_t> name(unit_id x) const { return {authors_[x.author].first, x.n}; }
@@ -114,7 +114,7 @@ public:
         is_typing_ = false;
         tree_.erase(tree_.find(x), 1, state::erased);
     }
-    /// The same for good: the next delta of its author erases it, so its marker can go.
+    /// Hides the unit for ever. The next delta of its author erases the unit, so that its marker can be freed.
     void hide_for_good(unit_id x) {
         hide(x);
         if (x.author == me_) unused_.push_back(x);
@@ -131,7 +131,7 @@ public:
     bool flush(dunlin::delta_writer& f);
     /// An upper limit for the bytes that flush would write.
     std::size_t weigh() const;
-    /// True if all that was inserted since then was erased again, and nothing else has changed.
+    /// True if all that was inserted since the last flush was erased again, and nothing else has changed.
     bool is_undone() const;
     /// Undoes what has changed since the last flush.
     void rollback();
@@ -145,15 +145,16 @@ public:
     /// Joins another state. `mine`: what this side has seen.
     void join(body const& other, version_vector const& mine, writers const* table);
 
-    /// Frees what no node needs any more (collect.hpp). Between two turns. `stable`: the entries that every node has
-    /// which can still write. `settled`: those that each of them has announced as stable, after its earlier entries.
+    /// Frees what no node needs any more (collect.hpp), between two turns. `stable`: the entries that have reached all
+    /// nodes that can still write. `settled`: the entries that each of these nodes has announced as stable, after its
+    /// earlier entries.
     void collect(version_vector const& stable, version_vector const& settled);
 
-    /// Between two turns.
+    /// Call this only between two turns.
     void encode(dunlin::state_writer& s) const;
-    /// Into an empty body. l.in fails if `encode` would not have written these bytes.
+    /// Decodes into an empty body. l.in fails if `encode` would not have written these bytes.
     void decode(dunlin::state_reader& l, char kind = any_value);
-    /// The content in the bytes of a state, for who only reads it: nothing is built.
+    /// Returns the content from the bytes of a state without building a body, for callers that only read.
     static bytes_view content_of(bytes_view state) { return decoder(state).bytes(); }
     void each_slot(slot_set& s) const;
 
@@ -168,7 +169,7 @@ private:
         unit_id right = edge;         // the first unit behind them
         std::vector<unit_id> markers; // the latest one of each author
     };
-    /// What long walks have found, so that none is repeated. It is valid until the next collection.
+    /// The results of long walks, so that no walk is repeated. Valid until the next collection.
     struct shortcuts {
         ancestors above;
         boost::unordered_flat_map<unit_id, settled_run, id_hash> runs; // by their first marker
@@ -242,7 +243,8 @@ private:
         if (!shortcuts_) shortcuts_ = std::make_unique<shortcuts>();
         return *shortcuts_;
     }
-    /// This unit is shown again or gets a new one behind it. An old copy of a file can do that to a settled marker.
+    /// Called when this unit is shown again, or a new unit is inserted behind it. A node with an old copy of a file can
+    /// do that even to a settled marker.
     void touch(place const& at) {
         if (shortcuts_ && at.span().state() == state::settled) shortcuts_->runs.clear();
     }

@@ -1,4 +1,4 @@
-// Collect: when the markers of erased units go. Only body.cpp includes this.
+// Collect: decides when the markers of erased units are freed. Only body.cpp includes this.
 //
 // A marker may go when no node can refer to it any more. Two vectors say when:
 //   stable   every node that can still write has these entries. So whatever comes now was made knowing them
@@ -17,8 +17,8 @@
 // A list may show a unit again that was erased (crdt/list.hpp). The unit may then be erased once more, and its marker
 // is settled when all these erases are stable.
 //
-// A node that still has settled markers between L and R may get a unit from one that has none. R is then the first unit
-// behind L that the author must have known: a stable one, or one that the delta covers.
+// A node that still has settled markers between the neighbours L and R may get a unit from a node that has freed them.
+// R is then the first unit behind L that the author must have known: a stable unit, or a unit that the delta covers.
 #pragma once
 #include "body.hpp"
 #include "cell.hpp"
@@ -97,7 +97,7 @@ template <class C> void body<C>::collect(version_vector const& stable, version_v
     if (any) free_spare_memory();
 }
 
-/// What has grown with the markers keeps its memory after they are gone.
+/// Containers that grew with the markers would keep their memory after the markers are gone.
 template <class C> void body<C>::free_spare_memory() {
     auto shrink = [](auto& v) {
         if (v.capacity() > 2 * v.size() + 8) v.shrink_to_fit();
@@ -164,7 +164,8 @@ template <class C> void body<C>::settle(eraser& e, std::uint64_t up_to, std::vec
     e.fresh.erase(e.fresh.begin(), at);
 }
 
-/// The neighbours that units name which are not stable, or which the next delta of their author may continue. Sorted.
+/// The units that are still named as neighbours, sorted. They are named by insertions that are not stable, or that the
+/// next delta of their author may continue.
 template <class C> std::vector<std::uint64_t> body<C>::named_units() const {
     std::vector<std::uint64_t> all;
     auto add = [&](unit_id x) { all.push_back(std::uint64_t(x.author) << 32 | x.n); };

@@ -50,8 +50,8 @@ inline decoder take_column(decoder& in, std::uint64_t count) {
     return decoder(in.raw(in.ok() ? size : 0));
 }
 
-/// The units of one author by numbers: an even one is the place of an insertion less that of the one before, an odd one
-/// the unit less the one behind the last units.
+/// Names the units of one author by small numbers. An even number gives the index of an insertion, relative to the
+/// insertion that was named before. An odd number gives a unit, relative to the end of the previous units.
 class landmarks {
     std::vector<insertion> const* all_;
     std::int64_t next_ = 0, behind_ = 0;
@@ -187,7 +187,7 @@ public:
         now_ = interrupted_.back();
         interrupted_.pop_back();
     }
-    /// It begins elsewhere: the number that says where.
+    /// For a span that does not begin where it is expected: returns the number that names its first unit.
     std::uint64_t name(unit_id first) {
         begin(first, authors_[first.author].find(first.n));
         return named_[first.author].name(first.n);
@@ -203,7 +203,7 @@ public:
     insertion const* in() const { return now_.in; }
     /// The length of the span if it ends together with its insertion; 0 if that is forgotten.
     std::uint32_t left() const { return now_.is_empty() ? 0 : now_.end - now_.n; }
-    /// The span has so many units.
+    /// Moves past a span of this length.
     void pass(std::uint32_t units) {
         auto is_longer = units > left();
         now_.n += units;
@@ -214,7 +214,7 @@ public:
         auto in = authors_[now_.author].find(now_.n);
         if (in && in->n < now_.n) begin({now_.author, now_.n}, in);
     }
-    /// True if no unit was found twice; false if that is possible.
+    /// True if certainly no unit was found twice.
     bool is_sure() const { return is_sure_; }
 };
 

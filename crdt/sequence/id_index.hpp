@@ -2,8 +2,8 @@
 //
 //   author -> pages of 1,024 ids -> blocks of 16 ids -> one leaf, or a leaf for each id
 //
-// A look-up is a few array reads, whatever the size. Ids that follow each other are mostly in one leaf, so a block is
-// mostly a single number. What the index says about ids that do not exist, or no longer, means nothing.
+// A look-up is a few array reads, whatever the size. Consecutive ids are mostly in one leaf, so a block is mostly a
+// single number. For an id that does not exist, or no longer exists, the result has no meaning.
 // Size    0.3 bytes an id where people type, 4.3 bytes an id in random order.
 #pragma once
 #include "unit.hpp"

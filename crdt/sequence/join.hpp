@@ -1,8 +1,8 @@
 // Join: two whole states become one, as if the changes of the other had come as deltas. Only body.cpp includes this.
 //
-// What is unknown here is inserted like the units of a delta, each after its neighbours. Then the erases that are
-// unknown here follow. What is known here and missing there was erased there, and its marker is gone: that erase is
-// known here too. A body that knows nothing of a sequence takes the other one as it is.
+// First, units that only the other state has are inserted like the units of a delta, each after its neighbours. Then
+// the erases that only the other state has are applied. If the other side has seen a unit but no longer has its marker,
+// the unit was erased, and this side knows that erase too. A body that knows nothing of a sequence copies the other.
 #pragma once
 #include "body.hpp"
 #include "state.hpp"
@@ -128,7 +128,7 @@ template <class C> void body<C>::join(body const& other, version_vector const& m
     joiner(*this, other, mine, table)();
 }
 
-/// By way of the bytes: so a copy is as compact as a state that was read.
+/// Copies by encoding and decoding, so that the copy is as compact as a state that was read.
 template <class C> void body<C>::copy(body const& other) {
     slot_set used;
     other.each_slot(used);

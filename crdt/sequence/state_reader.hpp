@@ -1,6 +1,6 @@
 // State reader: how body<Content> reads a state. state.hpp has the grammar. Only body.cpp includes this.
 //
-// The bytes may come from another node. Everything is checked: `encode` would write what is accepted as the same bytes.
+// The bytes may come from another node, so everything is checked. Only bytes that `encode` would write are accepted.
 #pragma once
 #include "nodes.hpp"
 #include "state.hpp"

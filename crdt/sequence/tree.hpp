@@ -60,15 +60,15 @@ public:
     extent const& total() const { return total_; }
     leaf const* first() const { return first_; }
 
-    /// Behind the shown unit before `position`. The start, if that is 0. Moves the cursor.
+    /// The place behind the shown unit before `position`; the start if `position` is 0. Moves the cursor.
     place behind(std::uint32_t position) const;
-    /// Before the shown unit at `position`. Moves the cursor.
+    /// The place before the shown unit at `position`. Moves the cursor.
     place before(std::uint32_t position) const {
         auto p = behind(position + 1);
         --p.offset;
         return p;
     }
-    /// Before this unit. Null, if it is not there.
+    /// The place before this unit. Null if the unit is not in the tree.
     place find(unit_id id) const;
     /// To the beginning of the next span. Null behind the last one.
     static place next(place p) {
@@ -184,7 +184,7 @@ public:
     void show(place const& from, std::uint32_t units, piece const* content, std::uint32_t pieces);
     /// Removes units of one span for good.
     void remove(place const& from, std::uint32_t units);
-    /// The content of the shown unit at `position`, and the same replaced: for content of one piece a unit.
+    /// These read and replace the content of the shown unit at `position`. Only for content with one piece per unit.
     piece const& operator[](std::uint32_t position) const {
         auto p = before(position);
         return at_->content[before_ + p.offset];

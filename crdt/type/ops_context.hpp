@@ -70,8 +70,8 @@ struct delta_writer {
         for (auto d : r) put(d);
     }
     /// For the removal of all that is in a struct, a set or a map. True: it names too many writers for one entry, and a
-    /// whole delta with a part of them was written. The caller then changes nothing, and is flushed again. False: `gone`
-    /// is what is left to write.
+    /// whole delta with a part of them was written. The caller then changes nothing, and is flushed again. False:
+    /// `gone` is what is left to write.
     bool put_part_of(removal& gone) { return gone.size() > full_at_writers && put_next_part(gone); }
     bool put_next_part(removal& gone);
 };
@@ -188,8 +188,8 @@ struct folded_runs {
     writers const& table;
 };
 
-/// One of the two walks that free the tombstones of counters. The first marks them. The second frees those that are
-/// still marked, if their writers have seen them: these will never add to the cancelled sum again.
+/// One of the two walks that free the tombstones of counters. The first walk marks tombstones. The second frees each
+/// tombstone that is still marked, if its writer has seen it: that writer will never add to the cancelled sum again.
 struct tombstone_walk {
     slot_set const* seen_by = nullptr; // null: this is the first walk
     std::size_t found = 0;             // marked, or freed

@@ -103,7 +103,7 @@ protected:
     ~register_body() { drop_beside(); }
 
     bool pending() const { return change_ != change::none; }
-    /// Of a presence: if the run of the shown write has no lease, the latest other value whose run has one. Else none.
+    /// For a presence whose shown write has no lease: the latest other value whose run has a lease. Otherwise none.
     std::optional<bytes_view> shown_by_lease() const;
     std::int64_t lease_ms(dot of, std::uint64_t stamp) const {
         return is_attached() ? head().up->lease_ms(head(), of.slot(), stamp) : never_ms;

@@ -76,7 +76,7 @@ std::string register_ops::argument(applying const& a) const {
     return a.value(access_.kind, list && list->size() == 1 ? list->front() : a.argument(), of); // it shows a list
 }
 
-/// True if a maximum or minimum takes this value in place of the one that it shows. NaN never.
+/// True if this value would replace the value that a maximum or minimum shows. False for NaN.
 bool register_ops::exceeds(void const* v, bytes_view value) const {
     auto shown = bytes(v);
     bool greatest = view_ == register_view::maximum, empty = at(v).holds_nothing();

@@ -19,10 +19,10 @@ class register_ops final : public type_ops {
     static body const& at(void const* v) { return *static_cast<body const*>(v); }
 
     static bool says(body const& x) { return x.change_ == change::written || x.change_ == change::added; }
-    static bool settle(body& x, bool said) {
+    static bool settle(body& x, bool written) {
         x.change_ = change::none;
         x.settle();
-        return said;
+        return written;
     }
     std::string bytes(void const* v) const {
         if (auto b = at(v).beside(); b && b->near && at(v).change_ == change::none) return b->exact;
@@ -111,7 +111,7 @@ private:
     std::string argument(applying const& a) const;
     bool exceeds(void const* v, bytes_view value) const;
     void apply_to_expiry(applying& a) const;
-    /// True if values are encoded with their length. So are those of later kinds.
+    /// True if values are encoded with their length, as the values of later kinds are.
     bool has_length() const {
         auto k = access_.kind;
         return k != 'i' && k != 'u' && k != 'b' && k != 'd';

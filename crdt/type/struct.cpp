@@ -141,14 +141,14 @@ bool struct_ops::flush(void* v, delta_writer& f) const {
     }
     auto below = f.erased;
     f.erased = below || erased;
-    std::uint64_t said = 0;
+    std::uint64_t written = 0;
     std::uint32_t left = 0; // members that the entry has no room for
     auto from = f.out.size();
     auto x = erased || h.dirty & header::undeclared_left ? unknown(v) : nullptr;
     auto other = x ? x->begin() : std::vector<undeclared_fields::item>::const_iterator();
     auto one_unknown = [&](undeclared_fields::item const& i) {
-        f.more = said && f.full();
-        if (!f.more) said += flush_member(i.id, *i.type, i.value, f);
+        f.more = written && f.full();
+        if (!f.more) written += flush_member(i.id, *i.type, i.value, f);
         if (f.more)
             left |= header::undeclared_left;
         else
@@ -157,27 +157,27 @@ bool struct_ops::flush(void* v, delta_writer& f) const {
     for (auto& m : members_) {
         for (; x && other != x->end() && other->id < m.id; ++other) one_unknown(*other);
         if (!(h.dirty & header::bit(m.number))) continue;
-        f.more = said && f.full();
-        if (!f.more) said += flush_member(m.id, *m.type, at(v, m.offset), f);
+        f.more = written && f.full();
+        if (!f.more) written += flush_member(m.id, *m.type, at(v, m.offset), f);
         if (f.more) left |= header::bit(m.number);
     }
     for (; x && other != x->end(); ++other) one_unknown(*other);
     if (x) x->tidy();
-    if (said && !erased) say_deadline(v, f, from, said);
+    if (written && !erased) say_deadline(v, f, from, written);
     f.erased = below;
     f.more = left;
     h.dirty = left;
-    if (!said && gone.empty()) {
+    if (!written && gone.empty()) {
         f.out.resize(start);
         return false;
     }
-    f.out.patch(start, said * 2 + !gone.empty());
+    f.out.patch(start, written * 2 + !gone.empty());
     return true;
 }
 
 /// After `from`, f.out contains members sorted by id. Inserts the deadline there, unless it is already among them.
-/// `said` counts the members that were written.
-void struct_ops::say_deadline(void* v, delta_writer& f, std::size_t from, std::uint64_t& said) const {
+/// `written` counts the members that were written.
+void struct_ops::say_deadline(void* v, delta_writer& f, std::size_t from, std::uint64_t& written) const {
     if (!may_end_ && !unknown(v)) return;
     std::vector<std::pair<std::uint32_t, void*>> due; // usually one
     for (auto& m : members_)
@@ -201,7 +201,7 @@ void struct_ops::say_deadline(void* v, delta_writer& f, std::size_t from, std::u
         if (is_said) continue;
         static_cast<expiry*>(x)->say_again();
         auto end = f.out.size();
-        said += flush_member(id, expiry::of(), x, f);
+        written += flush_member(id, expiry::of(), x, f);
         auto& b = f.out.buffer();
         std::rotate(b.begin() + std::ptrdiff_t(place), b.begin() + std::ptrdiff_t(end), b.end());
     }

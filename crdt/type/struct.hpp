@@ -47,7 +47,7 @@ public:
     bool may_end() const override { return may_end_; }
     /// The earliest deadline of the expiries among its members.
     std::int64_t deadline_ms(void const* v, deadline_setters* set_by = nullptr) const override;
-    /// Erases all of it in this turn, also the deadline. What is written now has no deadline until one is set.
+    /// Erases the whole struct in this turn, also its deadline. Later writes have no deadline until a new one is set.
     void begin_anew(void* v) const;
     /// True if something was written, or a deadline was set, since begin_anew.
     bool has_begun(void const* v) const;
@@ -79,8 +79,8 @@ public:
     /// The bit of a member in the masks for watches. Members from number 62 on share one bit.
     static std::uint64_t bit(unsigned number) { return std::uint64_t(1) << (number < 62 ? number : 62); }
     std::uint64_t touched_by(bytes_view delta) const;
-    /// Of its ephemerals: the bits of `dirty` that only they set; the members that may have some, as a mask for
-    /// watches; the member with this id, if it may have some.
+    /// These three return: the bits of `dirty` that only ephemerals set; the members that may contain ephemerals, as a
+    /// mask for watches; the member with this id, if it may contain ephemerals.
     std::uint32_t ephemeral_marks() const { return ephemeral_marks_; }
     std::uint64_t ephemeral_members() const { return ephemeral_members_; }
     member const* ephemeral_at(std::uint32_t id) const;
@@ -115,7 +115,7 @@ private:
     }
     static bool is_deadline(type_ops const& p);
     static bool is_life(type_ops const& p) { return p.ephemerals() != ephemerals_in::all; }
-    void say_deadline(void* v, delta_writer& f, std::size_t from, std::uint64_t& said) const;
+    void say_deadline(void* v, delta_writer& f, std::size_t from, std::uint64_t& written) const;
 };
 
 } // namespace dunlin

@@ -55,7 +55,7 @@ class ephemeral_ops;
 /// No deadline.
 constexpr std::int64_t never_ms = std::numeric_limits<std::int64_t>::max();
 
-/// The writes that set a deadline: all that set the same one, so that all nodes choose the same one of them.
+/// All writes that have set the same deadline. They are all listed, so that every node chooses the same write.
 using deadline_setters = std::vector<dot>;
 
 /// A walk over the elements of maps and lists that have deadlines (expiry.hpp). Those whose time has come are removed
@@ -93,16 +93,16 @@ public:
     virtual struct_ops const* nested() const { return nullptr; }
 
     ephemerals_in ephemerals() const { return ephemerals_in_; }
-    /// True for a struct that has only ephemerals. Alone, it does not exist.
+    /// True for a struct that has only ephemerals. Ephemerals alone do not make a struct exist.
     virtual bool is_ephemeral_alone() const { return false; }
     /// The ephemeral that a path from here names. Null if there is none: other nodes may send any path.
     virtual ephemeral_ops const* ephemeral_at(decoder& /*below*/, unsigned /*depth*/ = 0) const { return nullptr; }
-    /// True if an ephemeral in it has a value. Then it stays in memory, even if nothing else is in it.
+    /// True if an ephemeral in the value is set. Then the value stays in memory, even if it holds nothing else.
     virtual bool holds_ephemeral(void const*) const { return false; }
     /// Shows the value of an ephemeral that was received. This is no change. Only for a path that ephemeral_at accepts,
     /// and never while marks are set.
     virtual void show(void*, showing const&) const {}
-    /// A change that removes the values of its ephemerals, and nothing else.
+    /// A change that resets the ephemerals in the value, and nothing else.
     virtual void drop_ephemerals(void*) const {}
     /// Copies the ephemerals of one value to another one that has the same state.
     virtual void copy_ephemerals(void const* /*from*/, void* /*to*/) const {}
@@ -114,17 +114,17 @@ public:
     virtual void destroy(void* v) const = 0;
     virtual void attach(void* v, header& h, unsigned member) const = 0;
 
-    /// True if something in it is live, or will be when this turn is sealed.
+    /// True if something in the value is live, or will be when this turn is sealed.
     virtual bool live(void const* v) const = 0;
-    /// True if it, or something below it, may have a deadline.
+    /// True if a value of this type, or something below that value, may have a deadline.
     virtual bool may_end() const { return false; }
-    /// When it expires, or never_ms; and which writes say so.
+    /// When the value expires, or never_ms; and which writes have set that deadline.
     virtual std::int64_t deadline_ms(void const*, deadline_setters* = nullptr) const { return never_ms; }
-    /// True if it is live and has not expired.
+    /// True if the value is live and has not expired.
     virtual bool shows(void const* v, std::int64_t) const { return live(v); }
-    /// Walks over the elements below it, not over itself.
+    /// Visits the elements below the value, but not the value itself.
     virtual void end(void*, expiry_walk&) const {}
-    /// True if nothing is in it, not even a tombstone. Then its memory can be freed.
+    /// True if the value holds nothing, not even a tombstone. Then its memory can be freed.
     virtual bool vacant(void const* v) const = 0;
 
     /// Writes this turn's change as a delta, adds it to the state under the dot f.at, and clears the marks. Returns
@@ -137,7 +137,7 @@ public:
     virtual void rollback(void* v) const = 0;
     /// A change that removes everything that this node has seen.
     virtual void erase(void* v) const = 0;
-    /// False if something in it cannot be erased: rights may be at other nodes.
+    /// False if something in the value cannot be erased, because other nodes may have rights to spend it.
     virtual bool may_erase(void const*) const { return true; }
     /// Adds all settled dots, also those of tombstones, for a removal of everything. Counters add none: they cancel
     /// sums.
@@ -156,16 +156,16 @@ public:
     /// Marks or frees the tombstones of counters, between two turns. Afterwards the value may be vacant.
     virtual void sweep(void*, tombstone_walk&) const {}
 
-    /// True if a text or a list in it has elements. While the cluster has a node that cannot read these types, the
-    /// value cannot be erased: call changes_sequence() of its owner first, so that nothing is half erased.
+    /// True if a text or a list in the value has elements. While the cluster has a node that cannot read these types,
+    /// the value cannot be erased: call changes_sequence() of its owner first, so that nothing is half erased.
     virtual bool holds_sequence(void const*) const { return false; }
 
-    /// True if it, or something below it, keeps markers of what was erased until every node knows that. Undeclared
-    /// fields do not count.
+    /// True if this type, or a type below it, keeps markers of erased elements until every node knows of the erase.
+    /// Undeclared fields do not count.
     virtual bool may_forget() const { return false; }
     /// Frees markers that no node needs any more, between two turns. Afterwards the value may be vacant. `stable`: the
-    /// entries that every node has which can still write. `settled`: those that each of these nodes has announced as
-    /// stable, after its earlier entries.
+    /// entries that have reached all nodes that can still write. `settled`: the entries that each of these nodes has
+    /// announced as stable, after its earlier entries.
     virtual void forget(void*, version_vector const& /*stable*/, version_vector const& /*settled*/) const {}
 
     virtual void each_slot(void const* v, slot_set& s) const = 0;
@@ -188,7 +188,7 @@ private:
     std::size_t size_;
 };
 
-/// One entry can erase what at most so many writers have written (net/wire/entry.hpp has room for twice as many).
+/// The greatest number of writers whose changes one entry can erase (net/wire/entry.hpp has room for twice as many).
 constexpr std::size_t writers_erased_max = 32768;
 inline bool has_too_many_writers(type_ops const& p, void const* v) {
     slot_set used;

@@ -4,7 +4,8 @@
 namespace dunlin {
 namespace {
 
-/// More are not needed: one is enough to make a node no witness. Its next complete list replaces them.
+/// A single unknown run already keeps a node from being a witness, so a few are enough. The node's next complete list
+/// replaces them.
 constexpr std::size_t unknown_runs_max = 64;
 
 std::uint64_t mix(std::uint64_t x) { // splitmix64's finaliser

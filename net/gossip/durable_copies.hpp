@@ -1,4 +1,4 @@
-// Durable copies: which entries of a space the other nodes have on disk, as they have told it.
+// Durable copies: which entries of a space the other nodes have reported to be on their disks.
 //
 // A node counts if the roster says so. Only counted nodes are copies and witnesses; this node is neither.
 // State   for each node a version vector. It stays when the node is no longer linked.
@@ -28,7 +28,7 @@ public:
     durable_copies(heads const& known, writer_id const& own, std::size_t nodes_max)
         : known_(known), own_(own), nodes_max_(nodes_max) {}
 
-    /// From now on the node counts, or no longer. True: copies() may return something else than before.
+    /// Sets whether the node counts. Returns true if the results of copies() may have changed.
     bool count(node_id const& node, bool counted);
     bool is_counted(node_id const& node) const;
     /// The node says that it has these entries on disk; with `exactly`, it has no others.
@@ -37,13 +37,13 @@ public:
 
     /// How many counted nodes have the entry on disk.
     std::size_t copies(writer_id const& w, std::uint64_t number) const;
-    /// How many of them have our entry on disk, and of each other run of our node no more than `seen` says. For a run
-    /// that is not in `seen`, the number is 0.
+    /// How many counted nodes have our entry on disk, and have no entries above `seen` from the other runs of our node.
+    /// For a run that is not in `seen`, the limit is 0.
     std::size_t witnesses(std::uint64_t number, slot_numbers const& seen) const;
 
     /// Two nodes with the same entries on disk have the same digest. Closed runs do not count.
     std::uint64_t digest(version_vector const& durable) const;
-    /// Of what the node has told.
+    /// The digest of the durable vector that the node has reported.
     std::uint64_t digest(node_id const& node) const;
 };
 

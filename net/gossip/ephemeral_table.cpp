@@ -17,9 +17,9 @@ bool is_newer(ephemeral_table::value const& a, ephemeral_table::value const& b) 
 
 std::pair<std::uint64_t, std::uint64_t> ephemeral_table::age(row const& r) {
     auto ages = r.known.held ? 0 : gone_ages_ms;
-    auto heard = hybrid_clock::of(std::chrono::milliseconds(std::max<std::int64_t>(r.known.heard_ms - ages, 0)));
-    auto said = r.known.stamp - std::min(r.known.stamp, hybrid_clock::of(std::chrono::milliseconds(ages)));
-    return {std::min(said, heard), r.id};
+    auto received = hybrid_clock::of(std::chrono::milliseconds(std::max<std::int64_t>(r.known.heard_ms - ages, 0)));
+    auto written = r.known.stamp - std::min(r.known.stamp, hybrid_clock::of(std::chrono::milliseconds(ages)));
+    return {std::min(written, received), r.id};
 }
 
 bool ephemeral_table::is_full(place const& for_one, value const& v) const {

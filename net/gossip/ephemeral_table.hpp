@@ -140,7 +140,8 @@ private:
     bool active_ = false; // a value was ever written or received
 
     link* find_link(peer_number p);
-    /// Whether to tell it our links. A peer that has sent no values yet is told once, so that it begins to send.
+    /// Whether to send our list of links to the peer. A peer that has sent no values yet gets the list once, so that it
+    /// begins to send.
     bool hears_of_links(link const& l) const {
         return active_ && (l.speaks ? l.told_links != links_version_ : l.told_links == 0);
     }

@@ -18,18 +18,18 @@ class fork_detector {
 
 public:
     bool is_frozen(writer_id const& w) const { return frozen_.contains(w); }
-    /// False: it was frozen before.
+    /// Returns false if the writer was already frozen.
     bool freeze(writer_id const& w) { return frozen_.insert(w).second; }
 
     /// An entry that the writer's own node has sent was applied.
     void applied(std::uint32_t slot, std::uint64_t number) { same_[slot] = number; }
-    /// The writer's own node has the same entry as this one. If this proves a fork, returns the number of the entry.
+    /// The writer's own node has the same entry as this node. If this proves a fork, returns the number of the entry.
     std::optional<std::uint64_t> has_same(std::uint32_t slot, std::uint64_t number) {
         same_[slot] = std::max(same_[slot], number);
         auto it = other_.find(slot);
         return it != other_.end() && it->second <= number ? std::optional(it->second) : std::nullopt;
     }
-    /// The writer's own node has another entry of that number than this one. True: this proves a fork.
+    /// The writer's own node and this node have different entries with that number. Returns true if this proves a fork.
     bool has_other(std::uint32_t slot, std::uint64_t number) {
         auto it = same_.find(slot);
         if (it != same_.end() && number <= it->second) return true;

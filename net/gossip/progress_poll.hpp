@@ -2,8 +2,8 @@
 //
 //   begin() ─▶ own_progress(true) to each peer ─▶ its answer ─▶ hear()
 //
-// A writer counts only when this node has also applied all that it wrote before its answer. So each entry that still
-// comes from it was made with that knowledge. Heads cannot tell this: they do not say which run of a node sends them.
+// A writer counts only when this node has also applied all that the writer wrote before its answer. So the writer made
+// all its further entries with that knowledge. Heads cannot show this: they do not say which run of a node sends them.
 // Threads  the executor of the space.
 #pragma once
 #include "../../crdt/type/ops_context.hpp"
@@ -21,7 +21,7 @@ public:
     /// Nothing if there are too many writers for a message.
     std::optional<word::progress> own_progress(bool reply) const;
 
-    /// The moment is now.
+    /// Begins a poll about the entries that this node has now.
     void begin();
     void hear(peer_number from, word::progress const& answer);
     /// The linked peers that do not count yet.

@@ -279,7 +279,7 @@ void replication::expire(instant now, actions& out) {
             p.catching_until = {};
             offer(p, out);
         }
-    // What they wait for has not come for so long: drop them all, a pull brings them again.
+    // The buffered entries have waited too long for missing ones. Drop them all: a pull brings them again.
     if (!waiting_.empty() && now >= waiting_.since() + 2 * bounds_.pull_deadline) waiting_.clear();
 }
 

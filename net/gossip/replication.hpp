@@ -143,7 +143,7 @@ struct replication_bounds {
     std::size_t holders = 1024;         // nodes whose durable vectors are kept
     std::size_t reads = 8;              // of the log at a time, to answer pulls
     std::size_t transfers = 3;          // states sent at a time; the last place is for counted members only
-    unsigned advices = 3;               // so often a peer is told to take the state; after that it gets entries
+    unsigned advices = 3;               // how often a peer is advised to take the state before it gets entries
     std::uint64_t few_entries = 10'000; // if a log lacks at most so many, another peer's log is tried before a state
 };
 
@@ -230,7 +230,7 @@ public:
     void peer_down(peer_number p, instant now, actions& out);
     /// The roster says whether durable copies on this node count. The node may be linked or not.
     void count(node_id const& node, bool counted, actions& out);
-    /// The link has too many unsent bytes, or no longer has.
+    /// Sets whether the link has too many unsent bytes.
     void congested(peer_number p, bool is, instant now, actions& out);
 
     void receive(peer_number from, space_message&& content, instant now, actions& out);
@@ -266,7 +266,7 @@ public:
     /// The number of links to counted nodes.
     std::size_t counted_links() const;
     bool is_linked(node_id const& node) const;
-    /// Every peer has told what it has, and we have all of it.
+    /// True if every peer has sent its heads, and this node has all these entries.
     bool is_level() const;
     /// Whether every peer has all entries of this run. Call it when the run writes no more. The first call asks the
     /// peers; only what they answer to that counts.

@@ -351,8 +351,8 @@ awaitable<std::unique_ptr<link>> dial_one(transport& by, std::string address, li
 
 /// An answer that refuses us tells more than no answer.
 bool tells_more(boost::system::error_code const& e, boost::system::error_code const& than) {
-    auto said = [](auto& c) { return c.category() == net_category() && c != net_error::timed_out; };
-    return !than || (said(e) && !said(than));
+    auto is_refusal = [](auto& c) { return c.category() == net_category() && c != net_error::timed_out; };
+    return !than || (is_refusal(e) && !is_refusal(than));
 }
 
 } // namespace

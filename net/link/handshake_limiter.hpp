@@ -11,8 +11,8 @@
 // the key, the newcomer is refused.
 // Two limits on work, as buckets that fill at a rate and hold a burst. One is for handshakes: they cost 150 us each,
 // and only a stranger that shows the key takes one. The other is for all connections that are looked at, 40 us each.
-// Who comes faster waits in the queue of the operating system, which is short, and then on its own machine. So a flood
-// slows no link. It does keep newcomers out, but the members that know of one dial it.
+// Callers above that rate wait in the short queue of the operating system, and then on their own machines. So a flood
+// slows no link. A flood does keep new nodes out, but members that know of a new node dial it themselves.
 // A node that has completed a handshake is no stranger when it comes back. For each such node, its host may have one
 // more place, and one more handshake a second. So many nodes on one host link quickly. This counts by host, because no
 // node is known before its handshake ends. It needs a completed handshake, because anybody can record a first frame and
@@ -34,7 +34,7 @@
 
 namespace dunlin {
 
-/// So many a second, and up to `burst` at once after a pause.
+/// A rate per second; after a pause, up to `burst` are allowed at once.
 struct rate {
     std::uint32_t per_second, burst;
 };
@@ -105,14 +105,14 @@ public:
             if (!returns && limiter_->handshakes_.take(now).count() > 0) return false;
             return at_->showed_key = true;
         }
-        /// It was put out to make room for another.
+        /// True if the stranger was put out to make room for another stranger.
         bool put_out() const { return at_->put_out; }
     };
 
     explicit handshake_limiter(handshake_limits limits = {})
         : limits_(limits), handshakes_(limits.handshakes), looked_at_(limits.looked_at) {}
 
-    /// Zero: one more may come now. Otherwise nobody may come for so long; ask again then.
+    /// Returns zero if a connection may be accepted now. Otherwise returns how long to wait before asking again.
     std::chrono::nanoseconds comes_after(std::chrono::nanoseconds now) { return looked_at_.take(now); }
 
     /// `host` has no port (host_of). `out` closes the connection; a stranger without it is never put out.

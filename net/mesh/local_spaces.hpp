@@ -35,11 +35,11 @@ public:
     };
 
     void open(std::string name, space s) { open_.insert_or_assign(std::move(name), std::move(s)); }
-    /// False: it was not open.
+    /// Returns false if the space was not open.
     bool close(std::string const& name) { return open_.erase(name); }
     void close_all() { open_.clear(); }
     bool contains(std::string_view name) const { return open_.contains(name); }
-    /// Calls f(name) for each with this access.
+    /// Calls f(name) for each open space with this access.
     template <class F> void each_name(space_access which, F f) const {
         for (auto& [name, s] : open_)
             if (s.access() == which) f(name);

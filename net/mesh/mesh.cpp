@@ -140,7 +140,7 @@ void mesh::turn_away(node_id const& n) {
     for (auto& [number, c] : all)
         if (!c->remote.tool && c->over->remote_node() == n) in_->send_removed(*c), in_->end(c);
 }
-void mesh::on_removed(std::function<void(node_id const&)> heard) { in_->on_removed = std::move(heard); }
+void mesh::on_removed(std::function<void(node_id const&)> handler) { in_->on_removed = std::move(handler); }
 
 void mesh::renew(std::chrono::nanoseconds older_than) {
     auto all = in_->links;
@@ -167,11 +167,11 @@ std::vector<link_status> mesh::links() const {
     return list;
 }
 
-void mesh::on_tool(std::function<void(tool_question)> heard) { in_->on_tool = std::move(heard); }
+void mesh::on_tool(std::function<void(tool_question)> handler) { in_->on_tool = std::move(handler); }
 std::chrono::nanoseconds mesh::last_heard() const { return in_->last_heard; }
-void mesh::on_peer(std::function<void(known_peer const&, bool)> heard) { in_->on_peer = std::move(heard); }
-void mesh::on_fault(std::function<void(std::string const&, error_code, std::string const&)> heard) {
-    in_->on_fault_of_peer = std::move(heard);
+void mesh::on_peer(std::function<void(known_peer const&, bool)> handler) { in_->on_peer = std::move(handler); }
+void mesh::on_fault(std::function<void(std::string const&, error_code, std::string const&)> handler) {
+    in_->on_fault_of_peer = std::move(handler);
 }
 void mesh::answer(link_number to, std::uint64_t id, std::string json) {
     auto it = in_->links.find(to);

@@ -124,10 +124,10 @@ public:
     void refuse(std::function<bool(node_id const&)> is);
     /// Ends the links to a node that is refused from now on, and forgets its addresses.
     void turn_away(node_id const& n);
-    /// The other node has told this one that it was removed.
-    void on_removed(std::function<void(node_id const& by)> heard);
+    /// The handler is called when another node reports that this node was removed.
+    void on_removed(std::function<void(node_id const& by)> handler);
 
-    /// Ends the links that were made before this time of steady_now(). They are made again, and all is told anew.
+    /// Ends the links made before this time of steady_now(). The nodes link again and repeat all announcements.
     void renew(std::chrono::nanoseconds older_than);
 
     void learn(known_peer const& p, peers::source from);
@@ -135,15 +135,15 @@ public:
     std::vector<known_peer> known() const;
     std::vector<link_status> links() const;
 
-    void on_tool(std::function<void(tool_question)> heard);
+    void on_tool(std::function<void(tool_question)> handler);
     void answer(link_number to, std::uint64_t id, std::string json);
     /// To be called in on_peer, when a link has ended: when it last received something, as a time of steady_now().
     std::chrono::nanoseconds last_heard() const;
     /// A node has been linked (`up`), or no longer is.
-    void on_peer(std::function<void(known_peer const&, bool up)> heard);
+    void on_peer(std::function<void(known_peer const&, bool up)> handler);
     /// Reports an error at an address. With an empty error code: what was wrong at that address is over.
-    void
-    on_fault(std::function<void(std::string const& address, boost::system::error_code, std::string const& text)> heard);
+    void on_fault(
+        std::function<void(std::string const& address, boost::system::error_code, std::string const& text)> handler);
 };
 
 /// For tools: asks one question over a link of its own. The answer fits into one message. See also tool.hpp.

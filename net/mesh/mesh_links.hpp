@@ -297,7 +297,7 @@ public:
         poke();
     }
 
-    // ---- hearing
+    // ---- receiving
 
     bool hear(connection& c, refusal& why) {
         if (c.ended) return false; // spaces were told that the link is down: they must hear nothing more from it
@@ -339,7 +339,7 @@ public:
     }
     bool on(connection&, word::tool_answer&) { return true; }
 
-    // ---- saying
+    // ---- sending
 
     void send(connection& c, message const& content) {
         if (c.ended && !std::holds_alternative<word::close>(content)) return;

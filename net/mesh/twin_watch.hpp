@@ -26,7 +26,8 @@ public:
     /// A handshake has ended because the other node has our identity. `own` is our hello.
     void met_own(met_itself const& e, std::string const& reached_at, hello const& own);
     /// Another node has connected. If it has a twin, returns where the twin runs, and where the node runs.
-    /// Not for links that we have dialled: a node may have several addresses, so that one does not tell where it runs.
+    /// Not for links that we have dialled: a node may have several addresses, so the dialled address does not show
+    /// where the node runs.
     std::optional<std::pair<std::string, std::string>> came(node_id const& node, hello const& remote,
                                                             std::string const& reached_at);
 };

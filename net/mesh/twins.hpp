@@ -21,8 +21,8 @@ struct met_itself : boost::system::system_error {
     std::string hash;  // of the handshake; without a key there is none
     std::string hello; // the hello of the other end
 
-    met_itself(std::string const& address, std::string of, std::string said)
-        : system_error(make_error_code(net_error::self), address), hash(std::move(of)), hello(std::move(said)) {}
+    met_itself(std::string const& address, std::string of, std::string received)
+        : system_error(make_error_code(net_error::self), address), hash(std::move(of)), hello(std::move(received)) {}
 };
 
 class twins {

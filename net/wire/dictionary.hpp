@@ -38,7 +38,7 @@ template <class value, std::uint32_t size_max> class receiver_dictionary {
     std::vector<value> values_; // by number
 
 public:
-    /// The number is either the next free one, or one that is in use and now gets a new value. False: it is neither.
+    /// The number must be the next free number, or a used number that now gets a new value. Otherwise returns false.
     [[nodiscard]] bool define(std::uint64_t number, value v) {
         if (number > values_.size() || number >= size_max) return false;
         if (number == values_.size()) values_.emplace_back();

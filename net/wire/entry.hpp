@@ -129,7 +129,7 @@ struct series {
     std::size_t size() const { return bodies.size() + 64; }
 
     void write(encoder& out) const;
-    /// All but the writer: a link has its own number for it.
+    /// Writes everything except the writer, because each link has its own numbers for writers.
     void write_after_writer(encoder& out) const;
     /// Checks everything: bounds, every body, every stamp. More may follow in the decoder.
     [[nodiscard]] bool read(decoder& in);
