@@ -1,8 +1,6 @@
-// Small parts of a space: the dependencies of its next entry, its watches, and functions that outlive their owner.
+// Small parts of a space: the dependencies of its next entry, and functions that outlive their owner.
 #include <dunlin/lib/call/while_alive.hpp>
 #include <dunlin/lib/entries/new_dependencies.hpp>
-#include <dunlin/lib/sim/world.hpp>
-#include <dunlin/lib/space/watch_notifier.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin {
@@ -22,18 +20,6 @@ TEST(new_dependencies, are_taken_once_in_their_order) {
     all.remove_if([](std::uint32_t slot) { return slot == 9; });
     EXPECT_EQ(take(10), std::vector<std::uint32_t>{7});
     EXPECT_EQ(all.size(), 0);
-}
-
-TEST(watch_notifier, notifies_each_group_once) {
-    sim::world world{1};
-    object_type type;
-    type.watches = new watch_group(world.make_process("one").get_executor(), false);
-    change_record change;
-    watch_notifier watches;
-    watches.note(type, change, true);
-    EXPECT_FALSE(type.watches->note(change, true)) << "it waits to be notified";
-    watches.notify();
-    EXPECT_TRUE(type.watches->note(change, true));
 }
 
 TEST(while_alive, calls_nothing_that_is_gone) {

@@ -1,96 +1,8 @@
-// length: one list of short cases, each a way for a deadline to pass
 // Deadlines in a cluster: what ends is shown nowhere, is taken away by one node, and leaves nothing; what was put off
 // stays.
-#include "cluster_fixture.hpp"
-#include <dunlin/lib/object/object.hpp>
+#include "expiry_fixture.hpp"
 
-namespace {
-struct session {
-    dunlin::latest<std::string> user;
-    dunlin::counter hits;
-    dunlin::set<std::string> tags;
-    dunlin::expiry expires;
-};
-DUNLIN_OBJECT(session, user, hits, tags, expires)
-struct cart {
-    dunlin::set<std::string> items;
-    dunlin::expiry expires;
-};
-DUNLIN_OBJECT(cart, items, expires)
-struct shop {
-    dunlin::map<std::string, cart> carts;
-    dunlin::map<std::string, dunlin::expiry> online;
-};
-DUNLIN_OBJECT(shop, carts, online)
-
-namespace endless { // before they could end
-struct cart {
-    dunlin::set<std::string> items;
-};
-DUNLIN_OBJECT_AS("cart", cart, items)
-struct shop {
-    dunlin::map<std::string, cart> carts;
-};
-DUNLIN_OBJECT_AS("shop", shop, carts)
-} // namespace endless
-} // namespace
-
-using namespace clusters;
-
-namespace {
-
-template <class T, class F> auto with(cluster& c, std::size_t i, std::string key, F f) {
-    using answer = std::invoke_result_t<F, dunlin::ref<T>&>;
-    return c.run(i, [key = std::move(key), f](dunlin::node& n) -> awaitable<answer> {
-        dunlin::ref<T> x = co_await n.open<T>(key);
-        co_return f(x);
-    });
-}
-/// A session of that user, hit once, that ends so long from now.
-void begin(cluster& c, std::size_t i, std::string key, std::chrono::milliseconds after, std::string user = "Ann") {
-    c.run(i, [=](dunlin::node& n) -> awaitable<void> {
-        dunlin::ref<session> s = co_await n.open<session>(key);
-        s->user = user;
-        s->hits += 1;
-        s->tags.insert("new");
-        s->expires(after);
-        co_await n.seal().saved();
-    });
-}
-bool there(cluster& c, std::size_t i, std::string key = "s") {
-    return with<session>(c, i, std::move(key), [](auto& s) { return s.exists(); });
-}
-std::string user(cluster& c, std::size_t i, std::string key = "s") {
-    return with<session>(c, i, std::move(key), [](auto& s) { return std::string(s->user.value()); });
-}
-/// Objects in which anything is live, in memory or in a row: what a listing does not show counts too.
-std::size_t left(cluster& c, std::size_t i) {
-    return c.run(i, [](dunlin::node& n) -> awaitable<std::size_t> {
-        auto body = n.space("main").body();
-        std::size_t found = 0;
-        bool done = false;
-        std::function<void(std::int64_t)> page = [&](std::int64_t after) {
-            body->each_object(nullptr, after, 256, [&](auto, auto& all, std::int64_t last, bool end) {
-                for (auto& o : all) found += o->type->name != "dunlin.schema" && o->live();
-                end ? void(done = true) : page(last);
-            });
-        };
-        page(-1);
-        while (!done) co_await n.space("main").digest();
-        co_return found;
-    });
-}
-std::size_t bytes(cluster& c, std::size_t i) {
-    auto body = c.node(i).space("main").body();
-    std::size_t sum = 0;
-    body->each_object(nullptr, -1, 1000, [&](auto, auto& all, auto, auto) {
-        for (auto& o : all) sum += o->bytes();
-    });
-    for (int k = 0; !sum && k < 1000; ++k) c.advance(1ms);
-    return sum;
-}
-
-} // namespace
+namespace expiry_tests {
 
 TEST(expiry, ends_by_each_nodes_clock_and_goes_by_the_one_who_set_it) {
     cluster c(3, seed(501));
@@ -411,3 +323,5 @@ TEST(expiry, that_a_program_does_not_have_ends_what_its_copies_show) {
     c.advance(30s);
     EXPECT_EQ(copied(), std::pair(std::size_t(1), std::size_t(1)));
 }
+
+} // namespace expiry_tests

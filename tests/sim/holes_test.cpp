@@ -1,34 +1,8 @@
 // Files that have lost what they held: log rows that cannot be read, a WAL that rot cut short, objects that a joined
 // state removed. Found by histories with rot: seeds 65, 73, 77, 214, 232 and 314 of their time.
-#include "damage.hpp"
+#include "holes_fixture.hpp"
 
-using namespace clusters;
-
-namespace {
-bool told(cluster& c, std::size_t i, char const* text) {
-    for (auto& a : c.alarms(i))
-        if (a.find(text) != a.npos) return true;
-    return false;
-}
-
-/// Players at node i, in log rows above the checkpoint row or, after a failed commit, counted by the stored heads.
-void write_rows(cluster& c, std::size_t i) {
-    for (int k = 0; k < 12; ++k) {
-        auto write = [k](player& p) {
-            p.score += k + 1;
-            p.friends.insert("f");
-        };
-        change(c, i, "p" + std::to_string(k), write, true);
-    }
-    c.disk(i).add({dunlin::sim::on_sync, 1});
-    change(c, i, "last", [](player& p) { p.score += 1; });
-    c.advance(5s); // the file is opened again
-    EXPECT_TRUE(told(c, i, "open again")) << c.describe();
-}
-
-constexpr char const* damage_a_row =
-    "UPDATE log SET bytes = zeroblob(length(bytes)) WHERE id = (SELECT max(id) - 6 FROM log)";
-} // namespace
+namespace holes_tests {
 
 TEST(holes, in_the_log_are_filled_by_a_peers_state) {
     cluster c(3, seed(41));
@@ -398,3 +372,5 @@ TEST(holes, in_a_wal_that_was_checked_in_when_the_file_was_opened_again_take_not
     }
     EXPECT_GT(again, 0) << "one of them was the first write after it was open again";
 }
+
+} // namespace holes_tests

@@ -1,0 +1,227 @@
+// A member that sends malformed messages, or messages with random changes.
+#include "enemy_protocol_fixture.hpp"
+
+namespace enemy_protocol_tests {
+
+TEST(enemy_protocol, that_says_what_is_no_message_is_closed_and_nothing_of_it_is_acted_on) {
+    cluster c(2, seed(424));
+    change(c, 0, "p", [](player& p) { p.score += 1; });
+    ASSERT_SETTLES(c);
+    enemy bad(c);
+    auto digest = c.digest(1);
+    auto one = [](std::uint8_t kind, auto&& put) {
+        encoder body, frame;
+        body.u8(kind);
+        put(body);
+        frame.bytes(body.view());
+        return frame.take();
+    };
+    constexpr std::uint64_t huge = ~std::uint64_t(0);
+    auto space = [&] {
+        return one(1, [](encoder& e) {
+            e.u(0);
+            e.bytes("main");
+        });
+    };
+    std::vector<std::string> wrong{
+        std::string(1000, '\xFF'),
+        std::string(1000, '\0'),
+        one(77, [](encoder&) {}), // unknown
+        one(1,
+            [](encoder& e) {
+                e.u(1);
+                e.bytes("main");
+            }), // not the next number
+        one(2,
+            [](encoder& e) {
+                e.u(0);
+                e.raw("short");
+            }), //
+        one(16,
+            [](encoder& e) {
+                e.u(0);
+                e.u64(1);
+                e.u64(1);
+                e.u8(0);
+            }), // a space never named
+        space() + one(16,
+                      [](encoder& e) {
+                          e.u(0);
+                          e.u64(1);
+                          e.u64(1);
+                          e.u8(2);
+                      }), // a flag of 2
+        space() + one(16,
+                      [](encoder& e) {
+                          e.u(0);
+                          e.u64(1);
+                          e.u64(1);
+                          e.u8(1);
+                          e.u8(1);
+                      }), // longer
+        space() + one(18,
+                      [](encoder& e) {
+                          e.u(0);
+                          e.u8(1);
+                          e.u(huge);
+                          e.u(0);
+                      }), // counts beyond all
+        space() + one(19,
+                      [](encoder& e) {
+                          e.u(0);
+                          e.u(1);
+                          e.u(huge);
+                          e.u(1);
+                      }), //
+        space() + one(19,
+                      [](encoder& e) {
+                          e.u(0);
+                          e.u(1);
+                          e.u(1);
+                          e.u(99);
+                          e.u(1);
+                          e.u(1);
+                      }), // a writer never named
+        space() + one(20,
+                      [](encoder& e) {
+                          e.u(0);
+                          e.u(1);
+                          e.u(0);
+                          e.u8(0);
+                          e.u(huge);
+                      }), //
+        space() + one(21,
+                      [](encoder& e) {
+                          e.u(0);
+                          e.u(0);
+                          e.u(1);
+                          e.u(1);
+                          e.u(huge);
+                      }), //
+        space() + one(22,
+                      [](encoder& e) {
+                          e.u(0);
+                          e.u(1'000'000);
+                          e.raw(std::string(2'000'000, '\1'));
+                      }), // a million
+        space() + one(24,
+                      [](encoder& e) {
+                          e.u(0);
+                          e.u(1);
+                          e.bytes(std::string(cursor_max + 1, 'c'));
+                      }),
+        space() + one(25,
+                      [](encoder& e) {
+                          e.u(0);
+                          e.u(1);
+                          e.u8(0);
+                          e.bytes("");
+                          e.bytes("");
+                          e.bytes(std::string(chunk_max + 1, 'x'));
+                      }),
+        space() + one(26,
+                      [](encoder& e) {
+                          e.u(0);
+                          e.u(1);
+                          e.u(huge);
+                      }),
+        one(6, [](encoder& e) { e.u(huge); }),
+        one(6,
+            [](encoder& e) {
+                e.u(peers_max + 1);
+                e.raw(std::string(40'000, '\0'));
+            }),
+        one(9,
+            [](encoder& e) {
+                e.bytes("");
+                e.u8(1);
+            }),
+        one(9,
+            [](encoder& e) {
+                e.bytes(std::string(name_max + 1, 's'));
+                e.u8(1);
+            }),
+        one(7,
+            [](encoder& e) {
+                e.u(1);
+                e.bytes(std::string(text_max + 1, 't'));
+            }),
+    };
+    for (auto& bytes : wrong) {
+        auto& line = bad.call(1);
+        ASSERT_FALSE(line.ended);
+        bad.raw(line, bytes);
+        c.advance(1s);
+        EXPECT_TRUE(line.ended) << &bytes - wrong.data();
+        EXPECT_EQ(line.refusals.size(), 1u) << &bytes - wrong.data() << ": it is told why";
+    }
+    EXPECT_EQ(c.digest(1), digest);
+    change(c, 1, "p", [](player& p) { p.score += 1; });
+    ASSERT_SETTLES(c);
+    EXPECT_EQ(score(c, 0, "p"), 2);
+}
+
+// Changed at random, many messages are still messages: some are acted on, all are survived.
+TEST(enemy_protocol, that_says_things_nearly_right_leaves_honest_nodes_equal) {
+    cluster c(3, seed(425));
+    for (std::size_t i : {0, 1, 2})
+        change(c, i, "p", [](player& p) {
+            p.score += 1;
+            p.friends.insert("x");
+        });
+    ASSERT_SETTLES(c);
+    enemy bad(c);
+    auto& r = bad.chance();
+    enemy_line* line = nullptr;
+    std::vector<writer_id> known{bad.writer};
+    for (std::size_t i : {0, 1, 2}) known.push_back(writer_at(c, i));
+    std::uint32_t run = 100;
+    auto any = [&]() -> dunlin::space_message {
+        dunlin::id_vector v;
+        for (auto& w : known)
+            if (r.below(2)) v.push_back({w, 1 + r.below(5)});
+        std::sort(v.begin(), v.end());
+        auto w = bad.writer;
+        w.run = ++run;
+        encoder add;
+        add.u(3);
+        add.i(1);
+        auto entry = entry_of(w).says("player", "p", "score", "C", add.view()).made();
+        switch (r.below(9)) {
+        case 0:
+            return word::digest{r(), r(), false};
+        case 1:
+            return word::pull{r(), v, r()};
+        case 2:
+            return word::range{r.below(9), {}, {entry}, false};
+        case 3:
+            return word::push{entry};
+        case 4:
+            return word::durable{v};
+        case 5:
+            return word::behind{r.below(9), v};
+        case 6:
+            return word::state_pull{r.below(3), {}};
+        case 7:
+            return word::state_chunk{1, {}, std::string(50, char(r())), "n", false};
+        default:
+            return word::busy{r.below(9), std::chrono::milliseconds(r.below(1000))};
+        }
+    };
+    for (int k = 0; k < 600; ++k) {
+        if (!line || line->ended) line = &bad.call(k % 3);
+        encoder frame;
+        line->names.write("main", any(), frame);
+        auto bytes = frame.take();
+        for (auto flips = r.below(3); flips; --flips) bytes[r.below(bytes.size())] ^= char(1 << r.below(8));
+        bad.raw(*line, bytes);
+        c.advance(5ms);
+        if (k % 60 == 0) change(c, std::size_t(k / 60 % 3), "p", [](player& p) { p.score += 1; });
+    }
+    c.advance(5s);
+    for (std::size_t i : {0, 1, 2}) change(c, i, "after", [](player& p) { p.score += 1; });
+    ASSERT_SETTLES(c);
+    EXPECT_EQ(score(c, 0, "after"), 3);
+}
+
+} // namespace enemy_protocol_tests

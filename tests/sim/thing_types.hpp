@@ -1,0 +1,145 @@
+// What the histories replicate: one struct whose changes are checked word by word, and a struct of everything nested
+// in two builds of one service.
+//
+//   books    an account of what each run did: counted, listed, traded, overwritten; nobody erases it
+//   thing    every type inside every other, changed at random; `one` and `two` are builds that declare other fields
+//   novelty  a type that only the second build has
+#pragma once
+#include "cluster_fixture.hpp"
+#include "papers.hpp"
+
+namespace clusters {
+
+struct books {
+    dunlin::map<std::string, dunlin::counter> made; // by run: its changes
+    dunlin::map<std::string, dunlin::counter> seen; // by run: what it saw of `clock` when it wrote
+    dunlin::set<std::string> lines;                 // each inserted once, and erased at most once by each node
+    dunlin::latest<std::string> last;               // never the same twice
+    dunlin::counter clock;
+    dunlin::counter left, right; // their sum is 0 after each atomic
+};
+DUNLIN_OBJECT(books, made, seen, lines, last, clock, left, right)
+
+/// What ends by itself.
+struct stay {
+    dunlin::latest<std::string> label;
+    dunlin::indexed<dunlin::counter> uses; // in the other build it is not
+    dunlin::set<std::string> tags;
+    dunlin::expiry expires;
+    dunlin::ephemeral<std::int64_t> seat; // nor this
+};
+DUNLIN_OBJECT(stay, label, uses, tags, expires, seat)
+
+/// The types with another policy than most.
+struct policies {
+    dunlin::disable_wins_flag off;
+    dunlin::siblings<std::string> all;
+    dunlin::minimum<std::int64_t> low;
+    dunlin::set<std::string, dunlin::remove_wins> allowed;
+    dunlin::map<std::string, dunlin::set<std::string, dunlin::remove_wins>> allowed_by;
+    dunlin::map<std::string, dunlin::disable_wins_flag> off_by;
+    dunlin::latest<std::optional<std::int64_t>> perhaps;
+    dunlin::bounded_counter purse;
+    dunlin::once<std::string, std::chrono::seconds, 40> done;
+    dunlin::map<std::string, dunlin::expiry> online;
+    dunlin::map<std::string, dunlin::map<std::string, stay>> stays;
+    dunlin::ephemeral<std::string> cursor;
+    dunlin::map<std::string, dunlin::map<std::int64_t, dunlin::ephemeral<std::string>>> cursors;
+};
+DUNLIN_OBJECT(policies, off, all, low, allowed, allowed_by, off_by, perhaps, purse, done, online, stays, cursor,
+              cursors)
+
+/// A lattice of the service's own, with bytes of its own.
+struct marks {
+    std::uint64_t bits = 0;
+    void join(marks const& other) { bits |= other.bits; }
+    bool operator==(marks const&) const = default;
+    void encode(dunlin::encoder& out) const { out.u(bits); }
+    void decode(dunlin::decoder& in) { bits = in.u(); }
+};
+
+namespace one {
+struct item {
+    dunlin::latest<std::string> label;
+    dunlin::counter uses;
+    dunlin::set<std::string> tags;
+    dunlin::flag bound;
+    dunlin::ephemeral<std::int64_t> glow;
+};
+DUNLIN_OBJECT_AS("item", item, label, uses, tags, bound, glow)
+
+struct thing {
+    dunlin::latest<std::string> name;
+    dunlin::counter score;
+    dunlin::flag on;
+    dunlin::set<std::string> tags;
+    dunlin::map<std::string, dunlin::counter> bag;
+    dunlin::map<std::string, dunlin::map<std::string, dunlin::set<std::string>>> deep;
+    dunlin::map<std::string, item> items;
+    dunlin::map<std::int64_t, dunlin::map<std::string, item>> shelves;
+    dunlin::map<std::string, dunlin::flag> flags;
+    dunlin::map<std::string, dunlin::maximum<std::int64_t>> highs;
+    dunlin::map<std::string, dunlin::set<std::string, dunlin::grow_only>> ever;
+    item best;
+    policies ways;
+    papers desk;
+    dunlin::text draft;           // which the other build does not know
+    dunlin::joined<marks> marked; // which the other build does not know
+    dunlin::map<std::string, dunlin::joined<marks>> marked_by;
+    dunlin::bounded_counter tickets; // which the other build does not know, and gives from all the same
+    dunlin::ephemeral<std::int64_t> where;
+    dunlin::ephemeral<std::optional<std::string>> typing; // nor this
+    dunlin::map<std::string, dunlin::ephemeral<std::int64_t>> pointers;
+};
+DUNLIN_OBJECT_AS("thing", thing, name, score, on, tags, bag, deep, items, shelves, flags, highs, ever, best, ways, desk,
+                 draft, marked, marked_by, tickets, where, typing, pointers)
+
+using session = stay; // whole objects
+
+struct last_word { // when all is over
+    dunlin::ephemeral<std::int64_t> said;
+};
+DUNLIN_OBJECT(last_word, said)
+} // namespace one
+
+namespace two { // has lost two fields and got three
+struct item {
+    dunlin::latest<std::string> label;
+    dunlin::set<std::string> tags;
+    dunlin::flag bound;
+    dunlin::latest<std::int64_t> weight;
+};
+DUNLIN_OBJECT_AS("item", item, label, tags, bound, weight)
+
+struct thing {
+    dunlin::map<std::string, item> items;
+    dunlin::latest<std::string> name;
+    dunlin::counter score;
+    dunlin::flag on;
+    dunlin::set<std::string> tags;
+    dunlin::map<std::string, dunlin::counter> bag;
+    dunlin::map<std::string, dunlin::map<std::string, dunlin::set<std::string>>> deep;
+    dunlin::map<std::string, dunlin::counter> more;
+    dunlin::set<std::int64_t> numbers;
+    item best;
+    dunlin::ephemeral<std::int64_t> where;
+    policies ways;
+    papers desk;
+};
+DUNLIN_OBJECT_AS("thing", thing, items, name, score, on, tags, bag, deep, more, numbers, best, where, ways, desk)
+
+struct session { // as before it could end
+    dunlin::latest<std::string> label;
+    dunlin::counter uses;
+    dunlin::flag bound;
+};
+DUNLIN_OBJECT_AS("stay", session, label, uses, bound)
+
+struct novelty {
+    dunlin::map<std::string, dunlin::map<std::string, dunlin::counter>> sums;
+    dunlin::latest<std::string> name;
+};
+DUNLIN_OBJECT_AS("novelty", novelty, sums, name)
+} // namespace two
+
+} // namespace clusters
