@@ -1,5 +1,6 @@
 #include "departures.hpp"
 #include "../../net/explain.hpp"
+#include "../call/while_alive.hpp"
 #include "all_objects.hpp"
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -43,27 +44,27 @@ void departures::stop() {
 void departures::start(std::function<void()> then) {
     then_ = std::move(then);
     watch_ = std::make_unique<object_watch>(roster_, nullptr, &removed_type_, object_watch::when::applied);
-    hear();
+    watch_records();
     load(-1);
 }
 
 void departures::load(std::int64_t after) {
     roster_->each_object(&removed_type_, after, 1024,
-                         [this, alive = std::weak_ptr(alive_)](auto ec, auto const& objects, auto last, bool end) {
-                             if (!alive.lock() || stopped_) return;
+                         while_alive(std::weak_ptr(alive_), [this](auto ec, auto const& objects, auto last, bool end) {
+                             if (stopped_) return;
                              for (auto& o : objects) read(*o);
                              if (!ec && !end) return load(last);
                              if (auto then = std::exchange(then_, nullptr)) then();
                              if (!ec) return advance();
                              unread_ = true; // the space waits for the state of a peer: read again later
                              wake(retry);
-                         });
+                         }));
 }
 
-void departures::hear() {
+void departures::watch_records() {
     watch_->next([this, alive = std::weak_ptr(alive_)](auto ec, std::optional<change_record> c) {
         if (!alive.lock() || stopped_ || ec || !c) return;
-        hear();
+        watch_records();
         node_id n;
         if (!read_hex(c->key, n)) return load(-1); // more records have changed than the watch can list
         roster_->open(removed_type_, c->key, [this, alive, space = roster_](auto failed, object* o) {
@@ -178,9 +179,9 @@ void departures::look(std::vector<known_peer> const& roster, std::set<node_id> c
     members_ = members;
     ids_.clear();
     for (auto& p : known_) ids_.insert(p.node);
-    read_all(roster_, silent_type_, [this, alive = std::weak_ptr(alive_)](auto ec, auto const& lines) {
-        if (alive.lock() && !stopped_ && !ec) lines_read(lines);
-    });
+    read_all(roster_, silent_type_, while_alive(std::weak_ptr(alive_), [this](auto ec, auto const& lines) {
+                 if (!stopped_ && !ec) lines_read(lines);
+             }));
     advance();
 }
 
@@ -287,8 +288,8 @@ void departures::remove(node_id const& n, std::function<void(std::string const&)
         if (!written)
             return then("member '" + hex_of(n) + "' cannot be removed now: the disk of this node is behind; try again");
         change(silent_type_, n, erase);
-        for (auto said_by_it : {struct_of<reader_entry>, struct_of<guest_entry>})
-            change(roster_->type_of(said_by_it(), true), n, erase);
+        for (auto entry_struct : {struct_of<reader_entry>, struct_of<guest_entry>})
+            change(roster_->type_of(entry_struct(), true), n, erase);
         change(roster_->type_of(struct_of<roster_entry>(), true), n, erase, [this, then](bool) {
             roster_->seal();
             dot last(roster_->self(), roster_->known()[roster_->self()].number);

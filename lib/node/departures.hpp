@@ -1,6 +1,6 @@
 // Departures: removes nodes from the cluster for good, by command or after a long silence, and completes each removal.
 //
-//   remove()             writes the record and the roster  ──▶ no node links to it, counts it, or adds it again
+//   remove()             writes the record and the roster  ──▶ the node is no longer linked, counted or added again
 //   the roster changes   attendance: which nodes are silent, since when, and which for too long
 //   a record changes     removals: what this node must write next; removed_nodes of each space: which entries it takes
 //
@@ -58,7 +58,7 @@ private:
     std::vector<known_peer> known_;
     std::set<node_id> ids_, members_;
     std::set<node_id> open_;      // removed nodes whose removal is not complete
-    std::set<node_id> under_way_; // some of these: this node is writing its next step
+    std::set<node_id> under_way_; // open removals whose next step this node is writing
     std::set<node_id> leaving_;   // this node is removing them, but their record is not written yet
     std::unique_ptr<object_watch> watch_;
     std::unique_ptr<timer> timer_;
@@ -70,7 +70,7 @@ private:
     std::chrono::milliseconds now() const;
     void look_at_clock();
     void load(std::int64_t after);
-    void hear();
+    void watch_records();
     void read(object const& o);
     void apply(node_id const& n);
     void apply(node_id const& n, std::shared_ptr<space_body> const& s);

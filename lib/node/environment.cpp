@@ -85,14 +85,14 @@ std::string_view meant_variable(std::string_view name) {
 
 std::vector<std::string> environment_warnings() {
     static std::mutex one_at_a_time;
-    static std::set<std::string, std::less<>> told;
+    static std::set<std::string, std::less<>> warned;
     std::vector<std::string> out;
     if (!was_read) return out;
     std::lock_guard lock(one_at_a_time);
     for (auto v = ::environ; v && *v; ++v) {
         std::string_view name(*v);
         name = name.substr(0, name.find('='));
-        if (auto meant = meant_variable(name); !meant.empty() && told.emplace(name).second)
+        if (auto meant = meant_variable(name); !meant.empty() && warned.emplace(name).second)
             out.push_back("the variable " + printable(name) + " is not known and was ignored; did you mean " +
                           std::string(meant) + "?");
     }

@@ -18,7 +18,7 @@ std::vector<std::string> environment_warnings();
 
 /// For error messages: where the option got this value. DUNLIN_LISTEN if that variable has it, else options.listen.
 std::string setting_name(std::string const& option, std::string const& value);
-/// The same with the value: DUNLIN_LISTEN 'foo'.
+/// For error messages: the name of the setting, and its value: DUNLIN_LISTEN 'foo'.
 std::string setting_text(std::string const& option, std::string const& value);
 
 } // namespace dunlin

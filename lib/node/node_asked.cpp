@@ -1,6 +1,7 @@
 // Node asked: answers the questions of tools as JSON: the status, the schema, an object. Those that change or watch an
 // object are in tool_objects.hpp.
 #include "../../crdt/json/json_text.hpp"
+#include "../call/while_alive.hpp"
 #include "../space/listing.hpp"
 #include "node_body.hpp"
 #include "node_links.hpp"
@@ -78,9 +79,8 @@ void node_body::get(std::string const& type, std::string const& key,
                     std::function<void(bool failed, std::string text)> done) {
     auto main = spaces_.at("main");
     auto reply = [to = executor_, weak = weak_from_this(), done](bool failed, std::string text) {
-        boost::asio::post(to, [weak, done, failed, text = std::move(text)]() mutable {
-            if (auto self = weak.lock()) done(failed, std::move(text));
-        });
+        boost::asio::post(
+            to, while_alive(weak, [done, failed, text = std::move(text)]() mutable { done(failed, std::move(text)); }));
     };
     boost::asio::post(main->executor(), [main, type, key, reply] {
         auto t = main->find_type(type);
@@ -144,12 +144,11 @@ void node_links::on_tool(tool_question const& q) {
     if (one_word) words.push_back(q.text);
     while (!one_word && in.ok() && !in.finished()) words.emplace_back(in.bytes());
     if (!in.ok()) words.clear();
-    answer(words, [this, alive = std::weak_ptr(alive_), from = q.from, id = q.id](tool_reply r) {
-        if (!alive.lock()) return;
-        boost::json::object error;
-        if (r.failed) error["error"] = r.text;
-        mesh_.answer(from, id, r.failed ? json_text(std::move(error)) : std::move(r.text));
-    });
+    answer(words, while_alive(std::weak_ptr(alive_), [this, from = q.from, id = q.id](tool_reply r) {
+               boost::json::object error;
+               if (r.failed) error["error"] = r.text;
+               mesh_.answer(from, id, r.failed ? json_text(std::move(error)) : std::move(r.text));
+           }));
 }
 
 void node_links::on_page(tool_question const& q) {
@@ -161,16 +160,15 @@ void node_links::on_page(tool_question const& q) {
     std::vector<std::string> words;
     for (std::size_t k = 0; list && k < list->size(); ++k)
         if (auto word = list->at(k).if_string()) words.emplace_back(*word);
-    if (at && *at > 0) return say_page(q.from, q.id, std::size_t(*at));
-    answer(words, [this, alive = std::weak_ptr(alive_), from = q.from, id = q.id](tool_reply r) {
-        if (!alive.lock()) return;
-        pages_.insert_or_assign(from, std::move(r));
-        say_page(from, id, 0);
-    });
+    if (at && *at > 0) return send_page(q.from, q.id, std::size_t(*at));
+    answer(words, while_alive(std::weak_ptr(alive_), [this, from = q.from, id = q.id](tool_reply r) {
+               pages_.insert_or_assign(from, std::move(r));
+               send_page(from, id, 0);
+           }));
 }
 
 /// If no page is fetched for a minute, the answers are deleted, and a tool has to ask again.
-void node_links::say_page(link_number to, std::uint64_t id, std::size_t from) {
+void node_links::send_page(link_number to, std::uint64_t id, std::size_t from) {
     auto it = pages_.find(to);
     if (it == pages_.end())
         return mesh_.answer(to, id, write_page({true, "the answer was not fetched in time; ask again"}, 0));

@@ -1,5 +1,6 @@
 #include "../../net/explain.hpp"
 #include "../../net/system/address.hpp"
+#include "../call/while_alive.hpp"
 #include "environment.hpp"
 #include "node_links.hpp"
 #include <boost/asio/post.hpp>
@@ -46,7 +47,7 @@ void node_body::drop() {
     thread_check::scope inside(*threads_);
     stopped_ = true;
     reopen_timer_.reset();
-    telling_.reset();
+    stop_timer_.reset();
     drop_links();
     for (auto& [name, s] : spaces_)
         if (s->executor() == executor_)
@@ -89,7 +90,8 @@ std::shared_ptr<space_body> node_body::make_space(std::string const& name, any_i
     return s;
 }
 
-/// Sets the functions by which a space calls its node. It may do so on another executor, and when the node is gone.
+/// Sets the functions by which a space calls its node. The space may call them on another executor, and after the node
+/// is gone.
 void node_body::route_to_node(space_setup& setup) {
     auto& name = setup.name;
     auto& executor = setup.executor;

@@ -88,8 +88,8 @@ private:
     writer_id writer_;
     std::string data_path_;        // absolute, because the program may change its working directory
     std::shared_ptr<store> store_; // shared with each space on another executor, until that space has stopped
-    std::unique_ptr<timer> reopen_timer_, telling_;
-    std::chrono::nanoseconds told_until_{};     // stop() waits until then for peers to receive the last changes
+    std::unique_ptr<timer> reopen_timer_, stop_timer_;
+    std::chrono::nanoseconds send_until_{};     // stop() waits until then for peers to receive the last changes
     bool saving_ = false, saved_again_ = false; // stop() is saving; it has tried a second time
     std::chrono::seconds reopen_delay_{1};
     bool reopening_ = false;
@@ -148,8 +148,8 @@ private:
     void end_changes();
     void save();
     void saved(boost::system::error_code ec);
-    void tell_peers();
-    void ask_whether_told();
+    void wait_for_peers();
+    void check_all_sent();
     void send_goodbye();
     void close_file();
     void end();

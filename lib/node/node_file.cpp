@@ -4,6 +4,7 @@
 //   node's executor                    └─ opened: spaces are made, and each is posted its part
 //   space's executor                                └─ heads, rows, series above the checkpoint row; own; start
 #include "../../net/explain.hpp"
+#include "../call/while_alive.hpp"
 #include "../entries/log_row.hpp"
 #include "node_body.hpp"
 #include <boost/asio/post.hpp>
@@ -196,7 +197,7 @@ void node_body::give_up_start(boost::system::error_code ec) {
             alarm({text, severity::error});
             cannot_start_ = reworded(store_errc::damaged_file, text, explained_by_others);
         }
-        // So that a new node can open the file.
+        // Stop the store, so that a new node can open the file.
         store_->stop(while_alive(weak_from_this(), [this] { finish_start(cannot_start_); }));
     };
     store_->open(file_options(), nullptr, while_alive(weak_from_this(), opened_again));

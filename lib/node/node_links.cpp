@@ -2,6 +2,7 @@
 #include "../../crdt/json/json_text.hpp"
 #include "../../net/explain.hpp"
 #include "../../net/system/address.hpp"
+#include "../call/while_alive.hpp"
 #include "environment.hpp"
 #include <algorithm>
 #include <boost/asio/co_spawn.hpp>
@@ -63,7 +64,7 @@ node_links::node_links(node_body& node)
         if (!leaving_) node_.alarm(link_event(p, up));
         departures_->linked(p.node, up);
         tell_cluster();
-        // Of several nodes, the one with the fewest links adds the new one: mostly the only node that it has reached.
+        // The peer with the fewest links adds a new node to the roster. Usually the new node has reached only one peer.
         if (up) refresh_soon(std::min(registration_pause * int(linked_.size()), sponsor_pause_max));
     });
     mesh_.refuse([this](node_id const& n) { return departures_->is_removed(n); });
@@ -82,13 +83,12 @@ void node_links::start() {
     departures_->on_silence = [this] { tell_cluster(); };
     mesh_.start();
     open_space(roster_space_);
-    departures_->start([this] { // earlier, a space could accept entries of a removed node
+    departures_->start([this] { // not earlier: a space could accept entries of a removed node
         open_ = true;
         for (auto& [name, s] : node_.spaces()) open_space(s);
     });
-    roster_space_->on_entry = [this, alive = std::weak_ptr(alive_)](bool) {
-        if (alive.lock()) refresh_soon(all_registered() ? roster_pause : registration_pause);
-    };
+    roster_space_->on_entry = while_alive(
+        std::weak_ptr(alive_), [this](bool) { refresh_soon(all_registered() ? roster_pause : registration_pause); });
     refresh_soon(std::chrono::milliseconds(0));
 }
 

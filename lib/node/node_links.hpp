@@ -58,7 +58,7 @@ public:
     void fall_silent();
     void keep(std::shared_ptr<void const> what) { mesh_.keep(std::move(what)); }
     std::string address() const { return mesh_.local_address(); }
-    std::string told_address() const {
+    std::string announced_address() const {
         auto& a = node_.settings().announce();
         return a.empty() ? address() : a;
     }
@@ -88,7 +88,7 @@ private:
     std::unique_ptr<dunlin::departures> departures_;
     std::unique_ptr<timer> refresh_;
     std::chrono::nanoseconds started_{}, refresh_at_ = std::chrono::nanoseconds::max();
-    bool leaving_ = false, told_unreadable_ = false;
+    bool leaving_ = false, reported_unreadable_ = false;
     bool whole_ = false; // the roster was read and is up to date
     bool awaits_sync_ = false;
     bool open_ = false;  // the removed nodes are known, so the spaces may use the links
@@ -113,14 +113,14 @@ private:
     bool founds_the_roster() const;
     void write(known_peer const& who, bool member);
     void write_reader(known_peer const& who, std::function<void()> then);
-    void say_guest();
+    void write_guest_entry();
     void erase_own(std::vector<object_type*> types, std::function<void()> then);
     // node_asked.cpp
     std::map<link_number, tool_reply> pages_; // answers that tools fetch page by page
     std::unique_ptr<timer> forget_pages_;
     void on_tool(tool_question const& q);
     void on_page(tool_question const& q);
-    void say_page(link_number to, std::uint64_t id, std::size_t from);
+    void send_page(link_number to, std::uint64_t id, std::size_t from);
     void answer(std::vector<std::string> const& words, std::function<void(tool_reply)> reply);
     tool_objects objects_{space(node_.spaces().at("main"), node_.weak_from_this()), node_.seams().clock};
 };

@@ -1,17 +1,17 @@
 // What a node does with its links, and what it knows of other members if it has none.
 #include "../../net/explain.hpp"
+#include "../call/while_alive.hpp"
 #include "environment.hpp"
 #include "node_links.hpp"
 #include <boost/asio/post.hpp>
 
 namespace dunlin {
 
-/// For a node without links. The roster in its file may name other members, which have to witness when it moves rights.
+/// For a node without links. The roster in its file may name other members, which must witness its moves of rights.
 void node_body::count_members() {
     auto roster = spaces_.at("dunlin");
-    auto counted = [this, weak = weak_from_this()](auto ec, auto const& objects) {
-        auto self = weak.lock();
-        if (!self || ec || stopped_) return;
+    auto counted = while_alive(weak_from_this(), [this](auto ec, auto const& objects) {
+        if (ec || stopped_) return;
         cluster_view view;
         view.is_known = true;
         for (auto& o : objects) {
@@ -27,7 +27,7 @@ void node_body::count_members() {
                 s->members_are(view.absent.size(), view.others.size());
                 s->closer().cluster_is(view);
             });
-    };
+    });
     read_all(roster, roster->type_of(struct_of<roster_entry>(), true), counted);
 }
 

@@ -2,6 +2,7 @@
 //
 //   link, new entry ──▶ refresh: read_roster ──▶ tell_cluster, register_nodes; sponsor ──▶ write
 #include "../../net/system/address.hpp"
+#include "../call/while_alive.hpp"
 #include "node_links.hpp"
 #include <algorithm>
 #include <boost/asio/post.hpp>
@@ -21,14 +22,13 @@ void node_links::refresh_soon(std::chrono::milliseconds delay) {
     });
 }
 
-/// Looks again after `at_most`, because other things can also make the roster whole.
+/// Reads the roster again when its space is synced, or after `at_most`: it can also become complete in other ways.
 void node_links::refresh_when_synced(std::chrono::milliseconds at_most) {
     if (std::exchange(awaits_sync_, true)) return;
-    roster_space_->waits().for_sync(at_most, [this, alive = std::weak_ptr(alive_)](auto) {
-        if (!alive.lock()) return;
-        awaits_sync_ = false;
-        refresh_soon(std::chrono::milliseconds(0));
-    });
+    roster_space_->waits().for_sync(at_most, while_alive(std::weak_ptr(alive_), [this](auto) {
+                                        awaits_sync_ = false;
+                                        refresh_soon(std::chrono::milliseconds(0));
+                                    }));
 }
 
 void node_links::refresh(std::function<void()> then) {
@@ -56,12 +56,10 @@ void node_links::refresh(std::function<void()> then) {
 
 /// Reads all entries of one type. Calls nothing if this object is destroyed first.
 void node_links::each_entry(object_type* type, objects_read read) {
-    read_all(roster_space_, *type, [alive = std::weak_ptr(alive_), read = std::move(read)](auto ec, auto const& all) {
-        if (alive.lock()) read(ec, all);
-    });
+    read_all(roster_space_, *type, while_alive(std::weak_ptr(alive_), std::move(read)));
 }
 
-void node_links::say_guest() {
+void node_links::write_guest_entry() {
     roster_space_->open(*guest_type_, hex_of(node_.id()),
                         [space = roster_space_](boost::system::error_code ec, object* o) {
                             if (ec) return;
@@ -79,8 +77,8 @@ void node_links::remove(std::string const& member, std::function<void(std::strin
 /// only from the roster, so one of them has to dial. If none has done so after `roster_wait`, the space goes on with
 /// the entries that it has.
 void node_links::roster_unreadable(boost::system::error_code ec) {
-    bool told = ec.category() == store_category(); // the file has an alarm of its own
-    if (!told && !std::exchange(told_unreadable_, true))
+    bool is_file_error = ec.category() == store_category(); // the file has an alarm of its own
+    if (!is_file_error && !std::exchange(reported_unreadable_, true))
         node_.alarm({alarm_kind::membership, "the roster cannot be read: " + ec.message()});
     if (node_.alone() && linked_.empty() && node_.seams().clock.steady_now() - started_ >= roster_wait)
         boost::asio::post(roster_space_->executor(), [s = roster_space_] { s->nobody_else(); });
@@ -137,12 +135,12 @@ void node_links::register_nodes() {
     std::set<node_id> all;
     for (auto& p : roster_) all.insert(p.node);
     if (all == registered_) return;
-    node_.when_written([this, alive = std::weak_ptr(alive_), all](boost::system::error_code ec) {
-        if (!alive.lock() || leaving_) return;
+    node_.when_written(while_alive(std::weak_ptr(alive_), [this, all](boost::system::error_code ec) {
+        if (leaving_) return;
         if (ec) return refresh_soon(std::chrono::seconds(1));
         registered_ = all;
         mesh_.register_nodes(all);
-    });
+    }));
 }
 
 /// True if this node has to write the first entry of the roster. If all nodes join others, the one with the least id
@@ -162,19 +160,19 @@ void node_links::sponsor() {
     self.node = node_.id();
     self.name = node_.settings().name();
     self.kinds = kinds_known;
-    if (!address().empty()) self.addresses.push_back(told_address());
+    if (!address().empty()) self.addresses.push_back(announced_address());
     auto mine = in_roster(self.node);
     bool known = mine != roster_.end();
     // A node that listens on all interfaces (0.0.0.0) does not know its address. Its peers see it, and write it to the
     // roster. After a start the node writes 0.0.0.0 once, so that the peers write the address again.
     bool peers_say = !self.addresses.empty() && is_everywhere(self.addresses.front()) && known;
     if (peers_say && std::exchange(has_moved_, false) == false) self.addresses = mine->addresses;
-    // A new node is added by a linked one. It writes its entry itself only if it founds the roster, or to change it.
+    // A linked peer adds a new node. A node writes its own entry only to found the roster, or to change the entry.
     if (!known ? founds_the_roster()
                : mine->addresses != self.addresses || mine->name != self.name || mine->kinds != self.kinds ||
                      members_.contains(self.node) != node_.has_file())
         write(self, node_.has_file());
-    if (known && !node_.has_file() && !guests_.contains(self.node)) say_guest();
+    if (known && !node_.has_file() && !guests_.contains(self.node)) write_guest_entry();
     if (!known && !founds_the_roster()) return refresh_soon(std::chrono::milliseconds(1000));
     for (auto& [n, p] : linked_)
         if (auto it = in_roster(n); it == roster_.end() || p.kinds < it->kinds ||
@@ -190,7 +188,8 @@ static void fill_in(object& o, known_peer const& who, bool member) {
     if (member && !e.member) e.member = true;
 }
 
-/// Before the node itself is written: else it would look like a node of the first release for a moment.
+/// Runs before the roster entry of the node is written. Otherwise that node would look like a node of the first release
+/// for a moment.
 void node_links::write_reader(known_peer const& who, std::function<void()> then) {
     auto known = readers_.find(who.node);
     if ((known == readers_.end() ? 0 : known->second) == who.kinds) return then();
@@ -207,9 +206,9 @@ void node_links::write_reader(known_peer const& who, std::function<void()> then)
 void node_links::write(known_peer const& who, bool member) {
     if (roster_space_->overloaded()) { // a change would throw: it waits, unless too many wait already
         if (roster_space_->waits().size() < 256)
-            roster_space_->waits().for_room([this, alive = std::weak_ptr(alive_), who, member](auto ec) {
-                if (!ec && alive.lock()) write(who, member);
-            });
+            roster_space_->waits().for_room(while_alive(std::weak_ptr(alive_), [this, who, member](auto ec) {
+                if (!ec) write(who, member);
+            }));
         return;
     }
     write_reader(who, [this, alive = std::weak_ptr(alive_), who, member] {
@@ -232,7 +231,7 @@ void node_links::leave(std::function<void()> done) {
     erase_own({roster_type_, reader_type_, guest_type_}, std::move(done));
 }
 
-/// Erases what this node's entries of these types say, the last type first.
+/// Erases this node's own entries of these types, the last type first.
 void node_links::erase_own(std::vector<object_type*> types, std::function<void()> then) {
     if (types.empty()) return then();
     auto& last = *types.back();

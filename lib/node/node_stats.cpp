@@ -60,7 +60,7 @@ node_stats node_body::stats() {
     std::vector<space_figures> all;
     for (auto& [name, s] : spaces_) {
         auto f = s->executor() == executor_ ? s->figures() : figures_.elsewhere[name];
-        f.shown.name = name; // one on another executor may not have sent any yet
+        f.shown.name = name; // a space on another executor may not have sent figures yet
         for (auto& [node, lag] : f.lags) were_linked.insert(node);
         if (name != "dunlin") all.push_back(std::move(f));
     }

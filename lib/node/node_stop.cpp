@@ -3,12 +3,13 @@
 //   leave_silent_spaces  gives up spaces whose executor does not answer for ten seconds
 //   end_changes          each space, on its executor, queues all its changes for the file; later changes throw
 //   save                 waits until everything is on the disk; if the disk is full, only for three more seconds
-//   tell_peers           waits until the linked peers have the changes too, but at most two seconds
-//   send_goodbye          closes each link when the other end has read everything, or after three seconds
+//   wait_for_peers       waits until the linked peers have the changes too, but at most two seconds
+//   send_goodbye         closes each link when the other end has read everything, or after three seconds
 //   close_file           checkpoints and closes the file
 //   end                  stops the spaces, and answers stop()
 //
 // So all accepted changes are saved, whatever the network does.
+#include "../call/while_alive.hpp"
 #include "node_body.hpp"
 #include <boost/asio/post.hpp>
 #include <set>
@@ -16,11 +17,11 @@
 namespace dunlin {
 
 namespace {
-constexpr std::chrono::seconds silence_time{10}, full_disk_time{3}, telling_time{2};
-constexpr std::chrono::milliseconds telling_pause{5};
+constexpr std::chrono::seconds silence_time{10}, full_disk_time{3}, sending_time{2};
+constexpr std::chrono::milliseconds sending_pause{5};
 
-/// Returns a function that counts its calls, and calls `then` at the last one: after `others` calls and one by its
-/// maker.
+/// Returns a function that calls `then` when it has been called `others` + 1 times. The caller of after_all() makes the
+/// extra call.
 std::function<void()> after_all(std::size_t others, std::function<void()> then) {
     return [left = std::make_shared<std::size_t>(others + 1), then = std::move(then)] {
         if (--*left == 0) then();
@@ -42,9 +43,7 @@ void node_body::stop(done_handler handler) {
     if (stopping) return;
     stopped_ = true;
     leave_silent_spaces([this, end_them = later(&node_body::end_changes), weak = weak_from_this()] {
-        leave_roster([this, end_them, weak] {
-            if (auto self = weak.lock()) mend_file(end_them);
-        });
+        leave_roster(while_alive(weak, [this, end_them] { mend_file(end_them); }));
     });
 }
 
@@ -57,7 +56,7 @@ void node_body::leave_silent_spaces(next then) {
     auto go_on = [this, weak = weak_from_this(), silent, then = std::move(then)] {
         auto self = weak.lock();
         if (!self) return;
-        telling_->cancel();
+        stop_timer_->cancel();
         for (auto& name : std::exchange(*silent, {})) {
             alarm({"the node stops without space " + name +
                        ", whose executor does not run: what was changed last in it may be "
@@ -67,8 +66,8 @@ void node_body::leave_silent_spaces(next then) {
         }
         then();
     };
-    telling_ = seams_->clock.make_timer(executor_);
-    telling_->expires_after(silence_time, go_on);
+    stop_timer_ = seams_->clock.make_timer(executor_);
+    stop_timer_->expires_after(silence_time, go_on);
     for (auto& name : std::set<std::string>(*silent))
         boost::asio::post(spaces_.at(name)->executor(), [to = executor_, silent, name, go_on] {
             boost::asio::post(to, [silent, name, go_on] {
@@ -111,10 +110,10 @@ void node_body::end_changes() {
 /// and tries again.
 void node_body::save() {
     bool full = store_ && store_->state() == store_state::disk_full;
-    if (!full && (!store_ || store_->state() != store_state::open)) return tell_peers();
+    if (!full && (!store_ || store_->state() != store_state::open)) return wait_for_peers();
     saving_ = true;
-    if (!telling_) telling_ = seams_->clock.make_timer(executor_);
-    if (full) telling_->expires_after(full_disk_time, [this] { saved(store_errc::disk_full); });
+    if (!stop_timer_) stop_timer_ = seams_->clock.make_timer(executor_);
+    if (full) stop_timer_->expires_after(full_disk_time, [this] { saved(store_errc::disk_full); });
     store_->write(checkpoint_write{0},
                   while_alive(weak_from_this(), [this](write_result const& r) { saved(r.error); }));
 }
@@ -125,36 +124,34 @@ void node_body::saved(boost::system::error_code ec) {
     if (ec && (ec == store_errc::disk_full || saved_again_))
         alarm({"the node stops, and what was changed last could not be saved: " + about_data(ec).message(),
                severity::error});
-    if (!ec || ec == store_errc::disk_full || std::exchange(saved_again_, true)) return tell_peers();
-    mend_file([this, weak = weak_from_this()] {
-        auto self = weak.lock();
-        if (!self) return;
+    if (!ec || ec == store_errc::disk_full || std::exchange(saved_again_, true)) return wait_for_peers();
+    mend_file(while_alive(weak_from_this(), [this] {
         auto written = after_all(spaces_.size(), later(&node_body::save));
         for (auto& [name, s] : spaces_)
             boost::asio::post(s->executor(), [s = s, written, to = executor_] {
                 s->after_reopening([written, to] { boost::asio::post(to, written); });
             });
         written();
-    });
+    }));
 }
 
-void node_body::tell_peers() {
+void node_body::wait_for_peers() {
     if (!links_) return send_goodbye();
-    told_until_ = seams_->clock.steady_now() + telling_time;
-    if (!telling_) telling_ = seams_->clock.make_timer(executor_);
-    ask_whether_told();
+    send_until_ = seams_->clock.steady_now() + sending_time;
+    if (!stop_timer_) stop_timer_ = seams_->clock.make_timer(executor_);
+    check_all_sent();
 }
 
-void node_body::ask_whether_told() {
+void node_body::check_all_sent() {
     auto all = std::make_shared<bool>(true);
     auto answered = after_all(spaces_.size(), while_alive(weak_from_this(), [this, all] {
-                                  if (*all || seams_->clock.steady_now() >= told_until_) return send_goodbye();
-                                  telling_->expires_after(telling_pause, [this] { ask_whether_told(); });
+                                  if (*all || seams_->clock.steady_now() >= send_until_) return send_goodbye();
+                                  stop_timer_->expires_after(sending_pause, [this] { check_all_sent(); });
                               }));
     for (auto& [name, s] : spaces_)
         boost::asio::post(s->executor(), [s = s, all, answered, to = executor_] {
-            boost::asio::post(to, [all, answered, told = s->has_sent_all()] {
-                *all = *all && told;
+            boost::asio::post(to, [all, answered, has_sent = s->has_sent_all()] {
+                *all = *all && has_sent;
                 answered();
             });
         });
@@ -173,13 +170,11 @@ void node_body::close_file() {
 
 /// Also waits for spaces on other executors: when stop() is answered, nothing of the node runs any more.
 void node_body::end() {
-    auto stopped = after_all(spaces_.size(), [this, weak = weak_from_this()] {
-        auto self = weak.lock();
-        if (!self) return;
-        alarm({alarm_kind::event, "the node has stopped", severity::note});
-        answer_all(stopping_, {});
-        drop();
-    });
+    auto stopped = after_all(spaces_.size(), while_alive(weak_from_this(), [this] {
+                                 alarm({alarm_kind::event, "the node has stopped", severity::note});
+                                 answer_all(stopping_, {});
+                                 drop();
+                             }));
     for (auto& [name, s] : spaces_) {
         if (s->executor() == executor_) {
             stopped();

@@ -1,6 +1,7 @@
 #include "tool_objects.hpp"
 #include "../../net/explain.hpp"
 #include "../../net/system/crypto.hpp"
+#include "../call/while_alive.hpp"
 #include <boost/asio/bind_executor.hpp>
 
 namespace dunlin {
@@ -19,12 +20,9 @@ std::string json_of(any_ref const& o) { return o.exists() ? o.json() : "null"; }
 
 std::string tool_objects::mark_of(std::string_view json) { return std::to_string(hash64(json)); }
 
-/// A handler that runs on the executor of the space, and not after this object is gone.
+/// Wraps `f` in a handler that runs on the executor of the space, and does nothing if this object is gone.
 template <class F> auto tool_objects::on_space(F f) {
-    return boost::asio::bind_executor(all_.space().executor(),
-                                      [alive = std::weak_ptr(alive_), f = std::move(f)](auto&&... a) mutable {
-                                          if (alive.lock()) f(std::forward<decltype(a)>(a)...);
-                                      });
+    return boost::asio::bind_executor(all_.space().executor(), while_alive(std::weak_ptr(alive_), std::move(f)));
 }
 
 void tool_objects::set(std::string const& type, std::string const& key, std::string const& operations, reply done) {

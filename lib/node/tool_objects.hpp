@@ -4,7 +4,7 @@
 //   ["watch", type, key, seen]         answers with the object as soon as the hash of its JSON is not `seen`. If it is
 //                                      still the same after 20 s: with an empty text, and the tool asks again
 //
-// So a node remembers nothing of a tool that has gone for longer than that. Operations are those of
+// So a node forgets a tool at most 20 s after the tool has gone. Operations are those of
 // crdt/type/operation.hpp.
 // Bounds   24 tools that wait for a change.   Threads  the executor of the space.
 #pragma once
