@@ -182,6 +182,7 @@ private:
     void drop_seen(sequence::range const& erased, removal const& seen, std::vector<record*>& changed);
     void join_change(id_reader& ids, record& r, unsigned how, removal const& seen);
     void decode_content(record& r, bool has_child, state_reader& l);
+    void join_missing_records(elements const& other, join_context const& j);
     void join_record(record& r, elements const& other, record const& theirs, join_context const& j);
     std::vector<record const*> sorted(state_writer const& s) const;
 };

@@ -130,7 +130,6 @@ void list_body::elements::decode(state_reader& l) {
     show_early();
 }
 
-/// A record that only this side has stays as it is: the other side cannot have changed it.
 void list_body::elements::join(elements const& other, join_context const& j) {
     order.join(other.order, j.mine, j.table);
     for (auto& [unit, theirs] : other.records_) {
@@ -138,10 +137,25 @@ void list_body::elements::join(elements const& other, join_context const& j) {
         auto mine = theirs->is_blank() ? std::nullopt : order.find(first, n);
         if (mine && !moved_.contains(key(*mine))) join_record(record_of(*mine), other, *theirs, j);
     }
+    if (child) join_missing_records(other, j);
     std::vector<record*> all;
     for (auto& [unit, r] : records_) all.push_back(r.get());
     for (auto r : all) show_or_hide(*r);
     show_early();
+}
+
+/// A state has no record for an element that was emptied and then erased. So where the other side has none, all changes
+/// that it has seen are gone.
+void list_body::elements::join_missing_records(elements const& other, join_context const& j) {
+    for (auto& [unit, r] : records_) {
+        auto [first, n] = order.name(r->element);
+        auto element = other.order.find(first, n);
+        auto theirs = element ? other.records_.find(key(*element)) : other.records_.end();
+        if (r->is_blank() || (theirs != other.records_.end() && !theirs->second->is_blank())) continue;
+        r->lives.join(nullptr, j.mine, j.theirs);
+        if (order.is_there(r->place)) show_or_hide(*r); // before the record becomes blank
+        if (r->child) child->join(r->child_value(), nullptr, j);
+    }
 }
 
 void list_body::elements::join_record(record& r, elements const& other, record const& theirs, join_context const& j) {

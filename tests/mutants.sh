@@ -45,6 +45,7 @@ merge     maximum_says_what_is_not_beyond        crdt_tests  maximum.*
 merge     disable_says_nothing_where_it_is_off   crdt_tests  disable_wins_flag.*
 merge     bounded_counter_joins_part_by_part     crdt_tests  bounded_counter.*
 merge     bounded_counter_spends_what_others_hold sim_tests  rights.*
+list      list_join_keeps_an_emptied_element     crdt_tests  emptied_element.stays*
 text      sequence_breaks_ties_by_index          crdt_tests  sequence.*
 text      sequence_goes_behind_all_others         crdt_tests  sequence.*
 text      sequence_mixes_what_two_have_typed     crdt_tests  sequence.*
