@@ -280,7 +280,7 @@ private:
     void run_has_ended(bool has_spoken);
 
     // tombstones of counters (space_tombstones.cpp)
-    tombstone_collector tombstones_{*this, setup_, heads_};
+    tombstone_collector tombstones_{*this, setup_, heads_, store_ ? durable_ : heads_.applied()};
     bool may_free_tombstones() const override;
     std::uint64_t log_position() const override { return log_.next_position(); }
     bool is_checkpointed(std::uint64_t position, std::uint64_t& row) override;

@@ -5,7 +5,9 @@ namespace dunlin {
 
 bool space_body::may_free_tombstones() const {
     auto& cluster = closer_.cluster();
-    bool may_be_needed = !cluster.is_known || !cluster.older.empty() || !cluster.absent.empty();
+    auto is_away = [this](node_id const& n) { return n != setup_.node && !contact_.is_linked(n); };
+    bool may_be_needed = !cluster.is_known || !cluster.older.empty() || !cluster.absent.empty() ||
+                         std::any_of(cluster.others.begin(), cluster.others.end(), is_away);
     if (may_be_needed && !heads_.closed().closing()) return false;
     return !is_busy() && !overloaded() && (!store_ || (loaded_ && may_checkpoint() && !store_->half_full()));
 }

@@ -16,13 +16,14 @@ bool has_garbage(object& o, tombstone_walk walk) {
 } // namespace
 
 /// A node may never run for a whole day, so the first daily collection comes after an hour.
-tombstone_collector::tombstone_collector(tombstone_host& host, space_setup const& setup, heads const& known)
-    : host_(host), setup_(setup), known_(known), poll_(known), timer_(setup.clock->make_timer(setup.executor)),
+tombstone_collector::tombstone_collector(tombstone_host& host, space_setup const& setup, heads const& known,
+                                         version_vector const& saved)
+    : host_(host), setup_(setup), known_(known), poll_(known, saved), timer_(setup.clock->make_timer(setup.executor)),
       due_(now() + setup.closing.every / 24), not_before_(now() + collection_pause) {}
 
-void tombstone_collector::receive(peer_number from, word::progress const& said) {
-    if (stage_ == stage::waiting) poll_.hear(from, said);
-    if (!said.reply) return;
+void tombstone_collector::receive(peer_number from, word::progress const& message) {
+    if (stage_ == stage::waiting) poll_.receive(from, message);
+    if (!message.reply) return;
     if (auto mine = poll_.own_progress(false)) setup_.send(from, std::move(*mine));
 }
 
@@ -42,7 +43,7 @@ void tombstone_collector::read_page() {
     stage_ = stage::marking;
     auto read = [this](auto ec, auto const& objects, std::int64_t last, bool is_end) {
         if (stage_ == stage::stopped) return;
-        if (ec) return give_up();
+        if (ec && objects.empty()) return give_up(); // else only some rows are damaged
         after_ = is_end ? std::nullopt : std::optional(last);
         loads_ = 1;
         for (auto& o : objects) mark(*o);
@@ -126,7 +127,7 @@ void tombstone_collector::rest(instant at_most) {
     stage_ = stage::idle;
     marked_ = std::vector<type_and_key>();
     loaded_bytes_ = 0;
-    due_ = now() + at_most;
+    due_ = now() + std::max<instant>(at_most, std::chrono::seconds(1));
     not_before_ = now() + collection_pause;
 }
 

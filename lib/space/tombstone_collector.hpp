@@ -8,8 +8,8 @@
 // objects, so its cost is spread over the erases. One more runs each day, for objects that were erased while they were
 // not in memory, and for tombstones of runs that have been closed since.
 //
-// Until the first closing a node may go back to the first release, which relies on tombstones. So until then, the
-// collector also waits until all members have the resets, and until no start would replay them.
+// Until the space first closes a run, a node can be downgraded to the first release, which needs tombstones. So until
+// then, the collector also waits until all nodes have saved the resets, and until no start would replay them.
 // Size     the names of at most 65,536 objects. They are not pinned: one that is evicted waits for the next collection.
 // Threads  the executor of the space.
 #pragma once
@@ -47,9 +47,10 @@ protected:
 
 class tombstone_collector {
 public:
-    tombstone_collector(tombstone_host& host, space_setup const& setup, heads const& known);
+    tombstone_collector(tombstone_host& host, space_setup const& setup, heads const& known,
+                        version_vector const& saved);
     progress_poll& poll() { return poll_; }
-    void receive(peer_number from, word::progress const& said);
+    void receive(peer_number from, word::progress const& message);
 
     /// An entry has made so many tombstones.
     void note(std::size_t tombstones) {

@@ -4,11 +4,11 @@
 namespace dunlin {
 
 std::optional<word::progress> progress_poll::own_progress(bool reply) const {
-    word::progress mine{reply, own_, known_.closed().closing(), {}};
+    word::progress mine{reply, own_, known_.of(own_).number, known_.closed().closing(), {}};
     for (std::uint32_t s = 0; s < known_.size(); ++s)
-        if (known_[s].number) mine.applied.push_back({known_.table().id(s), known_[s].number});
-    if (mine.applied.size() > wire_bounds::vector_max) return std::nullopt;
-    std::sort(mine.applied.begin(), mine.applied.end());
+        if (known_[s].number && saved_[s]) mine.saved.push_back({known_.table().id(s), saved_[s]});
+    if (mine.saved.size() > wire_bounds::vector_max) return std::nullopt;
+    std::sort(mine.saved.begin(), mine.saved.end());
     return mine;
 }
 
@@ -17,13 +17,13 @@ void progress_poll::begin() {
     for (auto& [number, p] : peers_) p.last.reset();
 }
 
-void progress_poll::hear(peer_number from, word::progress const& answer) {
+void progress_poll::receive(peer_number from, word::progress const& answer) {
     auto it = peers_.find(from);
     if (it == peers_.end() || it->second.last || it->second.node != answer.writer.node) return;
     if (answer.closing != known_.closed().closing()) return;
     for (std::uint32_t s = 0; s < wanted_.size(); ++s)
-        if (!known_.is_closed(s) && number_in(answer.applied, known_.table().id(s)) < wanted_[s]) return;
-    it->second.last = writer_number{answer.writer, number_in(answer.applied, answer.writer)};
+        if (!known_.is_closed(s) && number_in(answer.saved, known_.table().id(s)) < wanted_[s]) return;
+    it->second.last = writer_number{answer.writer, answer.last};
 }
 
 std::vector<peer_number> progress_poll::missing() const {

@@ -1,6 +1,6 @@
 // Progress poll: finds the writers that have seen all that this node had at some moment.
 //
-//   begin() ─▶ own_progress(true) to each peer ─▶ its answer ─▶ hear()
+//   begin() ─▶ own_progress(true) to each peer ─▶ its answer ─▶ receive()
 //
 // A writer counts only when this node has also applied all that the writer wrote before its answer. So the writer made
 // all its further entries with that knowledge. Heads cannot show this: they do not say which run of a node sends them.
@@ -14,7 +14,8 @@ namespace dunlin {
 
 class progress_poll {
 public:
-    explicit progress_poll(heads const& known) : known_(known) {}
+    /// `saved`: the entries that this node has on disk; all applied entries, if it has no file.
+    progress_poll(heads const& known, version_vector const& saved) : known_(known), saved_(saved) {}
     void own(writer_id const& w) { own_ = w; }
     void peer_up(peer_number p, node_id const& node) { peers_[p] = {node, std::nullopt}; }
     void peer_down(peer_number p) { peers_.erase(p); }
@@ -23,7 +24,7 @@ public:
 
     /// Begins a poll about the entries that this node has now.
     void begin();
-    void hear(peer_number from, word::progress const& answer);
+    void receive(peer_number from, word::progress const& answer);
     /// The linked peers that do not count yet.
     std::vector<peer_number> missing() const;
     /// The writers that count: also this run, and closed runs, which write nothing more.
@@ -35,6 +36,7 @@ private:
         std::optional<writer_number> last; // its last entry when it had seen everything
     };
     heads const& known_;
+    version_vector const& saved_;
     writer_id own_;
     std::map<peer_number, peer> peers_;
     version_vector wanted_;

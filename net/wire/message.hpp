@@ -211,12 +211,13 @@ struct closed {
     bool outdated = false;                           // the receiver is an old copy, and has missed closings
     bool operator==(closed const&) const = default;
 };
-/// "I am this run, and have applied exactly these entries" (progress_poll.hpp). May be ignored.
+/// The present run of the sender, and how far it is (progress_poll.hpp). May be ignored.
 struct progress {
     bool reply = false; // the sender asks for the same
     writer_id writer;
-    std::uint64_t closing = 0; // the runs of so many closings are not in `applied`
-    id_vector applied;
+    std::uint64_t last = 0;    // the last entry that this run has made
+    std::uint64_t closing = 0; // the runs of so many closings are not in `saved`
+    id_vector saved;           // the entries on its disk; all that it has, if it has no file
     bool operator==(progress const&) const = default;
 };
 

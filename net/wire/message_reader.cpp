@@ -166,8 +166,9 @@ struct message_reader::fields {
     void get(word::progress& w) {
         w.reply = flag_of(in);
         w.writer = writer();
+        w.last = in.u();
         w.closing = in.u();
-        w.applied = vector();
+        w.saved = vector();
     }
     void get(word::ping& w) { w.token = in.u(); }
     void get(word::pong& w) { w.token = in.u(); }

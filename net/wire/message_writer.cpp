@@ -139,8 +139,9 @@ struct message_writer::fields {
     void operator()(word::progress const& w) {
         out.u8(w.reply);
         writer(w.writer);
+        out.u(w.last);
         out.u(w.closing);
-        vector(w.applied);
+        vector(w.saved);
     }
 
     void operator()(in_space const& w) { in(w.space, w.content); }

@@ -220,6 +220,7 @@ TEST(folded_runs, a_reset_on_its_way_cancels_the_sum) {
     a.absorb(reset);
     EXPECT_EQ(a.get<shop>().sold, 0);
     EXPECT_FALSE(a.live());
+    a.fold({}); // frees the tombstone, as before each join
     b.fold({run_of(0, 1)});
     EXPECT_EQ(a.save(), b.save());
 }

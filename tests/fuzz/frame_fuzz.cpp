@@ -255,7 +255,7 @@ std::vector<std::string> fuzz_samples() {
     add(in(range), in(push_known)), add(in(push_next)), add(in(push_other)), add(in(word::state_pull{}), in(chunk)),
         add(in(ephemerals)), add(in(push_next), in(ephemerals));
     add(in(word::closed{1, 2, 3, false}), in(word::closed{4, 5, 3, true}));
-    add(in(word::progress{true, {{1}, 2, 3}, 4, {{{{1}, 2, 3}, 5}}}));
+    add(in(word::progress{true, {{1}, 2, 3}, 6, 4, {{{{1}, 2, 3}, 5}}}));
     add(message(word::tool_request{1, "status"}), message(word::tool_answer{1, "{}"}),
         message(word::holds{"main", true}));
     hello greeting;

@@ -73,7 +73,7 @@ std::vector<sample> samples() {
         {"digest", "name_space, digest", main(word::digest{0x1122334455667788ull, 0x99AABBCCDDEEFF00ull, true})},
         {"same", "name_space, same", main(word::same{0x99AABBCCDDEEFF00ull, false})},
         {"progress", "name_space, two name_writer, progress",
-         main(word::progress{true, some_vector()[0].writer, 3, some_vector()})},
+         main(word::progress{true, some_vector()[0].writer, 8, 3, some_vector()})},
         {"heads", "name_space, two name_writer, heads: complete and synced", main(heads)},
         {"pull", "name_space, two name_writer, pull", main(word::pull{5, some_vector(), 262144})},
         {"range", "name_space, two name_writer, range of two series, more follows", main(range)},

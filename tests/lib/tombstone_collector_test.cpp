@@ -38,7 +38,7 @@ struct collected_tombstones : testing::Test, tombstone_host, clock {
 
     void SetUp() override {
         setup.clock = this;
-        collector = std::make_unique<tombstone_collector>(*this, setup, known);
+        collector = std::make_unique<tombstone_collector>(*this, setup, known, known.applied());
         collector->poll().own(owner.known.id(owner.known.intern({{1}, 1})));
         tally.early += 1;
         tally.late += 1;

@@ -102,7 +102,7 @@ struct maker {
             return c;
         }
         case 13:
-            return word::progress{bool(below(2)), writer(), any(), vector()};
+            return word::progress{bool(below(2)), writer(), any(), any(), vector()};
         default:
             return word::closed{any(), random(), random(), bool(below(2))};
         }

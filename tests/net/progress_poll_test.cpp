@@ -9,7 +9,8 @@ struct polled_peer : testing::Test {
     writer_id me{{1}, 1}, earlier{{2}, 1}, peer{{2}, 2};
     writers table;
     heads known{table};
-    progress_poll poll{known};
+    version_vector saved;
+    progress_poll poll{known, saved};
 
     polled_peer() {
         poll.own(me);
@@ -19,7 +20,7 @@ struct polled_peer : testing::Test {
     }
     void apply(writer_id const& w, std::uint64_t number) { known.adopt(table.intern(w), {number, 0, {}, {}}); }
     void answer(std::uint64_t of_mine, std::uint64_t own, std::uint64_t closing = 0) {
-        poll.hear(7, {false, peer, closing, {{me, of_mine}, {earlier, 3}, {peer, own}}});
+        poll.receive(7, {false, peer, own, closing, {{me, of_mine}, {earlier, 3}, {peer, 3}}});
     }
     bool counts(writer_id const& w) const { return poll.informed().has(table.find(w)); }
 };
@@ -42,6 +43,11 @@ TEST_F(polled_peer, counts_only_when_we_have_what_it_wrote_before) {
     answer(3, 5);
     apply(peer, 4);
     EXPECT_TRUE(counts(peer));
+}
+
+TEST_F(polled_peer, is_told_only_what_survives_a_crash) {
+    saved.raise(table.find(me), 2);
+    EXPECT_EQ(poll.own_progress(false), (word::progress{false, me, 3, 0, {{me, 2}}}));
 }
 
 } // namespace

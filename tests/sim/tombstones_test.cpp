@@ -80,6 +80,31 @@ TEST(tombstones, wait_for_every_member_until_runs_were_closed) {
     EXPECT_EQ(bytes_of_bag(c, 0), 0u);
 }
 
+TEST(tombstones, wait_for_a_node_without_a_file_too) {
+    cluster c(2, seed(1707), [](std::size_t i, dunlin::options& o) {
+        if (i == 1) o.data("");
+    });
+    change(c, 0, "alice", add_keys);
+    c.advance(5s);
+    c.partition({0}, {1});
+    c.advance(2min);
+    change(c, 0, "alice", erase_keys);
+    c.advance(1min);
+    EXPECT_GT(bytes_of_bag(c, 0), 0u);
+}
+
+TEST(tombstones, are_freed_beside_a_damaged_row) {
+    cluster c(1, seed(1708));
+    change(c, 0, "bob", fill_player, true);
+    c.stop(0);
+    ASSERT_EQ(flip(c, 0, "bob", "state"), 1);
+    c.restart(0);
+    change(c, 0, "alice", add_keys);
+    change(c, 0, "alice", erase_keys);
+    c.advance(1min);
+    EXPECT_EQ(bytes_of_bag(c, 0), 0u);
+}
+
 TEST(tombstones, stay_while_their_writer_has_not_seen_the_erase) {
     closed_cluster c(seed(1704));
     change(c, 2, "alice", add_keys);
