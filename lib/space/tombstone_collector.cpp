@@ -17,13 +17,13 @@ bool has_garbage(object& o, tombstone_walk walk) {
 
 /// A node may never run for a whole day, so the first daily collection comes after an hour.
 tombstone_collector::tombstone_collector(tombstone_host& host, space_setup const& setup, heads const& known,
-                                         version_vector const& saved)
-    : host_(host), setup_(setup), known_(known), poll_(known, saved), timer_(setup.clock->make_timer(setup.executor)),
+                                         version_vector const& on_disk)
+    : host_(host), setup_(setup), known_(known), poll_(known, on_disk), timer_(setup.clock->make_timer(setup.executor)),
       due_(now() + setup.closing.every / 24), not_before_(now() + collection_pause) {}
 
-void tombstone_collector::receive(peer_number from, word::progress const& message) {
-    if (stage_ == stage::waiting) poll_.receive(from, message);
-    if (!message.reply) return;
+void tombstone_collector::receive(peer_number from, word::progress const& theirs) {
+    if (stage_ == stage::waiting) poll_.receive(from, theirs);
+    if (!theirs.reply) return;
     if (auto mine = poll_.own_progress(false)) setup_.send(from, std::move(*mine));
 }
 

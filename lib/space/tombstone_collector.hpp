@@ -48,9 +48,9 @@ protected:
 class tombstone_collector {
 public:
     tombstone_collector(tombstone_host& host, space_setup const& setup, heads const& known,
-                        version_vector const& saved);
+                        version_vector const& on_disk);
     progress_poll& poll() { return poll_; }
-    void receive(peer_number from, word::progress const& message);
+    void receive(peer_number from, word::progress const& theirs);
 
     /// An entry has made so many tombstones.
     void note(std::size_t tombstones) {

@@ -14,8 +14,8 @@ namespace dunlin {
 
 class progress_poll {
 public:
-    /// `saved`: the entries that this node has on disk; all applied entries, if it has no file.
-    progress_poll(heads const& known, version_vector const& saved) : known_(known), saved_(saved) {}
+    /// `on_disk`: the entries that this node has on disk; all applied entries, if it has no file.
+    progress_poll(heads const& known, version_vector const& on_disk) : known_(known), saved_(on_disk) {}
     void own(writer_id const& w) { own_ = w; }
     void peer_up(peer_number p, node_id const& node) { peers_[p] = {node, std::nullopt}; }
     void peer_down(peer_number p) { peers_.erase(p); }
