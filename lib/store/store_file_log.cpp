@@ -8,6 +8,14 @@ namespace dunlin {
 
 using use = store_statement::use;
 
+/// Estimates what rows take in the file. The larger they are, the more of a page stays empty, up to a half. If this
+/// counted as objects, a long log would allow itself to become longer.
+static std::uint64_t room_for_rows(std::uint64_t rows, std::uint64_t bytes) {
+    constexpr std::uint64_t half_page = store_file::page_bytes / 2, other_columns = 32;
+    auto size = std::min(bytes / rows, half_page);
+    return bytes + rows * (other_columns + size * size / half_page);
+}
+
 /// Writes the row that is being filled. Later writes in the queue get a new row.
 void store_file::end_row() {
     if (row_spans_.empty()) return;
@@ -55,7 +63,8 @@ std::uint64_t store_file::log_bytes_kept() {
     use q(connection_->pages);
     if (step(q) != SQLITE_ROW) return budget;
     auto used = std::uint64_t(q.integer(0)) * page_bytes;
-    return std::min(budget, std::max<std::uint64_t>(log_bytes_least, 2 * (used - std::min(used, now_.log_bytes))));
+    auto of_log = room_for_rows(std::max<std::uint64_t>(1, now_.next_row - now_.first_row), now_.log_bytes);
+    return std::min(budget, std::max<std::uint64_t>(log_bytes_least, 2 * (used - std::min(used, of_log))));
 }
 
 /// Cuts the oldest rows while the log is above its budget, or while they are too old. Never cuts above the checkpoint

@@ -4,6 +4,19 @@
 namespace dunlin {
 namespace {
 
+TEST(store_log_size, stays_small_if_each_row_fills_half_a_page) {
+    opened o;
+    for (std::uint64_t n = 0; n < 4000;) {
+        std::vector<store_write> rows;
+        for (int k = 0; k < 50; ++k) {
+            rows.push_back(logged(++n, std::string(2100, 'e')));
+            rows.emplace_back(checkpoint_write{checkpoint_write::all_queued});
+        }
+        o.write(rows);
+    }
+    EXPECT_LE(o.file.log_bytes(), 2u << 20);
+}
+
 TEST(store_file, never_begins_log_ids_again_after_a_full_cut) {
     opened o([](store_options& with) { with.log_budget_bytes = 0; });
     for (std::uint64_t n = 1; n <= 5; ++n) o.write({logged(n, "x")});
