@@ -54,7 +54,9 @@ store_options node_body::file_options() const {
     o.path = data_path_;
     o.vfs = outside_ ? outside_->vfs : "";
     o.log_budget_bytes = options_.log_budget();
-    o.cache_bytes = std::min<std::size_t>(64u << 20, options_.memory() / 4);
+    // This memory comes on top of the limit, and the kernel caches the same pages.
+    o.cache_bytes =
+        std::min(options_.memory() / 4, std::clamp<std::size_t>(options_.memory() / 16, 16 << 20, 64 << 20));
     o.moves_damaged = !alone(); // a node that joins nobody must not begin empty: perhaps no peer can refill it
     return o;
 }
