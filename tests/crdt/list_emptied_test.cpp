@@ -45,7 +45,7 @@ TEST_F(emptied_element, survives_with_a_concurrent_change_and_nothing_else) {
     dunlin::slot_set own;
     own.add(a.self());
     for (auto walk : {dunlin::tombstone_walk{}, dunlin::tombstone_walk{&own}}) {
-        types[0].sweep(a.at().value(), walk);
+        types[0]->sweep(a.at().value(), walk);
         ASSERT_EQ(walk.found, 1u);
     }
     b.turn([&] { there[0].weight += 2; });
