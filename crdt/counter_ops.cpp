@@ -299,7 +299,7 @@ private:
             x.base_sum = x.sum;
         }
     }
-    /// Without a slot, another reset has cancelled the run, and the tombstone was freed. A reset that has seen the whole
+    /// Without a slot, another reset has cancelled the run, and the tombstone was freed. A reset that saw the whole
     /// slot counts whatever the epoch is: a log that is replayed on an erased object may begin in the middle of one.
     static void cancel_run(counter& c, counter::slot const& s) {
         auto here = c.find(s.at.slot());

@@ -99,6 +99,7 @@ TEST(tombstones, are_freed_beside_a_damaged_row) {
     c.stop(0);
     ASSERT_EQ(flip(c, 0, "bob", "state"), 1);
     c.restart(0);
+    c.advance(1s); // until it has read its roster
     change(c, 0, "alice", add_keys);
     change(c, 0, "alice", erase_keys);
     c.advance(1min);
