@@ -23,7 +23,7 @@ for file; do
     number=$((number + 1))
     sed -n "/^#include/{s|\"|&${file%/*}/|;p}" "$file" >>"$folder/headers"
     if grep -qE '^(namespace [a-z0-9_:]+ \{|template <>)' "$file"; then
-        printf '#define main main_%s\n#include "%s"\n#undef main\n' $number "$file" >>"$folder/outside"
+        printf '#define main(...) main_%s(__VA_ARGS__)\n#include "%s"\n#undef main\n' $number "$file" >>"$folder/outside"
     else
         printf 'namespace file_%s {\n#include "%s"\n}\n' $number "$file" >>"$folder/inside"
     fi

@@ -130,7 +130,15 @@ void replica::join(state const& other) {
             type.encode(fresh.value(), s);
             must(again.view() == other.objects[n], "decode and encode give other bytes");
         }
-        join_context j{vector_, theirs, self_, &writers_};
+        // As in object_joiner: both sides fold first, and a closed run counts as seen up to the greatest number.
+        type.fold(objects_[n]->value(), folded_);
+        type.fold(fresh.value(), folded_);
+        auto seen_here = vector_, seen_there = theirs;
+        folded_.runs.each([&](std::uint32_t slot) {
+            if (seen_here[slot]) seen_here.raise(slot, dot::number_max);
+            if (seen_there[slot]) seen_there.raise(slot, dot::number_max);
+        });
+        join_context j{seen_here, seen_there, self_, &writers_};
         type.join(objects_[n]->value(), other.objects[n].empty() ? nullptr : fresh.value(), j);
     }
     vector_.join(theirs);
