@@ -71,7 +71,7 @@ TEST_F(bound, what_waits_is_bounded_in_number_and_bytes_and_is_dropped_in_the_en
     for (std::uint64_t i = 0; i < 3000; ++i) hear(1, word::push{alone({node_named(1), 1, 1}, 2 + 2 * i, 10)});
     EXPECT_LE(t.machine.waiting_entries(), 1024u);
     EXPECT_GT(t.machine.waiting_entries(), 1000u);
-    seeded luck(1);
+    toys::seeded luck(1);
     now += 11s;
     t.machine.tick(now, luck, t.out);
     EXPECT_EQ(t.machine.waiting_entries(), 0u);
