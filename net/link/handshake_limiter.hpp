@@ -10,7 +10,8 @@
 // key shows it within one round trip, so silent sockets cannot keep it out, however many there are. If all have shown
 // the key, the newcomer is refused.
 // Two limits on work, as buckets that fill at a rate and hold a burst. One is for handshakes: they cost 150 us each,
-// and only a stranger that shows the key takes one. The other is for all connections that are looked at, 40 us each.
+// and only a stranger that shows the key takes one. A completed handshake gives its token back, so a script can call
+// the program `dunlin` in a loop. The other bucket is for all connections that are looked at, 40 us each.
 // Callers above that rate wait in the short queue of the operating system, and then on their own machines. So a flood
 // slows no link. A flood does keep new nodes out, but members that know of a new node dial it themselves.
 // A node that has completed a handshake is no stranger when it comes back. For each such node, its host may have one
@@ -43,17 +44,21 @@ class bucket {
     rate rate_;
     std::chrono::nanoseconds full_at_{0}; // when the bucket will be full again
 
+    std::chrono::nanoseconds token() const {
+        return std::chrono::nanoseconds(std::chrono::seconds(1)) / rate_.per_second;
+    }
+
 public:
     explicit bucket(rate r) : rate_(r) {}
     void set_rate(rate r) { rate_ = r; }
     /// Takes one token and returns 0. If there is none, returns how long to wait for one.
     std::chrono::nanoseconds take(std::chrono::nanoseconds now) {
-        auto token = std::chrono::nanoseconds(std::chrono::seconds(1)) / rate_.per_second;
-        auto after = std::max(full_at_, now) + token;
-        if (auto lacks = after - now - token * rate_.burst; lacks.count() > 0) return lacks;
+        auto after = std::max(full_at_, now) + token();
+        if (auto lacks = after - now - token() * rate_.burst; lacks.count() > 0) return lacks;
         full_at_ = after;
         return {};
     }
+    void give_back() { full_at_ -= token(); }
 };
 
 struct handshake_limits {
@@ -68,6 +73,7 @@ class handshake_limiter {
         std::string host;
         std::function<void()> out;
         bool showed_key = false, put_out = false;
+        bool took_token = false; // from handshakes_
     };
     struct acquaintance { // a host with nodes that have completed a handshake
         std::set<node_id> nodes;
@@ -103,7 +109,12 @@ public:
             auto known = limiter_->known_.find(at_->host);
             bool returns = known != limiter_->known_.end() && known->second.handshakes.take(now).count() == 0;
             if (!returns && limiter_->handshakes_.take(now).count() > 0) return false;
+            at_->took_token = !returns;
             return at_->showed_key = true;
+        }
+        /// The handshake has ended well. So the caller has the key, and did not just repeat a recorded first frame.
+        void completed() {
+            if (std::exchange(at_->took_token, false)) limiter_->handshakes_.give_back();
         }
         /// True if the stranger was put out to make room for another stranger.
         bool put_out() const { return at_->put_out; }

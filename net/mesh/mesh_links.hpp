@@ -141,12 +141,12 @@ public:
         try {
             auto admit = [this, &pass] { return pass.shows_key(now()); };
             made = co_await respond(std::move(came), answering, admit);
+            pass.completed();
         } catch (met_itself const& e) { met_own(e, address); } catch (...) {
             auto [failed, text] = caught_error();
             if (!pass.put_out()) strange(address, failed, text);
         }
         if (made && !stopping) adopt(std::move(made), {});
-        (void)pass;
     }
 
     // ---- copies of a node

@@ -111,6 +111,19 @@ TEST(handshake_limiter, a_burst_is_spent_once_and_comes_back_with_time) {
     EXPECT_EQ(burst(100s), 20) << "time saved up beyond the burst";
 }
 
+TEST(handshake_limiter, a_completed_handshake_does_not_count) {
+    handshake_limiter g;
+    for (int i = 0; i < 1000; ++i) {
+        auto pass = g.enter("script");
+        ASSERT_TRUE(pass->shows_key(1s)) << i;
+        pass->completed();
+        pass->completed();
+    }
+    int repeated = 0;
+    while (g.enter("script")->shows_key(1s)) ++repeated;
+    EXPECT_EQ(repeated, 20) << "those that are never completed still count";
+}
+
 TEST(handshake_limiter, lets_more_in_of_a_host_whose_nodes_have_completed_handshakes) {
     handshake_limiter g;
     auto come = [&](std::string const& host) {

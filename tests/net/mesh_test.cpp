@@ -202,6 +202,16 @@ TEST_F(mesh_test, a_tool_asks_and_is_no_peer) {
     ASSERT_TRUE(until([&] { return a.m->links().empty(); }));
 }
 
+TEST_F(mesh_test, a_script_can_start_one_tool_after_the_other) {
+    auto& a = make();
+    a.m->on_tool([&](tool_question q) { a.m->answer(q.from, q.id, "{}"); });
+    std::optional<cluster_key> with = key;
+    for (int n = 0; n < 100; ++n) {
+        auto work = ask(world, a.address(), identity::make(chance), with, "status");
+        ASSERT_EQ(test::run(io, std::move(work)), "{}") << n;
+    }
+}
+
 TEST_F(mesh_test, another_key_makes_no_link_and_both_are_told) {
     auto& a = make();
     auto& b = make({a.address()}, "", {}, cluster_key::make(chance));
