@@ -100,8 +100,9 @@ public:
     /// The closed runs as they will be after the open call, if this node has made or answered that call; otherwise
     /// empty. This node must take no more entries of these runs.
     static closed_runs promised(closing_view const& v, closing_object const& o);
-    /// The number of a later run of this node that has written here, or 0. That happens if the clock was ahead in that
-    /// run. Then the present run looks like one that is over.
+    /// The highest run number of this node that has entries in this space, if it is above that of the present run;
+    /// otherwise 0. Run numbers come from the clock, so an earlier run has a higher number if its clock was ahead. The
+    /// present run then looks as if it had ended.
     static std::uint32_t later_run(closing_view const& v);
     /// The nodes for which a closing waits, if there is something to close.
     std::set<node_id> waits_for(closing_view const& v, closing_object const& o) const;

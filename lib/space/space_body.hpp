@@ -1,7 +1,7 @@
 // Space body: the implementation of one space on this node: its objects, its running turn, its log, its gossip.
 //
 //   user -> touched() ... -> seal(): one entry -> log, file, machine (net/gossip/replication.hpp) -> links
-//   links -> machine -> absorb(): check the whole entry, seal our turn, join it, log, file, notify watches
+//   links -> machine -> absorb(): seal our turn, check the whole entry, log it (memory, file), join it, notify watches
 //
 // A turn is a group of local changes that become one entry. It begins with the first change. It ends when the posted
 // seal runs, when an atomic begins or ends, when seal() is called, or before an entry of a peer is applied. So nothing
