@@ -18,7 +18,7 @@ std::optional<dunlin::cluster_key> key_source::read() const {
     if (file.empty()) return {};
     try {
         bool exposed = false;
-        auto key = dunlin::cluster_key::read_file(file, &exposed, false); // a service of another user may need it so
+        auto key = dunlin::cluster_key::read_file(file, &exposed, false); // only warn: a service may need it readable
         if (exposed)
             std::cerr << "dunlin: " << dunlin::explained(dunlin::net_error::key_exposed, text()).message() << "\n";
         return key;

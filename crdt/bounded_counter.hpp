@@ -36,12 +36,12 @@ namespace dunlin {
 class bounded_counter : public field {
 public:
     struct gift {
-        std::uint32_t to; // slot of a writer; the gift is for its node, in whatever run
+        std::uint32_t to; // slot of a writer; any run of that writer's node may use the gift
         std::int64_t sum;
         bool operator==(gift const&) const = default;
     };
     struct share {
-        dot at; // of the entry that last changed it
+        dot at; // the entry that last changed this share
         std::int64_t deposited = 0, spent = 0, pocketed = 0, wanted = 0;
         std::vector<gift> gifts; // sorted by slot
 

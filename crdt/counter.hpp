@@ -37,7 +37,7 @@ class counter : public field {
 public:
     struct slot {
         dot at;                  // number: the entry that last changed the sum
-        std::uint64_t epoch = 0; // number of the entry that opened it
+        std::uint64_t epoch = 0; // number of the entry that began this epoch
         std::int64_t sum = 0;
         std::uint64_t base_number = 0; // 0: no base
         std::int64_t base_sum = 0;
@@ -79,7 +79,7 @@ public:
     /// Saturates at the ends of 64 bits. O(1).
     std::int64_t value() const { return total_; }
     operator std::int64_t() const { return total_; }
-    counter& operator=(std::int64_t) = delete; // it would undo what others add at the same time: use += or reset()
+    counter& operator=(std::int64_t) = delete; // assigning would undo concurrent additions: use += or reset()
 
     static type_ops const& of();
 

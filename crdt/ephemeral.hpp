@@ -45,7 +45,7 @@ struct ephemeral_access {
     void (*put)(void const* v, encoder& out);
     fit (*get)(void* v, bytes_view bytes);
     void (*clear)(void* v);  // T()
-    void (*drop)(void* v);   // a change: its object is erased
+    void (*drop)(void* v);   // resets the ephemeral, as a change of the turn; called by an erase
     bool is_declared = true; // false: a raw_value, of a type that this program does not know
 };
 
@@ -55,8 +55,8 @@ class ephemeral_body : public field {
     enum class change : std::uint8_t { none, said, dropped };
     change change_ = change::none;
     bool held_ = false;
-    std::uint64_t stamp_ = 0;  // of the present or the last value; the next write gets a later one
-    std::int64_t told_ms_ = 0; // when it was written, but not later than it was received; since 1970
+    std::uint64_t stamp_ = 0;  // stamp of the present or the last value; the next write gets a later stamp
+    std::int64_t told_ms_ = 0; // ms since 1970 when the value was written, but not later than its arrival here
 
     template <class T> class step final : public undo_step {
         ephemeral_body& of_;

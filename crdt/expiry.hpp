@@ -41,7 +41,7 @@ public:
 
     /// Sets the deadline to so long from now. A time of 0 or less expires it at once.
     void operator()(time_span<std::chrono::milliseconds> after);
-    void operator=(time_span<std::chrono::milliseconds>) = delete; // call it: session->expires(30min)
+    void operator=(time_span<std::chrono::milliseconds>) = delete; // use a call instead: session->expires(30min)
     /// Makes the deadline at least so long from now; never shortens it. This writes only if less time is left, and then
     /// adds a sixteenth: at most 16 entries in that time, however often you call it.
     void keep(time_span<std::chrono::milliseconds> after);

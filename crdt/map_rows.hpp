@@ -24,7 +24,7 @@ public:
     boost::unordered_flat_map<header*, std::unique_ptr<undeclared_fields>> unknown_;
     struct before_it_began {
         undo_log log;
-        bool kept = false; // after an erase: the change counts, even if nothing is written to it
+        bool kept = false; // the element was erased: that counts as a change, even if nothing is written
     };
     /// Elements that had expired when this turn began to use them. They were emptied. If nothing is written to them,
     /// they become again what they were.

@@ -183,7 +183,7 @@ public:
             auto element = cut_value(a.in, element_);
             auto what = a.in.u();
             auto gone = a.pairs(what / 2);
-            gone.add(a.at); // the author's older dot; and this one, if a malicious delta names an element twice
+            gone.add(a.at); // removes the author's older dot, and also this dot if a malicious delta repeats an element
             auto& d = x.rows_->elements[x.rows_->elements.insert(element).first].payload;
             x.size_ -= d.in();
             d.drop(gone);

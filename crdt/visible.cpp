@@ -54,7 +54,7 @@ bool is_surely_between(char32_t before, char32_t after) {
 std::size_t first_visible(std::u32string_view text) {
     if (text.empty()) return 0;
     auto last = class_of(text[0]);
-    bool is_picture = last == break_class::picture; // then only what extends it
+    bool is_picture = last == break_class::picture; // so far: a picture, followed only by characters that extend it
     unsigned regions = last == break_class::region;
     std::size_t n = 1;
     for (; n < text.size(); ++n) {

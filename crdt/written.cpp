@@ -23,7 +23,7 @@ public:
     /// False if the state cannot be read to its end: then nothing behind it can be read either.
     bool read(std::string_view kind) {
         if (found.size() >= most_) return false;
-        if (kind.starts_with('<')) kind.remove_prefix(kind.find('>') + 1); // of a later release: as what is behind it
+        if (kind.starts_with('<')) kind.remove_prefix(kind.find('>') + 1); // a named kind: use the kind behind the name
         switch (kind.front()) {
         case 'R':
         case 'V':

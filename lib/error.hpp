@@ -14,7 +14,7 @@ enum class node_errc {
     memory_full,      // objects that are in use need all of options.memory
     timed_out,        // a deadline passed
     stopped,          // the node was stopped or destroyed
-    object_unknown,   // its row is damaged; it is being fetched from peers
+    object_unknown,   // the row of the object is damaged; the object is being fetched from peers
     bad_name,         // not 1 to 512 bytes of UTF-8, or reserved
     turn_too_large,   // the changes of one atomic() do not fit into an entry
     refused_listen,   // listening beyond loopback needs a key

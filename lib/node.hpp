@@ -24,14 +24,14 @@ struct identity;
 /// What a simulator replaces. Other programs do not need it.
 struct surroundings {
     dunlin::seams seams;
-    std::string vfs;                                                           // of SQLite; empty: its default
+    std::string vfs;                                                           // SQLite VFS name; empty: the default
     std::function<std::unique_ptr<store_runner>(any_io_executor)> make_runner; // empty: a thread
     std::function<dunlin::identity(std::string const& data)> identity;         // empty: FILE.identity
-    std::string cluster_key;                                                   // its text; empty: options.key_file
+    std::string cluster_key;                                                   // key text; empty: options.key_file
     std::function<void(std::string const& data)> new_identity =
-        {};                                    // called if the node was removed: `identity` must then return a new one
+        {};                                    // called if the node was removed: `identity` must then change its result
     std::uint32_t run = 0;                     // number of this run; 0: taken from the clock
-    std::size_t closes_runs = 0;               // how many runs must be over before they are closed; 0: the default
+    std::size_t closes_runs = 0;               // close ended runs when there are this many; 0: the default
     std::chrono::milliseconds closes_every{0}; // fewer runs are closed after this time
 };
 

@@ -11,7 +11,7 @@ namespace dunlin {
 class node_body;
 template <class T> class objects_of;
 
-struct page_cursor { // where the next page of a listing begins; a new one: at the start
+struct page_cursor { // where the next page of a listing begins; a default cursor means the first page
     std::int64_t after = -1;
     bool end = false;
 };

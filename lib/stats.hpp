@@ -15,10 +15,10 @@ namespace dunlin {
 /// Whether the node can be sent requests.
 enum class readiness : std::uint8_t {
     ready,
-    starting,         // its file is not open yet, or start() was not called or has failed
-    awaiting_cluster, // it has not heard from the cluster, and sync_deadline is not over
-    file_failed,      // it has lost its file, and tries to open it again
-    removed,          // from its cluster: it refuses every open and every change
+    starting,         // the file is not open yet, or start() was not called or has failed
+    awaiting_cluster, // the node has not heard from the cluster, and sync_deadline has not passed
+    file_failed,      // the node has lost its file, and tries to open it again
+    removed,          // the node was removed from its cluster, and refuses every open and every change
     stopped,
 };
 
@@ -47,13 +47,13 @@ public:
 
 struct space_stats {
     std::string name;
-    bool synced = false;                // it has had all that the cluster had
+    bool synced = false;                // the space has caught up with the cluster at least once
     std::uint64_t changes_made = 0;     // by this node
     std::uint64_t changes_received = 0; // from peers
     std::uint64_t opens = 0;            // calls of open()
     std::uint64_t loads = 0;            // objects that were read from the file
     std::uint64_t objects_in_memory = 0;
-    std::uint64_t memory_bytes = 0;        // of its objects
+    std::uint64_t memory_bytes = 0;        // used by the objects in memory
     std::uint64_t log_in_memory_bytes = 0; // past changes in memory, for peers
     duration_histogram saves;              // from the end of a turn until its change was on the disk
 };
@@ -66,7 +66,7 @@ struct peer_stats {
     /// node started, only the changes that this node has made since its start are counted.
     std::uint64_t lag_changes = 0;
     double lag_seconds = 0;
-    std::uint64_t unsent_bytes = 0; // in the queue of its link
+    std::uint64_t unsent_bytes = 0; // queued on the link to this peer
 };
 
 struct node_stats {

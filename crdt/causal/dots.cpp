@@ -77,7 +77,7 @@ void dot_set::join(dot_set const* theirs, version_vector const& my_vector, versi
     });
     if (theirs)
         theirs->each([&](dot d) {
-            if (my_vector.covers(d)) return; // kept above if both have it
+            if (my_vector.covers(d)) return; // if both sides have the dot, the loop above has kept it
             if (auto it = at(result, d.slot()); it != result.end() && it->slot() == d.slot())
                 *it = std::max(*it, d);
             else

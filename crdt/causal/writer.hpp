@@ -39,7 +39,7 @@ class writers {
         std::size_t operator()(node_id const& n) const { return hash_value(writer_id{n, 0, 0}); }
     };
     std::vector<writer_id> ids_;
-    std::vector<std::uint32_t> before_; // for each slot: an earlier one of the same node
+    std::vector<std::uint32_t> before_; // for each slot: the previous slot of the same node, or `none`
     boost::unordered_flat_map<writer_id, std::uint32_t> slots_;
     boost::unordered_flat_map<node_id, std::uint32_t, hash_of_node> last_of_;
 

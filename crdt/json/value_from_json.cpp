@@ -157,7 +157,7 @@ class reader {
     char kind_of(boost::json::value const& from, test const& holds, holds_value const& as) {
         if (!holds) return only_kind(from);
         for (char kind : kinds_like(from)) {
-            if (kind == 'v' || kind == 'a') { // an empty one shows whether it can be meant, without its members
+            if (kind == 'v' || kind == 'a') { // try an empty value: that tests the kind alone, without the members
                 if (as(kind, bytes_view("\0", 1))) return kind;
             } else if (kind == 'y' && from.is_array()) {
                 for (char element : all_kinds)

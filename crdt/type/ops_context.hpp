@@ -39,7 +39,7 @@ public:
 
 /// What a turn sends separately from its entry: the value of an ephemeral (ephemeral.hpp), or that it was reset.
 struct ephemeral_update {
-    std::uint32_t field = 0; // its id in the object
+    std::uint32_t field = 0; // id of the field in the object
     std::string below;       // the path from that field on (type_ops.hpp)
     std::uint64_t stamp = 0;
     bool held = false;
@@ -56,7 +56,7 @@ struct delta_writer {
     std::size_t full_at_bytes = ~std::size_t(0), full_at_writers = ~std::size_t(0);
     bool more = false;
     std::vector<ephemeral_update>* ephemerals = nullptr; // null: ephemerals are not sent
-    encoder path{}; // to what is being flushed, if it may contain ephemerals (type_ops.hpp)
+    encoder path{}; // path to the value being flushed, if that value may contain ephemerals (type_ops.hpp)
     std::size_t removed_before = 0; // see put_part_of(); the next entry begins with the same number
     std::size_t tombstones = 0;     // that counters have made
 
@@ -79,7 +79,7 @@ struct delta_writer {
 struct delta_validator {
     decoder& in;
     std::size_t writers;  // in the entry's table
-    std::uint64_t number; // of the entry: the author's earlier dots are below it
+    std::uint64_t number; // number of the entry; the author's earlier dots have lower numbers
     unsigned depth = 0;
     kind_registry const* kinds = nullptr; // names and types of the fields of structs
     /// For each index, the greatest number that the author had seen. An author cannot remove what was written later. If
@@ -162,7 +162,7 @@ struct join_context {
     version_vector const& mine;
     version_vector const& theirs;
     std::uint32_t self;
-    writers const* table = nullptr; // of the slots; a text needs it
+    writers const* table = nullptr; // maps slots to writer ids; needed to join texts
 };
 
 /// The slots that something uses, for the table of a state.

@@ -71,9 +71,9 @@ void register_ops::write(void* v, bytes_view value) const {
 std::string register_ops::argument(applying const& a) const {
     auto of = hint_of(access_);
     if (!access_.is_declared && has_length() && access_.kind != 's')
-        of.like = bytes(a.reach()); // only the present value tells what is in it
+        of.like = bytes(a.reach()); // undeclared type: only the present value shows the structure
     auto list = view_ == register_view::siblings && access_.kind != 'y' ? a.argument().if_array() : nullptr;
-    return a.value(access_.kind, list && list->size() == 1 ? list->front() : a.argument(), of); // it shows a list
+    return a.value(access_.kind, list && list->size() == 1 ? list->front() : a.argument(), of); // siblings: [x] means x
 }
 
 /// True if this value would replace the value that a maximum or minimum shows. False for NaN.

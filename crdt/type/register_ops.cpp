@@ -85,7 +85,7 @@ void register_ops::check(delta_validator& c) const {
 void register_ops::join_delta(void* v, delta_reader& a) const {
     auto head = a.in.u();
     auto r = a.pairs(head / 2);
-    if (head & 1) r.add(a.at); // the author's older dot; and this one, if a malicious delta names a key twice
+    if (head & 1) r.add(a.at); // removes the author's older dot; also this dot if a malicious delta repeats a key
     drop(v, r);
     if (!(head & 1)) return;
     std::uint64_t ahead = stamped() ? a.in.u() : 0, stamp = 0;
@@ -146,7 +146,7 @@ void register_ops::decode(void* v, state_reader& l) const {
         auto value = cut_value(l.in, access_.kind);
         if (!l.in.ok() || index < after || !check_bytes(value)) return l.in.fail();
         after = index + 1;
-        if (!slots.insert(d.slot()).second) return l.in.fail(); // at most one write a writer
+        if (!slots.insert(d.slot()).second) return l.in.fail(); // at most one write for each writer
         all.push_back({d, stamp, std::string(value)});
     }
     if (l.in.ok() && !all.empty()) take(v, std::move(all));

@@ -19,7 +19,7 @@ struct set_operations {
         if constexpr (resets)
             if (what == 4) return set().reset();
         bool simple = bytes_view("iubds").find(kind) != bytes_view::npos;
-        auto like = simple ? std::string() : any_of(set()); // it tells the kinds of members
+        auto like = simple ? std::string() : any_of(set()); // a sample element, which shows the kinds of the members
         if (what == 3) return become(set, elements(a, kind, like));
         auto element = a.element(kind, a.argument(), like);
         auto& x = set();

@@ -179,7 +179,7 @@ bool struct_ops::flush(void* v, delta_writer& f) const {
 /// `written` counts the members that were written.
 void struct_ops::say_deadline(void* v, delta_writer& f, std::size_t from, std::uint64_t& written) const {
     if (!may_end_ && !unknown(v)) return;
-    std::vector<std::pair<std::uint32_t, void*>> due; // usually one
+    std::vector<std::pair<std::uint32_t, void*>> due; // the deadline fields to write; usually only one
     for (auto& m : members_)
         if (is_deadline(*m.type) && m.type->live(at(v, m.offset))) due.emplace_back(m.id, at(v, m.offset));
     if (auto x = unknown(v))
@@ -212,7 +212,7 @@ std::size_t struct_ops::weigh(void const* v) const {
     std::size_t bytes = 16;
     if (h.dirty & header::erased) bytes += removal_bytes(*this, v);
     for (auto& m : members_)
-        if (is_deadline(*m.type)) bytes += 32 + removal_bytes(*m.type, at(v, m.offset)); // it is written again
+        if (is_deadline(*m.type)) bytes += 32 + removal_bytes(*m.type, at(v, m.offset)); // flush rewrites deadlines
     each(v, [&](type_ops const& p, void const* x) { bytes += p.weigh(x) + 16; });
     return bytes;
 }
@@ -267,7 +267,7 @@ void struct_ops::check(delta_validator& c) const {
         auto known = find(id);
         auto line = known || !c.kinds ? nullptr : c.kinds->find(name_, id);
         auto type = known ? known->type : line ? line->type : nullptr;
-        if (!type) return c.in.fail(); // its schema line comes before every delta
+        if (!type) return c.in.fail(); // the schema line of a field precedes all its deltas
         decoder in(delta);
         delta_validator inner{in, c.writers, c.number, c.depth + 1, c.kinds, c.seen};
         type->check(inner);

@@ -69,7 +69,7 @@ struct expiry_walk {
     std::size_t looked = 0, erased = 0;
     deadline_setters set_by{};
     bool expired = false;            // some expired in (since_ms, now_ms]
-    std::int64_t next_ms = never_ms; // when the next one expires, or is to be erased
+    std::int64_t next_ms = never_ms; // when the next element expires, or is to be erased
     std::int64_t leases_from_ms =
         std::numeric_limits<std::int64_t>::min(); // elements that end by a lease are not visited before
 };

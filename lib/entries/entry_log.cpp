@@ -39,7 +39,7 @@ void entry_log::reopened(std::vector<file_row> const& rows) {
         for (auto& x : r.spans) held.raise(x.slot, x.last);
     }
     while (!row_of_.empty() && row_of_.back().position >= first_position_) row_of_.pop_back();
-    auto const before = saved_; // what was saved stays so, though its row may have been cut since
+    auto const before = saved_; // a saved entry still counts as saved, even if its row was cut since
     saved_ = first_position_;
     unsaved_bytes_ = tail_bytes_;
     auto holds = [](row const& r, dot d) {

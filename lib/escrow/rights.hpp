@@ -124,7 +124,7 @@ public:
 
 private:
     using instant = std::chrono::nanoseconds;
-    static constexpr std::chrono::milliseconds rank_pause{200}; // between the node that gives first and the next one
+    static constexpr std::chrono::milliseconds rank_pause{200}; // delay between one giving node and the next in rank
     struct spender {
         std::int64_t amount;
         std::shared_ptr<spend_handler> handler;
@@ -134,11 +134,11 @@ private:
         std::int64_t amount = 0; // 0: none
         bool own = false;        // this node needs the rights itself, not only to give them away
         std::uint64_t number = 0;
-        std::vector<std::pair<std::uint32_t, std::uint64_t>> seen; // last entries of our other runs, when it was made
+        std::vector<std::pair<std::uint32_t, std::uint64_t>> seen; // last entries of our other runs when the move began
     };
     struct counter_name { // ordered by names, not by address, so that equal runs have the same order
         object* of;
-        std::uint64_t place; // the offset in its struct, or a number for a field that the program does not know
+        std::uint64_t place; // offset of the counter in the struct; for an undeclared field, a number that names it
         friend bool operator<(counter_name const& a, counter_name const& b) {
             return std::tie(a.of->type->name, a.of->key, a.place) < std::tie(b.of->type->name, b.of->key, b.place);
         }
@@ -169,7 +169,7 @@ private:
     std::vector<counter_name> busy_; // the next step settles these
     std::set<counter_name> waiting_; // these have a pending move or waiting spends
     std::unique_ptr<timer> timer_;
-    instant timer_at_ = instant::max(); // when the timer is due
+    instant timer_at_ = instant::max(); // when the timer fires
     bool posted_ = false, stopped_ = false, stepping_ = false;
     std::shared_ptr<void> alive_ = std::make_shared<int>(); // for handlers that are cancelled after the space is gone
 

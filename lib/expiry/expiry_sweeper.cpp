@@ -24,7 +24,7 @@ std::int64_t later(std::int64_t at, std::int64_t by) { return at > never_ms - by
 std::int64_t expiry_sweeper::first_deadline_ms(object const& o) {
     if (!o.type->may_end) return 0;
     expiry_walk e{0, std::numeric_limits<std::int64_t>::min(), {}, 0};
-    e.leases_from_ms = o.now_ms() + blind_ms; // leases are renewed every 20 s: no reason to load it
+    e.leases_from_ms = o.now_ms() + blind_ms; // leases are renewed every 20 s: no reason to load the object
     o.fields().end(const_cast<object&>(o).value(), e);
     auto first = std::min(o.fields().deadline_ms(o.value()), e.next_ms);
     return first == never_ms ? 0 : std::max<std::int64_t>(first, 1);
@@ -194,7 +194,7 @@ void expiry_sweeper::look_at(object& o) {
 void expiry_sweeper::visit(object& o, std::int64_t now) {
     if (o.in_turn) host_.end_running_turn();
     auto it = all_.find(&o);
-    if (it == all_.end()) return; // that turn has created it again, without a deadline
+    if (it == all_.end()) return; // the turn that just ended has created the object again, without a deadline
     auto& x = it->second;
     deadline_setters set_by;
     auto deadline = o.fields().deadline_ms(o.value(), &set_by);
@@ -244,7 +244,7 @@ writer_id const& expiry_sweeper::whose(deadline_setters const& set_by) const {
 /// before all members are reached: if the run still exists, nobody would announce the element again.
 std::int64_t expiry_sweeper::free_at(object const& o, std::int64_t deadline, bool by_lease, std::int64_t now) const {
     auto first = later(
-        deadline, grace_ms + (host_.is_runs(o) ? day_ms : 0)); // a lease must be known longer than what depends on it
+        deadline, grace_ms + (host_.is_runs(o) ? day_ms : 0)); // a lease must outlast the elements that depend on it
     auto steady = time_.steady_now();
     auto ago = [&](std::chrono::nanoseconds since) {
         return now - std::chrono::duration_cast<std::chrono::milliseconds>(steady - since).count();

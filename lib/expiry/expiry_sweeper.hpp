@@ -120,9 +120,9 @@ public:
 private:
     struct one {
         std::int64_t due_ms = never_ms;  // the next visit, as in due_
-        std::int64_t scan_ms = never_ms; // the next scan of the elements of its maps
+        std::int64_t scan_ms = never_ms; // when the elements of the object's maps are scanned next
         std::int64_t scanned_ms = 0, pause_ms = 0;
-        bool expired = false; // watches know that it has expired
+        bool expired = false; // watches were notified that the object has expired
     };
     using place = std::tuple<std::int64_t, std::uint64_t, object*>; // by time, then hash: the same order in equal runs
 
@@ -135,7 +135,7 @@ private:
     std::set<place> due_;
     std::unique_ptr<timer> timer_;
     std::chrono::nanoseconds timer_at_ = std::chrono::nanoseconds::max(), contact_{},
-                             deaf_{}; // when the timer is due; the last change of a link; the last time without contact
+                             deaf_{}; // when timer_ fires; the last change of a link; the last time without contact
     std::int64_t sweep_ms_ = never_ms, cold_ms_ = never_ms;
     std::vector<type_and_key> cold_names_; // objects that this pass has to load
     due_place swept_;                      // the last row that this pass has loaded

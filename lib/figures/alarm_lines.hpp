@@ -60,9 +60,9 @@ public:
 
 private:
     struct cause {
-        std::chrono::nanoseconds first{}, last{}, reported{}, next{}; // `next`: when it may be written again
+        std::chrono::nanoseconds first{}, last{}, reported{}, next{}; // `next`: earliest time to write the alarm again
         std::chrono::minutes pause{1};
-        std::uint64_t times = 0; // since it was written
+        std::uint64_t times = 0; // how often the alarm was raised since it was last written
     };
     std::map<std::uint64_t, cause> causes_; // by hash of the cause, because a text from a peer may be long
     std::chrono::nanoseconds minute_began_{};

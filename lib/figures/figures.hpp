@@ -1,6 +1,6 @@
 // Figures: what the parts of a node count for its stats (stats.hpp). Private to lib.
 //
-// Whoever does something counts it in a plain integer. A space on an executor of its own sends its figures to the node,
+// Each part counts its own events in plain integers. A space on an executor of its own sends its figures to the node,
 // because nobody else may look into it: after something has changed, and at most every `pause`.
 //
 // Folder lib/figures/: what a node counts and reports for those who run it. The public side is in stats.hpp and

@@ -10,7 +10,7 @@ namespace dunlin {
 
 struct recent_alarm {
     dunlin::severity severity = dunlin::severity::warning;
-    std::string kind, text; // the text of the last one
+    std::string kind, text; // `text` is from the latest alarm with this kind and cause
     std::string cause;
     std::chrono::milliseconds first{}, last{}; // since 1970
     std::uint64_t times = 0;
@@ -18,7 +18,7 @@ struct recent_alarm {
 
 class recent_alarms {
     static constexpr std::size_t most = 50, text_most = 1024;
-    std::vector<recent_alarm> all_; // the latest one is the last
+    std::vector<recent_alarm> all_; // ordered by time, the latest alarm last
 
     /// Never cuts through a character.
     static void cut(std::string& text) {

@@ -6,12 +6,12 @@ namespace dunlin {
 
 struct indexes::question {
     index_range range;
-    std::uint64_t version; // the version that a watch has reported: it waits for another one; 0: any will do
-    std::uint64_t until;   // the number of the last load that was due when the question was asked
+    std::uint64_t version; // the version that a watch reported last; the answer must have another version. 0: any
+    std::uint64_t until;   // the number of the last load that was queued when the question was asked
     page_handler handler;
     bool given_up = false;
-    bool looks_anyway = false;                    // rows moved before it was asked, and it is not known which
-    std::pair<std::size_t, std::size_t> window{}; // the places that its range selected when it was last checked
+    bool looks_anyway = false;                    // the index changed before the question: any row may have moved
+    std::pair<std::size_t, std::size_t> window{}; // the places that `range` selected at the last check
 };
 
 struct indexes::one {
@@ -21,7 +21,7 @@ struct indexes::one {
     enum { none, reading, whole } is = none;
     bool wanted = false;     // read() was called
     bool lacks = false;      // some objects are unknown, because their rows are damaged
-    std::uint64_t round = 0; // the number of the present reading: answers to an earlier one are ignored
+    std::uint64_t round = 0; // counts the reads of the whole index; answers for an earlier round are ignored
     std::uint64_t version = 1;
     std::int64_t hidden_ms =
         std::numeric_limits<std::int64_t>::min(); // the latest deadline of the objects left out as expired

@@ -22,7 +22,7 @@ namespace dunlin {
 class attendance {
 public:
     using ms = std::chrono::milliseconds;
-    struct line { // as it is written in the roster
+    struct line { // what the roster records about a silent node
         ms since{0};
         std::uint64_t others = 0; // how many nodes the writer was still linked to, plus itself
     };
@@ -50,7 +50,7 @@ private:
     struct presence {
         bool linked = false;
         ms heard{0};         // 0: not since this node started
-        ms patience{60'000}; // how long it must be silent before this node writes a line
+        ms patience{60'000}; // how long the peer must be silent before this node writes a `line`
         line in_roster;
     };
     static constexpr ms patience_max{3'600'000}, together{30'000};

@@ -68,9 +68,9 @@ struct cluster_view {
 
 /// When a space looks for runs to close.
 struct closing_pace {
-    std::size_t runs = 64;                                   // close runs when so many are over
+    std::size_t runs = 64;                                   // close runs when this many have ended
     std::chrono::milliseconds every{std::chrono::hours(24)}; // close fewer when the latest closing is so long ago
-    std::size_t hurry = 1024;                                // if so many are over, do not wait for the announced time
+    std::size_t hurry = 1024;                                // if this many have ended, ignore the announced time
 };
 
 /// What a node knows when it decides about the next step.
@@ -81,10 +81,10 @@ struct closing_view {
     std::set<node_id> linked; // nodes that are linked to this one in this space
     cluster_view const& cluster;
     std::chrono::milliseconds now;
-    bool is_new;   // this node has just started, perhaps only for a moment: it makes no call for a few runs
+    bool is_new;   // this node has just started and may stop soon: it makes no call merely because `every` has passed
     bool is_level; // this node has everything that the linked nodes have
     std::function<bool(writer_id const&, std::uint64_t)> claimed_above; // a linked node has later entries of that run
-    bool has_markers = false; // of erased parts of texts and lists: a closing frees them, even if no run is over
+    bool has_markers = false; // texts or lists have markers of erases: a closing frees them, even if no run has ended
 };
 
 class closing {

@@ -20,7 +20,7 @@
 
 namespace dunlin {
 
-struct roster_entry { // its key: the node id in hex
+struct roster_entry { // object key: the node id in hex
     latest<std::string> name;
     latest<std::string> address;
     flag member;
@@ -28,27 +28,27 @@ struct roster_entry { // its key: the node id in hex
 DUNLIN_OBJECT_AS("dunlin.node", roster_entry, name, address, member)
 
 /// What the program of a node can read. A node of the first release has no such entry.
-struct reader_entry {            // its key: the node id in hex
+struct reader_entry {            // object key: the node id in hex
     latest<std::uint64_t> kinds; // as in `hello` (net/wire/message.hpp)
 };
 DUNLIN_OBJECT_AS("dunlin.reader", reader_entry, kinds)
 
 /// A node that has no file writes this about itself. A new node is neither a guest nor a member until it has written
 /// which of them it is.
-struct guest_entry { // its key: the node id in hex
+struct guest_entry { // object key: the node id in hex
     flag here;
 };
 DUNLIN_OBJECT_AS("dunlin.guest", guest_entry, here)
 
-struct removed_entry {                             // its key: the id of the removed node in hex
-    latest<std::string> heir;                      // the node that gets its rights to spend: a node id in hex
+struct removed_entry {                             // object key: the id of the removed node in hex
+    latest<std::string> heir;                      // hex id of the node that gets the removed node's rights to spend
     map<std::string, latest<std::string>> answers; // node id in hex -> answer, until the removal is complete
     map<std::string, latest<std::string>> ends;    // written by the heir when it completes the removal
 };
 DUNLIN_OBJECT_AS("dunlin.removed", removed_entry, heir, answers, ends)
 
 /// A node to which the others have no link. Erased when the node is back.
-struct silent_entry { // its key: the node id in hex
+struct silent_entry { // object key: the node id in hex
     latest<std::int64_t> since_ms;
     latest<std::uint64_t> others; // how many nodes were linked to the node that wrote this, plus itself
 };

@@ -123,7 +123,7 @@ void departures::advance() {
 
 void departures::answer(node_id const& n, removals::step what) {
     auto self = hex_of(node_.id());
-    auto done = [this, n](bool was_possible) { // if it was possible, the record changes, and read() continues
+    auto done = [this, n](bool was_possible) { // on success the record changes, and read() takes the next step
         if (!was_possible) {
             under_way_.erase(n);
             wake(retry);

@@ -63,7 +63,7 @@ private:
     std::unique_ptr<object_watch> watch_;
     std::unique_ptr<timer> timer_;
     std::function<void()> then_;
-    std::chrono::nanoseconds timer_at_ = std::chrono::nanoseconds::max(); // when the timer is due
+    std::chrono::nanoseconds timer_at_ = std::chrono::nanoseconds::max(); // when timer_ fires
     bool unread_ = false, stopped_ = false;
     std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 

@@ -22,7 +22,7 @@ public:
     std::uint32_t run = 0;
     bool is_removed = false;
     std::vector<store_damage> damage;
-    std::uint64_t checkpoint_row = 0; // set it before take()
+    std::uint64_t checkpoint_row = 0; // must be set before take() is called
 
     /// Moves out what belongs to the space with this number.
     stored_space take(std::uint32_t space);

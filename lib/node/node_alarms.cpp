@@ -32,7 +32,7 @@ void node_body::report(node_alarm const& a) {
     if (!log_ && !is_for_lines) return;
     auto fields = lines_.fields(a, own_place(), seams_->clock.steady_now(), seams_->clock.wall_now());
     if (!fields) return;
-    if (auto handler = log_) return handler(a.severity, text, *fields); // a copy: it may replace log_
+    if (auto handler = log_) return handler(a.severity, text, *fields); // a copy, as the handler may replace log_
     write_line_(log_line(a.severity, text, *fields));
 }
 

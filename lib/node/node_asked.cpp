@@ -23,7 +23,7 @@ std::string node_body::status() {
     auto& spaces = out["spaces"].emplace_object();
     for (auto& [name, s] : spaces_) {
         auto& one = spaces[name].emplace_object();
-        if (s->executor() != executor_) continue; // only its own executor may look into it
+        if (s->executor() != executor_) continue; // a space may be read only on its own executor
         one["synced"] = s->synced();
         one["objects_in_memory"] = s->resident();
         one["bytes_in_memory"] = s->resident_bytes();

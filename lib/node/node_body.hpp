@@ -90,7 +90,7 @@ private:
     std::shared_ptr<store> store_; // shared with each space on another executor, until that space has stopped
     std::unique_ptr<timer> reopen_timer_, stop_timer_;
     std::chrono::nanoseconds send_until_{};     // stop() waits until then for peers to receive the last changes
-    bool saving_ = false, saved_again_ = false; // stop() is saving; it has tried a second time
+    bool saving_ = false, saved_again_ = false; // stop() is saving; stop() has already retried the save
     std::chrono::seconds reopen_delay_{1};
     bool reopening_ = false;
     bool file_moved_ = false; // the file was damaged, deleted or replaced: this run does not open another one

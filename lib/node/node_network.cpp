@@ -43,7 +43,7 @@ void node_body::start_links() {
         links_->keep(machine_);
         links_->start();
     } catch (boost::system::system_error const& e) {
-        links_.reset(); // it could not listen: all else was checked before
+        links_.reset(); // listening failed: all other causes were checked before
         return finish_start(explained(e.code(), setting_text("listen", options_.listen())));
     }
     finish_start({});

@@ -204,7 +204,7 @@ void node_links::write_reader(known_peer const& who, std::function<void()> then)
 }
 
 void node_links::write(known_peer const& who, bool member) {
-    if (roster_space_->overloaded()) { // a change would throw: it waits, unless too many wait already
+    if (roster_space_->overloaded()) { // a change would throw: retry later, unless too many callers wait already
         if (roster_space_->waits().size() < 256)
             roster_space_->waits().for_room(while_alive(std::weak_ptr(alive_), [this, who, member](auto ec) {
                 if (!ec) write(who, member);

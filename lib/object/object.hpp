@@ -66,16 +66,16 @@ struct object_type {
     std::string name;
     std::uint64_t name_hash = 0;
     struct_ops const* ops = nullptr;             // of the program's struct, or made from the schema
-    bool known = false;                          // the program has a struct for it
-    bool described = false;                      // its fields are in the schema of the space
+    bool known = false;                          // the program declares a struct for this type
+    bool described = false;                      // the schema of the space lists the fields of this type
     std::uint32_t number = 0;                    // in the file; 0: none yet
     boost::intrusive_ptr<watch_group> watches;   // watches of the type; null: none
     bool holds_rights = false;                   // has bounded counters, as this program or the schema says
-    std::vector<std::size_t> rights;             // where they lie in the program's struct
-    bool may_end = false, may_end_below = false; // it, or elements of its maps, may have deadlines (crdt/expiry.hpp)
+    std::vector<std::size_t> rights;             // offsets of the bounded counters in the program's struct
+    bool may_end = false, may_end_below = false; // may have deadlines (crdt/expiry.hpp): anywhere; in map elements
     indexed_type* indexes = nullptr;             // null: no index is kept (indexes.hpp)
     struct order;
-    std::shared_ptr<order> by_hash; // its objects in memory
+    std::shared_ptr<order> by_hash; // the objects of this type that are in memory
 };
 
 /// Names one object, in memory or not. Ordered by names, never by address, so that equal runs have the same order.
@@ -94,9 +94,9 @@ public:
 
     object_host& host;
     object_type* type;
-    struct_ops const* made_by; // the struct it was made with; its type may get another one
+    struct_ops const* made_by; // type->ops when this object was made; type->ops may be replaced later
     std::string key;
-    order_hook place;          // in the order of its type
+    order_hook place;          // links this object into type->by_hash
     std::uint64_t hash;        // object_hash(type name, key)
     hook used;                 // in the list of unpinned objects (object_cache.hpp)
     hook unsaved;              // in unsaved_objects, while it is dirty
@@ -113,8 +113,8 @@ public:
     bool in_turn = false;
     bool dirty = false;
     bool leaving = false;         // evicted as soon as its queued state is saved
-    bool was_changed : 1 = false; // since it came into memory
-    bool past_kept : 1 = false;   // erased after begin_anew(): a change, even if it is empty
+    bool was_changed : 1 = false; // was changed since the object came into memory
+    bool past_kept : 1 = false;   // erased after begin_anew(): counts as a change, even if nothing is written
 
     static object* make(object_host& h, object_type& t, std::string_view key);
     static void destroy(object* o);

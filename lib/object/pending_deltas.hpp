@@ -6,7 +6,7 @@
 //   row    := 0 | the log row from which the record was replayed at start
 //
 // To apply a delta, the object would have to be loaded. So the delta waits here, in one string for each object. If too
-// many wait, they are appended to the object's row, unread. Whoever loads the object applies its row, the deltas in the
+// many wait, they are appended to the object's row, unread. A load of the object applies its row, the deltas in the
 // row, and these, in that order. A replayed record is skipped then if the stored state has its log row already; so it
 // must not be appended unread. Objects lie here in the order of listings, so a page of a listing finds them quickly.
 // Size    the records, and about 160 bytes an object. The space limits it: it writes some to their rows.
@@ -76,12 +76,12 @@ private:
         std::unique_ptr<content> of;
     };
     using items = std::vector<item>;              // by rising hash
-    static constexpr std::size_t overhead = 160;  // an item, its place in order_, free places in its part
+    static constexpr std::size_t overhead = 160;  // bytes per object: the item, its place in order_, unused capacity
     static constexpr std::size_t part_items = 16; // on average, at most
 
     type_names name_of_;
     mutable std::vector<std::string> names_;           // of types by number, as far as they were needed
-    std::vector<items> parts_ = std::vector<items>(1); // by the upper bits of the hash; their number is a power of two
+    std::vector<items> parts_ = std::vector<items>(1); // indexed by the upper hash bits; the size is a power of two
     unsigned part_bits_ = 0;
     std::size_t size_ = 0, bytes_ = 0;
     mutable std::deque<std::pair<std::uint64_t, std::uint64_t>> order_; // since and hash, by since; some are taken

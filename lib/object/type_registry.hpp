@@ -47,7 +47,7 @@ private:
     dunlin::kind_registry kinds_;
     names with_rights_, with_deadlines_, with_ephemerals_; // as the schema says
     bool has_markers_ = false;
-    std::map<std::string, names, std::less<>> holders_;    // by struct: the types with maps of it
+    std::map<std::string, names, std::less<>> holders_;    // struct name -> the types that contain that struct
 
     object_type& make(std::string_view name, struct_ops const* ops);
     void find_deadlines(object_type& type) const;

@@ -106,7 +106,7 @@ public:
     struct record {
         std::optional<Op> what; // empty: an erase of everything
         sim::rig::moment past;    // the operations that its author had seen
-        sim::rig::moment carried; // see carried(): this operation, and all that the standing ones had carried before it
+        sim::rig::moment carried; // this operation, plus `carried` of each standing operation that its author saw
     };
 
     done(std::vector<record> const& all, sim::rig::moment const& seen) : all_(all), seen_(seen) {}

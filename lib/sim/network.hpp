@@ -10,9 +10,9 @@
 //
 //   blocked path    bytes are held; after stall_limit the sender gets timed_out, its peer learns nothing: half open
 //   heal            held bytes arrive, or (with probability heal_break) the connection breaks
-//   broken, closed  whoever sends to this end gets a reset, as soon as the path back is open
+//   broken, closed  a peer that sends to this end gets a reset, as soon as the path back is open
 //   crash: process  the kernel still runs: peers see the end or a reset, new connections are refused
-//   crash: power    peers see nothing; after restart() whoever sends on an old connection gets a reset
+//   crash: power    peers see nothing; after restart() a peer that sends on an old connection gets a reset
 //
 // To crash a node, call network::crash, then world::kill, then destroy the node.
 // Bounds    window_bytes in each direction (a write waits for the reader), backlog_max connections not yet accepted.

@@ -91,7 +91,7 @@ class alarm : public boost::intrusive::set_base_hook<> {
     std::function<void()> handler_;
     nanoseconds at_{};
     std::uint64_t sequence_ = 0;
-    bool parked_ = false; // it became due while its process was held
+    bool parked_ = false; // the time of this timer came while its process was held
 
 public:
     explicit alarm(world& w, process* owner = nullptr) : world_(w), owner_(owner) {}

@@ -50,7 +50,7 @@ private:
     read_rows read_;
     std::uint32_t space_ = 0;
     std::uint64_t next_ = 0, last_ = 0, joined_ = 0; // rows
-    std::uint64_t reading_ = 0, begun_ = 0;          // number of the latest begin(); 0: it has ended
+    std::uint64_t reading_ = 0, begun_ = 0;          // number of the running read (0: none); calls of begin() so far
 
     void read_on();
     bool take(log_row const& r);

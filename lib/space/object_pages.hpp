@@ -21,7 +21,7 @@ struct objects_page {
     bool end = false;      // no object follows
     bool whole = true;     // false: there are more objects, but they cannot be read here
     // ---- what has to be done about that
-    std::vector<type_and_key> damaged; // their rows cannot be read, which was not known before
+    std::vector<type_and_key> damaged; // objects whose rows were just found to be unreadable
     bool has_nameless = false;         // the name in a damaged row cannot be read either
 };
 

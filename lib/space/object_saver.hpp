@@ -67,7 +67,7 @@ public:
     /// Notes that the object has changes, from this log position on, that are not in its row yet.
     void changed(object& o, std::uint64_t position) {
         if (file_ && !o.dirty && !cold_.is_unknown(o))
-            checkpointer_.add(o, position); // the row of an unknown one stays
+            checkpointer_.add(o, position); // the row of an unknown object must not be overwritten
     }
     /// Like changed(), but the whole state must be written, because the deltas alone would not complete the row.
     void mark_unsaved(object& o, std::uint64_t position);

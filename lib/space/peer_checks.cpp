@@ -37,7 +37,7 @@ bool peer_checks::check(entry const& e, entry_body const& body, heads const& of)
         if (!type) fresh.emplace(std::string(one.type));
         auto& ops = type ? *type->ops : *fresh;
         if (ops.members().empty() && !types_.kinds().knows(one.type))
-            return false; // nobody can have written anything in it
+            return false; // the type has no known fields, so no delta can be valid
         decoder in(one.delta);
         delta_validator c{in, body.indices(), e.number, 0, &types_.kinds(), seen.data()};
         ops.check(c);

@@ -44,9 +44,9 @@ std::size_t space_body::join_entry(entry const& e, entry_body const& body, std::
         if (!row && (decoder(one.delta).u() & 1)) ephemerals_.erased(type, one.key, e.stamp, e.writer);
         auto o = find(type, one.key);
         if (!o && !store_) o = &objects_.make(type, one.key);
-        if (o && row) return true; // in memory since before the file was opened again: it has this
+        if (o && row) return true; // a replay: an object that stayed in memory already includes this entry
         if (o) {
-            objects_.stay(*o); // its queued state lacks this
+            objects_.stay(*o); // do not evict: the state that is queued for saving lacks this delta
             decoder in(one.delta);
             delta_reader a{in, {slots.data(), slots.size()}, at, e.stamp, self_, &types_.kinds(), &table_, &tombstones};
             type.ops->join_delta(o->value(), a);

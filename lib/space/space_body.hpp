@@ -239,7 +239,7 @@ private:
     std::optional<thread_check::scope> inside_atomic_;
     new_dependencies unnamed_;
     entry_maker entries_{heads_, unnamed_};
-    series made_; // our last entry, for the machine; it keeps its memory, as most turns are small
+    series made_; // our last entry, as passed to the replication; reused to avoid an allocation in each turn
 
     // waiting
     space_waits waits_{*this, setup_.executor, *setup_.clock, threads()};
@@ -269,7 +269,7 @@ private:
     object_trimmer trimmer_{heads_};
     object_lister lister_{
         *this, {types_, objects_, cold_, codec_, [this](object& o) { fold(o); }}, store_ ? &rows_ : nullptr};
-    bool hold_entry_ = false; // the next entry is sent when it is on disk
+    bool hold_entry_ = false; // do not send the next entry before it is on disk
     closing_view view_of_closing(cluster_view const& cluster, bool is_new) const override;
     bool may_close_runs() const override;
     void end_turn_on_disk() override;

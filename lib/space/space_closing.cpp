@@ -49,7 +49,7 @@ void space_body::close_runs(closed_runs const& then) {
     bool const has_spoken = heads_[self_].number;
     heads_.adopt(then);
     unnamed_.remove_if([&](auto slot) { return heads_.is_closed(slot); });
-    has_more = has_more && !rows_mislead(); // else their state replaces all rows
+    has_more = has_more && !rows_mislead(); // if the rows mislead, the peer's state replaces them all
     if (has_more || heads_.is_closed(self_)) run_has_ended(has_more || has_spoken);
     gossip_->closed(gossip_.out());
 }

@@ -81,7 +81,7 @@ void space_body::log_is_reread() {
         write_entry(e.writer, i, p);
         each_object_delta(body.delta, [&](object_delta const& one) {
             auto& type = types_.named(one.type);
-            bool joined = p < joined_position_; // every object has it
+            bool joined = p < joined_position_; // every object already includes this entry
             if (!find(type, one.key) && !joined)
                 cold_.received.add(codec_.number_of(type), one.key, codec_.record_of(e, body, one.delta, 0), p);
             return true;

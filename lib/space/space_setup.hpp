@@ -28,7 +28,7 @@ struct space_setup {
     std::function<void(peer_number, space_message&&)> send; // sends on a link; called on the space's executor
     std::function<void(peer_number)> when_idle; // calls idle() when the link has nothing to send. Empty: done at once
     std::function<void(node_alarm const&)> alarm = [](auto&) {}; // shows a message to the operator
-    std::function<void(space_figures&&)> on_figures; // empty: the node asks for them, as it has the same executor
+    std::function<void(space_figures&&)> on_figures; // empty if node and space share an executor: the node then asks
     std::function<void()> renew_links; // reconnects, as links may have missed data; empty: no links
     std::function<void()> on_long_log; // asks the other spaces of the file to checkpoint too
     std::shared_ptr<void const> keep;  // owns what the pointers above point to, if the space outlives its node

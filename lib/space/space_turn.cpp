@@ -10,7 +10,7 @@ namespace dunlin {
 
 namespace {
 constexpr std::size_t entry_bytes_wanted = 512 << 10;
-constexpr std::size_t atomic_bytes_max = 3 << 20; // of its delta; an entry has at most 4 MiB
+constexpr std::size_t atomic_bytes_max = 3 << 20; // limit for the delta of one atomic; an entry has at most 4 MiB
 
 /// The space whose atomic runs in this thread. An atomic never suspends, so there is at most one.
 thread_local space_body const* atomic_now = nullptr;

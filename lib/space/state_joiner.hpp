@@ -20,7 +20,7 @@ namespace dunlin {
 struct row_page {
     struct row {
         std::uint64_t hash;
-        object_type* type; // null: the row is damaged, and with it its name
+        object_type* type; // null: the row is damaged, so the type name is unknown
         std::string key;
         object_state object;
     };
@@ -42,8 +42,8 @@ public:
     virtual object* in_memory(object_type& type, std::string_view key) = 0;
 
     struct cold_object {
-        std::shared_ptr<object> read; // null: it stays unknown, as the state lacks entries of it too
-        bool is_known = true;         // false: it could not be read, and an empty one takes its place
+        std::shared_ptr<object> read; // null: the object stays unknown, as the peer's state lacks entries for it too
+        bool is_known = true;         // false: the row could not be read, and `read` is an empty object
     };
     /// The object from its row and from the deltas that wait for it. These are used up. `reach`: see object_joiner.
     virtual cold_object take_cold(type_and_key const& name, object_state const& row, version_vector const& reach) = 0;

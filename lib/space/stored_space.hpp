@@ -18,7 +18,7 @@ struct stored_space {
     std::string joined, heads;   // the bytes of join_progress, and of the heads
     std::uint64_t as_of = 0;     // the last log row that these two include
     std::vector<row_heads> rows; // all log rows with entries of the space
-    std::deque<log_row> replay;  // with their bytes: mostly those above the checkpoint row
+    std::deque<log_row> replay;  // the rows to replay, with entry bytes: mostly rows above the checkpoint row
 
     /// The last damaged log row whose entries may be in no object either. 1: no such row, but the heads or a name is
     /// damaged. 0: nothing is lost.

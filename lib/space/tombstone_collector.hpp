@@ -64,7 +64,7 @@ public:
 
 private:
     enum class stage : std::uint8_t { idle, marking, waiting, sweeping, stopped };
-    static constexpr std::size_t tombstone_bytes = 200; // with its key in a map
+    static constexpr std::size_t tombstone_bytes = 200; // estimated memory of a tombstone, including its map key
 
     tombstone_host& host_;
     space_setup const& setup_;
@@ -72,8 +72,8 @@ private:
     progress_poll poll_;
     std::unique_ptr<timer> timer_;
     stage stage_ = stage::idle;
-    instant due_, not_before_;                   // of the daily collection, and of one for a few tombstones
-    std::size_t new_bytes_ = 0, cold_bytes_ = 0; // of tombstones since the last collection; of cold objects in it
+    instant due_, not_before_;                   // next periodic collection; earliest collection of a few tombstones
+    std::size_t new_bytes_ = 0, cold_bytes_ = 0; // tombstones made since the last collection; cold objects that it read
 
     std::optional<std::int64_t> after_; // the hash up to which objects were read; none: all were read
     std::vector<type_and_key> marked_;

@@ -5,7 +5,7 @@ namespace dunlin {
 
 namespace {
 constexpr std::size_t transfers_max = 8;
-constexpr std::size_t part_bytes = wire_bounds::chunk_max - 64; // of a piece in one message
+constexpr std::size_t part_bytes = wire_bounds::chunk_max - 64; // how much of a piece fits into one message
 
 std::string cursor_of(piece_kind next, std::int64_t after = 0) {
     encoder out;

@@ -64,7 +64,7 @@ public:
 private:
     struct transfer {
         std::uint64_t token = 0;
-        std::uint64_t closing = 0; // the latest closing at the beginning: a later one changes how counters are folded
+        std::uint64_t closing = 0; // latest closing when the transfer began; later closings fold counters differently
         version_vector have;       // the entries that the receiver has by the pieces sent so far
         instant used{};
         state_piece whole; // a large piece that is sent in parts

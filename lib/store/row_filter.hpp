@@ -12,10 +12,10 @@
 namespace dunlin {
 
 class row_filter {
-    using block = std::array<std::uint64_t, 8>; // one line of the cache
+    using block = std::array<std::uint64_t, 8>; // one CPU cache line
     static constexpr std::size_t objects_a_block = 32;
     struct level {
-        std::vector<block> blocks; // their number is a power of two
+        std::vector<block> blocks; // the size is a power of two
         std::size_t objects = 0;
     };
     std::vector<level> levels_; // each has twice as many blocks as the one before it

@@ -108,7 +108,7 @@ private:
     row_filter rows_;                     // under mutex_
     std::int64_t learnt_ = -1;            // used by steps: the last object row that was added to rows_
     std::size_t answers_due_ = 0;         // under mutex_
-    std::optional<any_io_executor> work_; // under mutex_: keeps the executor running while answers are due
+    std::optional<any_io_executor> work_; // under mutex_: keeps the executor running while answers_due_ > 0
     std::atomic<store_state> state_ = store_state::closed; // written by steps
     std::atomic<std::size_t> queued_bytes_ = 0;
     std::atomic<std::uint64_t> first_row_ = 0, checkpoint_row_ = 0;
@@ -121,9 +121,9 @@ private:
     std::deque<queued> waiting_;
     std::vector<write_result> results_;
     commit_result committed_;    // of the first `unanswered_` writes in waiting_
-    std::size_t unanswered_ = 0; // committed, but not answered before keep_place() finds the file at its path
+    std::size_t unanswered_ = 0; // committed writes; answered when keep_place() has found the file at its path
     bool writes_next_ = false;   // the last step ran loads
-    bool gives_up_ = false;      // a write did not fit at the end. Later ones may rely on it, so they fail too
+    bool gives_up_ = false;      // a write hit a full disk during the stop. Later writes may depend on it and fail too
     nanoseconds last_commit_{}, commit_took_{}, retry_at_{}, checkpoint_at_{}, look_at_{}, read_until_{};
 };
 

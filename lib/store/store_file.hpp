@@ -143,11 +143,11 @@ public:
 private:
     struct space_checkpoint {
         std::uint32_t space;
-        std::uint64_t checkpoint_row; // from its last checkpoint_write
-        std::uint64_t last;           // the last log row with its entries, if above the file's checkpoint row
-        std::uint32_t refused = 0;    // how many of its writes were refused since the file was opened
+        std::uint64_t checkpoint_row; // from the last checkpoint_write of this space
+        std::uint64_t last;           // last log row with entries of this space, if above the file's checkpoint row
+        std::uint32_t refused = 0;    // writes of this space that were refused since the file was opened
     };
-    struct position { // a rollback restores it
+    struct position { // the values that a rollback restores
         std::uint64_t next_row = 1;
         std::uint64_t next_part = 1;
         std::uint64_t checkpoint_row = 0;
@@ -249,7 +249,7 @@ private:
     std::map<std::int64_t, std::vector<mark>> quarantined_; // by window: (space, hash) without slot
     std::map<std::uint32_t, std::uint64_t> heads_at_;       // while scanning: up to which log row a space's heads go
     bool quarantine_changed_ = false;
-    bool index_is_wrong_ = false; // it has rows that the table does not show
+    bool index_is_wrong_ = false; // the SQLite index object_type has rows that the table lacks
     std::uint64_t first_row_wanted_ = 0; // earlier rows are from before the last `log_writers_max` writers
     std::int64_t next_mark_ = 1;
     std::int64_t now_ms_ = 0;
@@ -263,7 +263,7 @@ private:
     std::string row_bytes_;        // the log row being filled
     unsigned taken_ = 0;           // bit mask: the slots in which find_slot found a row
     std::string row_parts_;        // directory of the object that find_slot found
-    std::int64_t row_ends_ms_ = 0; // its first deadline; 0: none
+    std::int64_t row_ends_ms_ = 0; // the earliest deadline of that object; 0: none
     std::vector<entry_span> row_spans_;
 };
 

@@ -43,7 +43,7 @@ object_state store_file::read_object(std::int64_t window, std::uint32_t type, by
             auto row = object_of(q);
             seen |= 1u << (row.h & 3);
             bool ours = row.type == type && row.key == key;
-            if (!is_whole(row, q)) { // perhaps its key is damaged, and it is ours
+            if (!is_whole(row, q)) { // may be the row that we look for, with a damaged key
                 damaged.push_back(row.copy());
                 continue;
             }
@@ -175,7 +175,7 @@ bool store_file::quarantine(std::vector<object_copy> const& rows) {
     if (own) begin(now_ms_);
     for (auto& row : rows) {
         bytes_view bytes = row.bytes;
-        bool astray = false; // a row at a wrong id: its object is already in quarantine at the right one
+        bool astray = false; // the row has a wrong id, and its object is already in quarantine under the right id
         for (auto& [window, marks] : quarantined_)
             for (auto& m : marks)
                 astray = astray || (window != (row.h & ~std::int64_t(3)) && m.type == row.type && m.key == row.key &&
@@ -186,7 +186,7 @@ bool store_file::quarantine(std::vector<object_copy> const& rows) {
         }
         if (bytes.size() > quarantine_bytes_max || quarantined_.size() >= quarantine_rows_max) bytes = {};
         auto& marks = quarantined_[row.h & ~std::int64_t(3)];
-        bool is_ghost = row.bytes.empty(); // only the index has it
+        bool is_ghost = row.bytes.empty(); // the row is in the SQLite index, but not in the table
         index_is_wrong_ = index_is_wrong_ || is_ghost;
         auto is_known = [&](mark const& m) { return m.type == row.type && m.key == row.key; };
         if (is_ghost && std::any_of(marks.begin(), marks.end(), is_known)) continue;

@@ -109,7 +109,7 @@ bool store_file::find_slot(object_name const& object, std::int64_t& h, bool& exi
 
 void store_file::erase_parts(std::int64_t h, bytes_view bytes) {
     part_directory directory;
-    if (!decode_directory(bytes, directory)) { // damaged: this way is slow, it searches the whole table
+    if (!decode_directory(bytes, directory)) { // damaged: use the slow way, which searches the whole table
         step(use(connection_->part_erase_all).bind(1, h));
         return;
     }
@@ -222,7 +222,7 @@ write_result store_file::apply(delta_write const& w) {
     if (refused(w.object, w.deltas.size())) return result.error = store_errc::too_large, result;
     end_row();
     auto window = window_of(w.object.space, w.object.hash);
-    if (quarantined_.contains(window)) return result.error = store_errc::object_damaged, result; // its base is unknown
+    if (quarantined_.contains(window)) return result.error = store_errc::object_damaged, result; // no base state
     std::int64_t h = 0;
     bool exists = false;
     if (!find_slot(w.object, h, exists)) return result.error = store_errc::no_slot, result;

@@ -32,8 +32,8 @@ public:
 class store_opener {
     using error_code = boost::system::error_code;
     store_file& file_;
-    bool was_open_ = false; // so its names are known
-    bool failed_ = false;   // after that
+    bool was_open_ = false; // the file was opened before, so the names in the file are known
+    bool failed_ = false;   // the file has failed since it was last opened
     bool suspect_ = false;  // a damaged page was read: look_again() checks the file before it is used again
 
     error_code open_or_move(store_options const& options, store_sink& sink, store_summary& summary);

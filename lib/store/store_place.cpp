@@ -135,7 +135,7 @@ boost::system::error_code store_file::copy_to_name() {
         return (rc & 0xFF) == SQLITE_FULL ? store_errc::disk_full : store_errc::unwritable;
     }
     if (wal_id_.number && find_place(name_ + "-wal", wal_id_) == place::here)
-        ::unlink((name_ + "-wal").c_str()); // ours: it would be replayed over the new file
+        ::unlink((name_ + "-wal").c_str()); // our old WAL: SQLite would replay it over the new file
     // Not rename(), which would replace a file that somebody has put there meanwhile.
     bool there = ::link(fresh.c_str(), name_.c_str()) == 0;
     int error = errno;
@@ -153,7 +153,7 @@ boost::system::error_code store_file::connect_again() {
     auto const now = now_;
     auto const frames = sure_frames_;
     sqlite3_db_config(connection_->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1,
-                      nullptr); // its paths may now lead to other files
+                      nullptr); // no checkpoint at close: the paths of this connection may now name other files
     connection_.reset();
     options.path = name_;
     sure_frames_ = 0;

@@ -43,7 +43,7 @@ struct object_name {
     std::uint32_t type = 0;
     std::uint64_t hash = 0; // object_hash(type name, key)
     std::string key;
-    bool is_new = false; // set by the store: no row has this hash, so it does not search for one
+    bool is_new = false; // set by the store: no row has this hash, so the search for an old row is skipped
 };
 
 /// Entries first..last of one writer in one space.
@@ -73,7 +73,7 @@ struct log_write {
 struct state_write {
     object_name object;
     std::string state;
-    std::int64_t ends_ms = 0; // the first deadline in it; 0: none
+    std::int64_t ends_ms = 0; // the earliest deadline in the object; 0: none
 };
 /// Deltas that are appended to the stored state, in log order. The reader gets all deltas of an object in one string,
 /// so each delta must tell where it ends.
@@ -122,7 +122,7 @@ using store_write = std::variant<log_write, state_write, delta_write, erase_writ
 /// The result of a write whose batch was committed.
 struct write_result {
     boost::system::error_code error; // too_large, no_slot, object_damaged: this write alone was left out
-    std::uint64_t row = 0;           // log_write: its row; others: the `upto` that was stored
+    std::uint64_t row = 0;           // log_write: the log row that was written; others: the `upto` that was stored
     std::uint32_t offset = 0;        // log_write: where in the row its bytes begin
     bool wants_fold = false;         // delta_write: deltas outgrew half the state; send a state_write when convenient
 };
@@ -145,7 +145,7 @@ struct list_query {
     std::uint32_t type = 0;  // 0: all types
     std::int64_t after = -1; // greatest hash of the previous page
     std::size_t count_max = 256;
-    std::size_t bytes_max = 1 << 20; // of keys and states; one object may exceed it
+    std::size_t bytes_max = 1 << 20; // limit for keys and states together; a single object may exceed the limit
     bool states = false;
 };
 struct list_item {
@@ -168,7 +168,7 @@ struct due_place {
 struct due_query {
     std::uint32_t space = 0;
     std::int64_t before_ms = 0;
-    due_place after; // the last one of the previous page
+    due_place after; // the place of the last item of the previous page
     std::size_t count_max = 64;
 };
 struct due_item {
@@ -212,7 +212,7 @@ public:
 
 struct store_summary {
     std::uint64_t checkpoint_row = 0;
-    std::uint64_t first_row = 0; // of the log; last_row + 1 if it is empty
+    std::uint64_t first_row = 0; // first row of the log; last_row + 1 if the log is empty
     std::uint64_t last_row = 0;
     std::uint64_t log_bytes = 0;
     std::uint64_t damaged_rows = 0;
@@ -228,7 +228,7 @@ struct store_options {
     std::string vfs;                                           // empty: SQLite's default
     std::uint64_t log_budget_bytes = std::uint64_t(256) << 20; // a longer log is cut, up to the checkpoint row
     std::int64_t log_budget_age_ms = 0; // rows older than this are cut too; 0: age does not count
-    std::uint64_t file_bytes_max = 0;   // a larger file is answered disk_full; 0: only the disk limits it
+    std::uint64_t file_bytes_max = 0;   // writes beyond this size fail with disk_full; 0: no limit but the disk
     std::size_t cache_bytes = std::size_t(64) << 20;
     bool moves_damaged = false; // open() moves a file with damaged pages aside
     std::map<std::uint32_t, std::string> moves_marked; // open() moves a file that has such a `meta` key to FILE.TEXT-1
@@ -246,7 +246,7 @@ struct commit_result {
     commit_outcome outcome = commit_outcome::ok;
     boost::system::error_code error;
     std::uint64_t last_row = 0;  // of the log
-    std::uint64_t first_row = 0; // rows before it were cut
+    std::uint64_t first_row = 0; // first row of the log; earlier rows were cut
 };
 
 } // namespace dunlin

@@ -27,7 +27,7 @@ class watch_group : public boost::intrusive_ref_counter<watch_group> {
     list<&object_watch::in_group> lazy_, with_saved_; // watches that read news_ later; watches with `saved`
     list<&object_watch::waits> waiting_, ready_;      // wait for a change; will be checked by notify_some()
     std::size_t size_ = 0, up_to_date_ = 0;           // size of lazy_; how many of them have read all of news_
-    std::deque<change_record> news_;                  // for one object, each is joined with all later changes
+    std::deque<change_record> news_;                  // if of_one_object_, each record includes all later changes
     std::uint64_t first_ = 0;                         // the number of news_[0]
     bool posted_ = false, touched_ = false;
 

@@ -35,9 +35,9 @@ struct object_type;
 struct change_record {
     std::string key; // empty: several objects, more than the watch can list
     std::uint64_t members = 0;
-    bool erased = false; // of several objects: one of them was
+    bool erased = false; // if the record covers several objects: at least one was erased
     bool remote = false;
-    dot last;               // the latest entry that was joined into it, for its receipt
+    dot last;               // the latest entry among these changes; used for the receipt
     bool ephemeral = false; // a change of ephemerals, which are never written to disk
 };
 
@@ -88,8 +88,8 @@ private:
     bool stopped_ = false;
     std::map<std::string, change_record> ready_;
     std::deque<change_record> unsaved_;
-    std::optional<version_vector> held_;      // what must be on disk before the present state is told
-    std::shared_ptr<change_handler> waiting_; // the only owner: if a weak_ptr to it is alive, so is this watch
+    std::optional<version_vector> held_;      // the watch reports the present state only when these are on disk
+    std::shared_ptr<change_handler> waiting_; // sole owner: while a weak_ptr to the handler is valid, so is this watch
 
     void merge(change_record const& c);
     bool has_news() const { return first_ ? !held_ : !ready_.empty(); }

@@ -16,7 +16,7 @@ class confirmed {
 public:
     struct peer {
         version_vector has;
-        std::uint64_t oldest_missing = 0; // stamp of the first entry that it lacks; 0: to be looked up
+        std::uint64_t oldest_missing = 0; // stamp of the first entry that the peer lacks; 0: to be looked up
         std::uint64_t heard = 0;          // greater than that of all peers that were heard earlier
     };
 

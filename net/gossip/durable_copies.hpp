@@ -12,7 +12,7 @@ namespace dunlin {
 class durable_copies {
     struct holder {
         bool counted = false;
-        id_vector unknown_runs; // runs of our own node that it has on disk and that had no slot here then
+        id_vector unknown_runs; // runs of our node that the holder has on disk, and that had no slot here when reported
         version_vector durable;
     };
     heads const& known_;

@@ -51,7 +51,7 @@ public:
     };
     static constexpr std::uint32_t erased = 0; // the field
     static constexpr std::size_t value_bytes = 400,
-                                 row_bytes = 200; // memory without strings: of a value, and more if it is below a map
+                                 row_bytes = 200; // memory of a value, without strings; extra for a value below a map
     static constexpr peer_number here = 0;
     static constexpr std::size_t links_max = 1024;
     static constexpr std::int64_t gone_ages_ms = 60'000;
@@ -123,8 +123,8 @@ private:
         peer_number number = 0;
         node_id node{};
         bool speaks = false, asked = false;
-        std::uint64_t told_links = 0; // the last version of our links that it was told
-        std::vector<node_id> linked;  // the nodes to which it is linked
+        std::uint64_t told_links = 0; // the last version of our list of links that we sent to this peer
+        std::vector<node_id> linked;  // the nodes to which this peer is linked
         std::set<std::uint64_t> due, later;
         std::uint64_t after = 0; // the ring goes on after this id
     };

@@ -33,7 +33,7 @@ public:
 private:
     struct peer {
         node_id node;
-        std::optional<writer_number> last; // its last entry when it had seen everything
+        std::optional<writer_number> last; // the peer's last entry at the time when the peer had seen everything
     };
     heads const& known_;
     version_vector const& saved_;

@@ -62,7 +62,7 @@ void replication::peer_up(peer_number n, node_id const& node, bool counted, inst
     auto& p = peers_.emplace_back();
     p.number = n;
     p.node = node;
-    space_.known().table().each_run(node, [&](std::uint32_t slot) { owe(p, slot); }); // to tell it when more is on disk
+    space_.known().table().each_run(node, [&](std::uint32_t slot) { owe(p, slot); }); // report later saves to the peer
     count(node, counted, out);
     if (space_.known().closed().closing()) send_closed(p, out);
     send_heads(p, true, false, out);
@@ -146,7 +146,7 @@ void replication::committed(actions& out) {
     }
     auto& known = space_.known();
     for (auto& p : peers_) {
-        if (p.congested) continue; // the mesh may drop the message, and we would take it for sent
+        if (p.congested) continue; // the mesh may drop the message, and we would count it as sent
         word::durable d;
         std::erase_if(p.owed, [&](auto slot) {
             if (durable[slot] > p.sent_durable[slot] && !known.is_closed(slot)) {

@@ -48,7 +48,7 @@ struct log_range {
 };
 
 struct state_piece {
-    std::uint64_t token = 0; // of this transfer; the space chooses it at the first piece; not 0
+    std::uint64_t token = 0; // names this transfer; chosen by the space at the first piece; never 0
     std::string bytes;       // at most wire_bounds::chunk_max
     std::string next;
     bool last = false;
@@ -134,7 +134,7 @@ struct replication_bounds {
     std::chrono::milliseconds pull_deadline{5000};
     std::chrono::milliseconds state_deadline{10000}; // for one chunk
     std::chrono::milliseconds state_alone{30'000};   // while a state arrives, no entries are pulled for so long
-    std::size_t state_bytes_s = 4096;                // a slower state may then be given up for another one
+    std::size_t state_bytes_s = 4096;                // below this rate, a state transfer may be given up
     std::size_t range_bytes = 256 << 10;
     std::size_t buffer_entries = 1024;
     std::size_t buffer_bytes = 1 << 20;
@@ -152,28 +152,28 @@ class replication {
         peer_number number = 0;
         node_id node{};
         bool counted = false, congested = false, synced = false;
-        bool heard = false;        // we know all its heads
-        bool unknown_more = false; // it has entries of a writer that has no slot here
-        bool has_refused = false;  // it has entries above most_of(): its state is not taken
-        instant catching_until{};  // until then it pulls; pushes would only fill its buffer
-        instant not_before{};      // nothing is pulled from it before: it was busy, or its state failed
-        version_vector known, offered, sent_durable; // what it has; what we told it of ours, in all and on disk
+        bool heard = false;        // we know all heads of the peer
+        bool unknown_more = false; // the peer has entries of a writer that has no slot here
+        bool has_refused = false;  // the peer has entries above most_of(), so we do not take its state
+        instant catching_until{};  // until then the peer catches up by pulling; pushes would only fill its buffer
+        instant not_before{};      // no pulls from the peer before this time: it was busy, or its state failed
+        version_vector known, offered, sent_durable; // the peer's entries; what we announced: applied, and on disk
         std::uint64_t durable_sent = 0;
-        std::vector<std::uint32_t> owed; // slots whose durable numbers we still have to tell it
+        std::vector<std::uint32_t> owed; // slots whose durable numbers we still have to send to the peer
         std::vector<bool> owes;
-        std::set<writer_id> suspects; // their entries are not taken from this peer any more: one was wrong
-        std::uint64_t reading = 0;    // the log read that answers its pull; 0: none
+        std::set<writer_id> suspects; // writers ignored on this link, because the peer sent a wrong entry of theirs
+        std::uint64_t reading = 0;    // the log read that answers the peer's pull; 0: none
         word::pull pulled;
         unsigned fruitless = 0;                             // pulls in a row that brought nothing
-        unsigned states_advised = 0;                        // since a pull last gave it all entries
-        std::optional<std::uint64_t> closing, told_closing; // the number it told us, and we told it; none: not yet
-        bool apart = false;     // no entries are taken from it: it has missed closings, or is foreign
-        bool foreign = false;   // it has closed other runs than we have
-        instant silent_since{}; // since then it sends messages, but no `closed`; max: too_old was reported
-        unsigned asked = 0;     // digests that it has not answered yet
+        unsigned states_advised = 0;                        // since a pull last gave the peer all entries
+        std::optional<std::uint64_t> closing, told_closing; // closing numbers: received, sent; empty: not yet
+        bool apart = false;     // we take no entries from the peer: it has missed closings, or is `foreign`
+        bool foreign = false;   // the peer has closed other runs than we have
+        instant silent_since{}; // since when the peer sends messages but no `closed`; max: too_old was reported
+        unsigned asked = 0;     // digests that the peer has not answered yet
         unsigned stale = 0;     // how many of them were sent before has_told() asked
         bool asked_last = false, answered_last = false;
-        std::uint64_t digest_sent = 0; // the latest one of our heads
+        std::uint64_t digest_sent = 0; // the digest of our heads that we sent last
     };
     struct pull_under_way {
         peer_number from = 0;
@@ -192,7 +192,7 @@ class replication {
     struct transfer_out {
         peer_number to = 0;
         std::uint64_t request = 0; // 0: the peer has to ask for the next piece
-        std::uint64_t token = 0;   // the space has chosen it
+        std::uint64_t token = 0;   // names the transfer; chosen by the space
         std::string cursor;        // what the peer asked for
         instant deadline{};
     };

@@ -45,7 +45,7 @@ replication::absorbed replication::walk(peer* from, series const& s, instant now
             if (from) vouch(*from, known.table().find(e.writer), e.writer, e.number, out);
             continue;
         }
-        if (space_.full()) return done; // it is pulled when there is room
+        if (space_.full()) return done; // the entry is pulled later, when there is room
         if (e.number > space_.most_of(e.writer)) return done;
         if (!body_.read(e.body)) return refuse(from, e.writer, e.number, out), done;
         switch (known.check(e, body_, prior)) {
@@ -205,12 +205,12 @@ void replication::state_finished(bool ok, instant now, actions& out) {
     drain(now, out);
     for (auto& p : peers_) {
         p.unknown_more = false;
-        p.fruitless = 0; // its log may have all that we lack now
+        p.fruitless = 0; // the peer's log may now have all that we lack
         space_.known().table().each_run(p.node, [&](std::uint32_t slot) { owe(p, slot); });
     }
     if (from) {
         for (std::uint32_t slot = 0; slot < space_.known().size(); ++slot)
-            owe(*from, slot);               // as for entries that it has sent
+            owe(*from, slot);               // report our durable numbers, as if the peer had sent these entries
         send_heads(*from, true, true, out); // the answer has the heads of newer entries
     }
     heads_due_ = heads_due_ == instant{} ? now : std::min(heads_due_, now);

@@ -38,7 +38,7 @@ void replication::on(peer& p, word::closed& w, instant, actions& out) {
     // A peer that was linked while runs were closed has not missed the closings: its message is only late.
     p.apart = p.foreign || ((first || p.apart) && w.closing + 2 <= ours.closing());
     if (p.told_closing != ours.closing()) send_closed(p, out);
-    if (first && ours.closing()) send_heads(p, true, true, out); // its earlier messages were ignored
+    if (first && ours.closing()) send_heads(p, true, true, out); // we ignored the peer's earlier messages
 }
 
 bool replication::understands(peer& p, space_message const& content, instant now, actions& out) {

@@ -65,7 +65,7 @@ void replication::log_read(std::uint64_t request, log_range&& read, instant now,
     }
     p.catching_until = r.more ? now + bounds_.pull_deadline : instant{};
     send(p, std::move(r), out);
-    offer(p, out); // it got no pushes while it was catching up
+    offer(p, out); // the peer got no pushes while it was catching up
 }
 
 void replication::end_transfer(transfer_out& t) {
@@ -83,7 +83,7 @@ void replication::on(peer& p, word::state_pull& w, instant now, actions& out) {
         it = serving_.insert(it, transfer_out{p.number, 0, 0, {}, {}});
     }
     if (it->request) return;         // one piece at a time
-    if (!w.token) end_transfer(*it); // it begins again: the old transfer is not needed
+    if (!w.token) end_transfer(*it); // the peer starts again: the old transfer is not needed
     it->request = ++last_request_;
     it->cursor = w.cursor;
     it->deadline = now + 3 * bounds_.state_deadline;

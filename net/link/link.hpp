@@ -52,7 +52,7 @@ struct link_options {
     std::string hello;              // opaque; the other node gets it as remote_hello()
     std::uint32_t version_least = 1, version_most = 1;
     std::optional<node_id> expected;                           // if set, any other node is refused
-    std::size_t message_max_bytes = (4u << 20) + (256u << 10); // the largest entry and what names it
+    std::size_t message_max_bytes = (4u << 20) + (256u << 10); // the largest entry, plus the framing around it
     std::size_t queue_max_bytes = 8u << 20;
     std::chrono::nanoseconds handshake_time = std::chrono::seconds(5);
     std::chrono::nanoseconds close_time = std::chrono::seconds(1);

@@ -76,9 +76,9 @@ public:
 };
 
 struct keys {
-    key_pair ephemeral;               // fresh, for this handshake alone
+    key_pair ephemeral;               // newly generated, for this handshake alone
     std::optional<key_pair> own;      // static
-    std::optional<octets<32>> remote; // static, if the pattern has it known in advance
+    std::optional<octets<32>> remote; // the peer's static key, if the Noise pattern requires it in advance
     std::optional<secret32> psk;
 
     explicit keys(key_pair const& fresh) : ephemeral(fresh) {}

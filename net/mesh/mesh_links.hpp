@@ -25,7 +25,7 @@ public:
     mesh_options options;
     peers whom;
     handshake_limiter strangers;
-    task_group meetings, talks; // handshakes: stop() cancels them; links: it closes them
+    task_group meetings, talks; // handshakes, which stop() cancels; links, which stop() closes
     std::unique_ptr<acceptor> door;
     std::unique_ptr<timer> dial_again, accept_again;
     std::map<link_number, connected> links;
@@ -225,7 +225,7 @@ public:
             try {
                 a = reachable_address(a, reached_at);
             } catch (system_error const&) {
-                a.clear(); // learn() drops it
+                a.clear(); // whom.learn() drops empty addresses
             }
         }
         return whom.learn(p);

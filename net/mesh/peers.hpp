@@ -32,7 +32,7 @@ struct peers_bounds {
     std::chrono::milliseconds back_off_least{100};
     std::chrono::milliseconds back_off_most{30'000};
     std::chrono::seconds race{10};       // two links of a pair count as dialled at the same time if they are this close
-    std::size_t links = 32;              // in a large cluster it dials up to so many, and accepts twice as many
+    std::size_t links = 32;              // in a large cluster a node dials up to this many, and accepts twice as many
     std::size_t dials = 8;               // at a time; and as many more whose names take long to look up
     std::chrono::milliseconds turn{250}; // between the first dials of two addresses of one name
     std::chrono::seconds behind_least{15}, behind_most{3600}; // between two dials to see who else is behind an address
@@ -90,9 +90,9 @@ private:
         source from = source::learned;
         std::optional<node_id> node;
         bool dialling = false, slow = false, own = false;
-        bool leads_on = false;   // a name: the addresses that it leads to are dialled
+        bool leads_on = false;   // this is a host name; the addresses that it resolves to are dialled
         std::string found_by{};  // the name that leads here
-        bool is_its_own = false; // the node names it as its own; else others may be behind it
+        bool is_its_own = false; // `node` announces this address itself; otherwise several nodes may share it
         unsigned tries = 0;      // dials while that node was linked
         unsigned failures = 0;
         std::chrono::nanoseconds due{};

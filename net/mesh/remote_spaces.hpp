@@ -15,7 +15,7 @@ class remote_spaces {
     bool registered_; // else only spaces for everybody hear of this link
     std::set<std::string, std::less<>> names_;
     std::vector<std::string> wait_for_idle_; // in the order in which they asked
-    bool one_goes_on_ = false;               // idle() of one of them was called, and went_on() was not
+    bool one_goes_on_ = false;               // idle() of a waiting space was called, and went_on() not yet
 
 public:
     remote_spaces(local_spaces& local, peer_number peer, node_id const& node, bool registered)

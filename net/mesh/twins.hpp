@@ -34,7 +34,7 @@ class twins {
     struct place {
         std::string last, before;
         std::chrono::nanoseconds since{};
-        unsigned returns = 0; // in a row, to the place before the last one
+        unsigned returns = 0; // how many times in a row the node has connected from `before` again
     };
     struct end {
         std::string address;

@@ -18,7 +18,7 @@ template <class map, std::uint32_t size_max> class sender_dictionary {
 public:
     struct place {
         std::uint32_t number;
-        bool is_new; // the receiver must be told what it means
+        bool is_new; // the number must first be defined for the receiver
     };
     template <class value> place number_of(value const& v) {
         if (auto it = numbers_.find(v); it != numbers_.end()) return {it->second, false};

@@ -50,8 +50,8 @@ constexpr std::uint64_t kinds_known = 1;
 struct hello {
     bool tool = false; // a tool asks questions and is no node
     std::string name;
-    std::vector<std::string> addresses; // where it listens
-    std::uint64_t kinds = kinds_known;  // which kinds of fields it can read
+    std::vector<std::string> addresses; // where the sender listens
+    std::uint64_t kinds = kinds_known;  // which kinds of fields the sender can read
     bool operator==(hello const&) const = default;
     std::string write() const;
     [[nodiscard]] bool read(bytes_view bytes);
@@ -207,7 +207,7 @@ struct ephemerals {
 /// "I have heard of so many closings" (closed_runs.hpp). Once there is a closing, this is the first message about a
 /// space, and the other node answers it. A node that does not answer cannot take part in the space any more.
 struct closed {
-    std::uint64_t closing = 0, mark = 0, origin = 0; // of the latest one, and of the first
+    std::uint64_t closing = 0, mark = 0, origin = 0; // number and mark of the latest closing; mark of the first closing
     bool outdated = false;                           // the receiver is an old copy, and has missed closings
     bool operator==(closed const&) const = default;
 };
@@ -217,7 +217,7 @@ struct progress {
     writer_id writer;
     std::uint64_t last = 0;    // the last entry that this run has made
     std::uint64_t closing = 0; // the runs of so many closings are not in `saved`
-    id_vector saved;           // the entries on its disk; all that it has, if it has no file
+    id_vector saved;           // the entries on the sender's disk; all its entries if it has no file
     bool operator==(progress const&) const = default;
 };
 
