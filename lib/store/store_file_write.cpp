@@ -4,6 +4,7 @@
 #include "store_file.hpp"
 #include "store_format.hpp"
 #include <boost/assert.hpp>
+#include <utility>
 
 namespace dunlin {
 
