@@ -37,6 +37,10 @@ bool peers::learn(known_peer const& k, source from) {
         if (!known && of_node >= wire_bounds::addresses_max) continue;
         auto p = at(address, from);
         if (!p) continue;
+        // Others may still tell of a node that was here before. If we dialled it, the new link would replace the
+        // present one, and we would pass the old name on: without end.
+        bool is_taken = p->is_its_own && p->node && links_.contains(*p->node);
+        if (is_taken && !links_.contains(k.node)) continue;
         fresh |= !known || p->node != k.node;
         of_node += !known;
         p->node = k.node;

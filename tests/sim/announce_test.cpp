@@ -30,3 +30,25 @@ TEST(announce, is_the_address_that_others_are_told_and_dial) {
     c.time().kill(process);
     ASSERT_SETTLES(c); // through node 0
 }
+
+// A node without a file has a new id at each start. For a while, its peers tell each other the old id with its address.
+TEST(announce, an_address_that_another_node_had_before_is_not_dialled_again_and_again) {
+    for (std::uint64_t s = 1; s <= 8; ++s) {
+        cluster c(5, seed(s), [](std::size_t i, dunlin::options& o) {
+            if (i) o.data("");
+        });
+        auto bytes_at_rest = [&] {
+            c.advance(10s);
+            auto const before = c.wire().carried_bytes();
+            c.advance(10s);
+            return c.wire().carried_bytes() - before;
+        };
+        auto const usual = bytes_at_rest();
+        for (std::size_t i = 1; i < c.size(); ++i) {
+            c.kill(i);
+            c.advance(100ms);
+            c.restart(i);
+        }
+        ASSERT_LT(bytes_at_rest(), 4 * usual) << "seed " << s;
+    }
+}
