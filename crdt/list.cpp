@@ -86,18 +86,25 @@ list_cursor list_body::cursor(std::size_t at) const {
     list_cursor c;
     if (at == size()) return c;
     auto unit = elements_->order.at(std::uint32_t(at));
+    elements_->order.keep_new_ids();
     auto r = elements_->find(unit);
     std::tie(c.author_, c.n_) = elements_->order.name(r ? r->element : unit);
+    if (!c.author_) {
+        if (!elements_->next_entry) elements_->next_entry = std::make_shared<dot>();
+        c.next_entry_ = elements_->next_entry;
+    }
     c.at_end_ = false;
     return c;
 }
 
 std::optional<std::size_t> list_body::position(list_cursor const& c) const {
     if (c.at_end_) return size();
-    if (!elements_) return {};
-    auto unit = elements_->order.find(c.author_, c.n_);
+    if (!elements_ || (!c.author() && c.next_entry_ != elements_->next_entry)) return {}; // the insert was undone
+    auto unit = elements_->order.find(c.author(), c.n_);
     return unit ? elements_->position(*unit) : std::nullopt;
 }
+
+list_body::version list_body::seen() const { return elements_ ? elements_->order.seen() : version(); }
 
 // ---- operations -----------------------------------------------------------------------------------------------------
 

@@ -38,7 +38,9 @@
 #include "bytes/value.hpp"
 #include "object.hpp"
 #include "sequence/cell.hpp"
+#include "sequence/version.hpp"
 #include <iterator>
+#include <memory>
 #include <optional>
 #include <ranges>
 #include <span>
@@ -48,12 +50,18 @@ namespace dunlin {
 /// A place in a list that stays beside its element, also when others insert, erase or move.
 class list_cursor {
     friend class list_body;
-    dot author_; // none: this writer
+    dot author_;                            // the first entry of the element's author in this list
+    std::shared_ptr<dot const> next_entry_; // in place of author_, if that entry was not made yet
     std::uint32_t n_ = 0;
     bool at_end_ = true;
 
+    dot author() const { return next_entry_ ? *next_entry_ : author_; }
+
 public:
-    bool operator==(list_cursor const&) const = default;
+    bool operator==(list_cursor const& other) const {
+        bool is_same_author = author() ? author() == other.author() : next_entry_ == other.next_entry_;
+        return at_end_ == other.at_end_ && n_ == other.n_ && is_same_author;
+    }
 };
 
 /// A list whose values are bytes. list_ops works on it; list<T> adds the C++ type.
@@ -76,6 +84,14 @@ public:
     list_cursor cursor(std::size_t at) const;
     /// The position of the element now, or where it was if it was erased. Nothing if that place is no longer known.
     std::optional<std::size_t> position(list_cursor const& c) const;
+
+    /// Records which elements a user has seen, in 12 bytes for each run of elements that were inserted together.
+    using version = sequence::version;
+    /// At position `at`, `erased` elements were replaced by `inserted` others.
+    using edit = sequence::edit;
+    version seen() const;
+    /// The edits since `v`, from left to right. A move is an erase and an insert. A change of an element is no edit.
+    std::vector<edit> edits_since(version const& v) const { return v.edits_to(seen()); }
 
 protected:
     list_body();

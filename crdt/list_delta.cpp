@@ -31,7 +31,45 @@ struct list_body::elements::id_writer {
     }
 };
 
+/// Each delta of a turn repeats `seen_`. If that names too many writers, deltas that come first take over parts of it:
+/// they only say which erased elements have lost these changes. False: `seen_` is small, and nothing was written.
+bool list_body::elements::flush_part_of_seen(delta_writer& f) {
+    auto const most = std::max<std::size_t>(f.full_at_writers / 2, 1); // the other half is for the ids of elements
+    for (; seen_.size() > most; seen_.drop_first(most)) {
+        removal part;
+        std::for_each_n(seen_.begin(), most, [&](dot d) { part.add(d); });
+        std::vector<record*> erased;
+        for (auto& s : steps) {
+            bool loses_any = false;
+            s.of->lives.each([&](dot d) { loses_any |= part.covers(d); });
+            if (loses_any && s.of->marks & record::ended) erased.push_back(s.of);
+        }
+        if (erased.empty()) continue;
+        write_ends(erased, part, f);
+        return f.more = true;
+    }
+    return false;
+}
+
+/// Writes a delta that drops these changes from as many of the elements as fit.
+void list_body::elements::write_ends(std::span<record* const> erased, removal const& part, delta_writer& f) {
+    auto start = f.out.size();
+    f.out.u8(0);
+    f.out.u(part.size());
+    f.put(part);
+    id_writer ids{order, f};
+    std::size_t n = 0;
+    for (; n < erased.size() && (n == 0 || !f.full()); ++n) {
+        ids.put(erased[n]->element);
+        f.out.u8(record::ended);
+        erased[n]->lives.drop(part);
+    }
+    f.out.patch(start, n * 4 + 1);
+}
+
 bool list_body::elements::flush(delta_writer& f) {
+    f.more = false;
+    if (flush_part_of_seen(f)) return true;
     auto start = f.out.size();
     f.out.u8(0);
     bool removes = !seen_.empty();
@@ -39,10 +77,10 @@ bool list_body::elements::flush(delta_writer& f) {
         f.out.u(seen_.size());
         f.put(seen_);
     }
-    f.more = false;
     auto above = std::exchange(f.erased, false); // the delta names all that it removes
     if (order.has_changed() && order.is_undone()) order.rollback();
     bool edits = order.flush(f);
+    if (next_entry && (order.own_first_entry() || !f.more)) *std::exchange(next_entry, {}) = order.own_first_entry();
     auto changes = f.more ? 0 : write_changes(f, edits);
     f.erased = above;
     bool written = edits || changes;

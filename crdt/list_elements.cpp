@@ -142,14 +142,16 @@ void list_body::elements::move(std::size_t from, std::size_t to) {
 }
 
 void list_body::elements::set(std::size_t at, bytes_view value) {
+    std::string copy(value); // `value` may be this element's own, which reach() frees
     bool is_new = false;
     auto& r = reach(order.at(std::uint32_t(at)), &is_new);
     note(r, record::set, is_new);
-    r.value = value;
+    r.value = std::move(copy);
 }
 
 void list_body::elements::rollback() {
     order.rollback();
+    next_entry.reset();
     for (auto& s : steps) {
         auto& r = *s.of;
         if (r.marks & record::changed) {

@@ -88,6 +88,8 @@ public:
     type_ops const* const child;
     body order;
     std::vector<step> steps;
+    /// For cursors of elements whose author has made no entry here yet: `flush` writes the dot of that entry into it.
+    std::shared_ptr<dot> next_entry;
 
     elements(list_body& l, char k, type_ops const* c) : list(&l), kind(k), child(c) {}
     elements(elements const&) = delete;
@@ -118,7 +120,7 @@ public:
     void fold(folded_runs const& d);
     void sweep(tombstone_walk& w);
     void forget(version_vector const& stable, version_vector const& settled);
-    /// Erases the expired elements that are due, and what has expired inside the other elements.
+    /// Erases each expired element when the time from `e.goes_at_ms` has come. The walk goes on in the other elements.
     void end(expiry_walk& e);
 
     // ---- ephemerals in the elements (list_ephemerals.cpp)
@@ -172,6 +174,8 @@ private:
 
     struct id_writer;
     struct id_reader;
+    bool flush_part_of_seen(delta_writer& f);
+    void write_ends(std::span<record* const> erased, removal const& part, delta_writer& f);
     std::uint64_t write_changes(delta_writer& f, bool written);
     bool write_change(step& s, id_writer& ids, delta_writer& f);
     void end_turn();

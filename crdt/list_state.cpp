@@ -153,7 +153,8 @@ void list_body::elements::join_missing_records(elements const& other, join_conte
         auto theirs = element ? other.records_.find(key(*element)) : other.records_.end();
         if (r->is_blank() || (theirs != other.records_.end() && !theirs->second->is_blank())) continue;
         r->lives.join(nullptr, j.mine, j.theirs);
-        if (order.is_there(r->place)) show_or_hide(*r); // before the record becomes blank
+        bool stays = element && other.order.is_shown(*element);   // a crash has cut an erase of several entries short
+        if (!stays && order.is_there(r->place)) show_or_hide(*r); // before the record becomes blank
         if (r->child) child->join(r->child_value(), nullptr, j);
     }
 }

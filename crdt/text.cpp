@@ -47,10 +47,6 @@ std::string problem_with(std::string_view what) {
     throw boost::system::system_error(crdt_errc::out_of_bound, problem_with(at, count, size));
 }
 
-void check_utf8(std::string_view what) {
-    if (!is_valid(what)) refuse(what);
-}
-
 std::size_t count_of(std::string_view what) { return points::measure(what.data(), std::uint32_t(what.size())).units; }
 
 bool is_inside(char byte) { return (std::uint8_t(byte) & 0xC0) == 0x80; }
@@ -59,6 +55,10 @@ bool is_inside(char byte) { return (std::uint8_t(byte) & 0xC0) == 0x80; }
 text::text() = default;
 text::text(text&& other) noexcept = default;
 text::~text() = default;
+
+void text::check_utf8(std::string_view what) {
+    if (!is_valid(what)) refuse(what);
+}
 
 void text::check_place(std::size_t at, std::size_t count) const {
     if (!is_there(at, count, size())) refuse(at, count, size());
@@ -91,8 +91,13 @@ void text::replace(std::size_t at, std::size_t count, std::string_view what) {
     if (count == 0 && what.empty()) return;
     touch_sequence();
     if (!body_) body_ = std::make_unique<body>();
-    if (count) body_->erase(std::uint32_t(at), std::uint32_t(count));
-    if (!what.empty()) body_->insert(std::uint32_t(at), what.data(), what.size());
+    auto change = [&](char const* copy) { // `what` may be a piece of this text, and the change moves pieces
+        if (count) body_->erase(std::uint32_t(at), std::uint32_t(count));
+        if (!what.empty()) body_->insert(std::uint32_t(at), copy, what.size());
+    };
+    if (what.size() > 1) return change(std::string(what).data());
+    char const keystroke = what.empty() ? '\0' : what[0];
+    change(&keystroke);
 }
 
 // ---- reading --------------------------------------------------------------------------------------------------------

@@ -17,9 +17,9 @@
 // Errors  out_of_bound for a position that is not there, not_utf8 for other bytes.
 // Source  Weidner and Kleppmann, The Art of the Fugue, 2023 (arXiv 2305.00583).
 #pragma once
+#include "sequence/version.hpp"
 #include "type/type_ops.hpp"
 #include <memory>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -76,22 +76,20 @@ public:
     class cursor;
     enum class keeps { left, right };
     cursor hold(std::size_t at, keeps neighbour = keeps::left) const;
-    /// The position of the cursor now. If its character was erased, the position where that character was.
+    /// The position of the cursor now. If its character was erased, the position where that character was. Once
+    /// the marker of the character is freed too, the position that this function has last returned.
     std::size_t position(cursor const& c) const;
     /// Inserts at the cursor, and moves the cursor behind the inserted text.
     void insert(cursor& at, std::string_view what);
 
     /// Records which characters a user has seen. Use it to find out later what has changed, or to edit at positions of
     /// that time. A version takes 12 bytes for each run of characters that were typed together.
-    class version;
+    using version = sequence::version;
     /// At position `at`, `erased` code points were replaced by `inserted` new ones: slice(at, inserted).
-    struct edit {
-        std::size_t at, erased, inserted;
-        bool operator==(edit const&) const = default;
-    };
+    using edit = sequence::edit;
     version seen() const;
     /// The edits since `v`, from left to right. An editor that shows `v` applies them in this order.
-    std::vector<edit> edits_since(version const& v) const;
+    std::vector<edit> edits_since(version const& v) const { return v.edits_to(seen()); }
     /// A cursor at the place that had position `at` in version `in`.
     cursor hold(version const& in, std::size_t at, keeps neighbour = keeps::left) const;
 
@@ -101,7 +99,9 @@ public:
     /// Version `in` after replace(), without the changes of others: `count` characters at `at` are replaced by those
     /// that are now in [from, from + inserted). Call it after the turn of that change.
     version seen_after(version const& in, std::size_t at, std::size_t count, std::size_t from,
-                       std::size_t inserted) const;
+                       std::size_t inserted) const {
+        return in.after({at, count, inserted}, seen(), from);
+    }
 
     /// Offsets for editors that count bytes, or units of UTF-16, as JavaScript does. An offset inside a code point
     /// gives the position of that code point.
@@ -120,18 +120,7 @@ private:
     using body = sequence::body<sequence::code_points>;
     std::unique_ptr<body> body_; // null: nothing was ever written
 
-    struct unit_run {
-        std::uint32_t author, n, length;
-        bool operator==(unit_run const&) const = default;
-    };
-    struct unit_range {
-        std::uint32_t length;
-        bool is_common;
-    };
-    static std::vector<unit_range> compare(std::span<unit_run const> runs, std::span<unit_run const> others);
-    std::vector<dot> authors() const;
-    std::vector<unit_run> runs_of(version const& v) const;
-
+    static void check_utf8(std::string_view what);
     void check_place(std::size_t at, std::size_t count) const;
     bool is(std::string_view other) const;
     std::size_t position_of(std::size_t offset, std::size_t all, bool in_utf8) const;
@@ -148,18 +137,6 @@ class text::cursor {
     mutable std::size_t last_; // the position when it was last looked up
     cursor(dot first, std::uint32_t author, std::uint32_t n, bool is_behind, std::size_t at)
         : first_(first), author_(author), n_(n), is_behind_(is_behind), last_(at) {}
-};
-
-class text::version {
-    friend class text;
-    std::vector<dot> authors_;
-    std::vector<unit_run> runs_;
-
-public:
-    version() = default; // of an empty text
-    std::size_t size() const;
-    bool operator==(version const&) const = default;
-    std::size_t heap_bytes() const { return authors_.size() * sizeof(dot) + runs_.size() * sizeof(unit_run); }
 };
 
 class text::piece_range {

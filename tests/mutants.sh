@@ -49,6 +49,10 @@ list      list_join_keeps_an_emptied_element     crdt_tests  emptied_element.sta
 text      sequence_breaks_ties_by_index          crdt_tests  sequence.*
 text      sequence_goes_behind_all_others         crdt_tests  sequence.*
 text      sequence_mixes_what_two_have_typed     crdt_tests  sequence.*
+text      sequence_delta_names_ids_from_another_base  crdt_tests  text.a_turn_whose*
+list      list_cursor_misses_its_first_entry     crdt_tests  list.a_cursor*
+list      list_ends_what_was_only_moved          crdt_tests  list_turn.erases_what*
+protocol  peers_believe_an_old_name              sim_tests   announce.*
 text      sequence_keeps_a_neighbour_that_is_not_there  fuzz_sequence  runs=30000
 text      sequence_leans_no_more_after_an_undo   crdt_tests  text.*
 text      sequence_anchor_counts_an_erased_unit  crdt_tests  sequence.*

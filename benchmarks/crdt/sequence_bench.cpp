@@ -3,9 +3,10 @@
 // A session is one iteration, so its time is that of all edits. Without the folder of recorded sessions
 // (DUNLIN_CONFORMANCE), those are skipped. Counters: bytes of a delta, of the state, of memory.
 #include "../../tests/crdt/sequence_crowd.hpp"
-#include <dunlin/crdt/sequence/cell.hpp>
+#include "../../tests/crdt/sequence_replay.hpp"
 #include "../common.hpp"
 #include <benchmark/benchmark.h>
+#include <dunlin/crdt/sequence/cell.hpp>
 
 namespace {
 using namespace sequence_rig;
@@ -90,22 +91,9 @@ void sequence_two_people(benchmark::State& state) {
     auto t = session(state, "concurrent-friendsforever.json.gz");
     if (!t) return;
     for (auto _ : state) {
-        std::deque<replica<>> all;
-        for (std::uint32_t k = 0; k < t->agents; ++k) all.emplace_back(k + 1);
-        std::vector<std::vector<message>> log(t->agents);
-        std::vector<std::size_t> last(t->all.size()), seen(t->agents * t->agents);
-        auto take = [&](std::uint32_t to, std::uint32_t from, std::size_t count) {
-            for (auto& n = seen[to * t->agents + from]; n < count; ++n) all[to].take(log[from][n]);
-        };
-        for (std::size_t n = 0; n < t->all.size(); ++n) {
-            auto& one = t->all[n];
-            for (auto p : one.parents)
-                if (t->all[p].agent != one.agent) take(one.agent, t->all[p].agent, last[p]);
-            edit(all[one.agent], one);
-            if (auto m = all[one.agent].seal()) log[one.agent].push_back(std::move(*m));
-            last[n] = log[one.agent].size();
-        }
-        benchmark::DoNotOptimize(all[0].body.size());
+        replay people(*t);
+        people.play(t->all.size());
+        benchmark::DoNotOptimize(people.agents[0].body.size());
     }
 }
 BENCHMARK(sequence_two_people)->Unit(benchmark::kMillisecond);

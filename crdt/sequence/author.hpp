@@ -45,7 +45,8 @@ struct erasure {
 };
 struct eraser {
     std::uint32_t slot;
-    std::vector<erasure> settled{}, fresh{}; // in the order of their numbers
+    /// The erases of this writer that all nodes have (`settled`), and the others. Both are sorted by entry number.
+    std::vector<erasure> settled{}, fresh{};
 };
 
 class author {

@@ -13,7 +13,7 @@ namespace dunlin::sequence {
 
 template <class C> void body<C>::turn::clear() {
     begin = none;
-    was_cleared = false;
+    was_cleared = has_given_ids = false;
     skips.clear();
     for (auto b : {&typed, &removed}) {
         drop(*b, b->size());
@@ -170,6 +170,17 @@ template <class C> std::optional<unit_id> body<C>::find(dot author, std::uint32_
     auto k = author ? by_first_.find(authors_, author) : me_;
     if (k == none || authors_[k].first != author || n >= authors_[k].end) return {};
     return unit_id{k, n};
+}
+
+template <class C> version body<C>::seen() const {
+    keep_new_ids();
+    std::vector<dot> first_entries;
+    for (auto& a : authors_) first_entries.push_back(a.first);
+    version v(std::move(first_entries));
+    for (auto leaf = tree_.first(); leaf; leaf = leaf->next)
+        for (auto& s : leaf->spans)
+            if (s.is_shown()) v.append({s.author(), s.n, s.length});
+    return v;
 }
 
 // ---- the rest -------------------------------------------------------------------------------------------------------

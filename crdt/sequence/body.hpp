@@ -32,6 +32,7 @@
 #include "ancestors.hpp"
 #include "author.hpp"
 #include "tree.hpp"
+#include "version.hpp"
 #include <optional>
 #include <string>
 
@@ -48,12 +49,6 @@ struct range {
 
 /// Stands for the kind of a list's values where they need no check.
 constexpr char any_value = '?';
-
-/// A change from another node, for editors: at a position, some units were erased and then some were inserted.
-struct edit {
-    std::uint32_t position, erased, inserted;
-    bool operator==(edit const&) const = default;
-};
 
 template <class Content> class body {
 public:
@@ -85,7 +80,10 @@ public:
     std::optional<std::uint32_t> position(anchor const& a) const;
     /// The name of a unit on all nodes: its author's first entry here, and n. No dot before that turn is over.
     std::pair<dot, std::uint32_t> name(unit_id x) const { return {authors_[x.author].first, x.n}; }
+    /// The first entry of the own author, or none.
+    dot own_first_entry() const { return me_ == none ? dot() : authors_[me_].first; }
     std::optional<unit_id> find(dot author, std::uint32_t n) const;
+    version seen() const;
     std::uint32_t author_count() const { return std::uint32_t(authors_.size()); }
 
     // For lists, which decide themselves which units are shown (crdt/list.hpp). None of these changes is sent.
@@ -131,7 +129,12 @@ public:
     bool flush(dunlin::delta_writer& f);
     /// An upper limit for the bytes that flush would write.
     std::size_t weigh() const;
-    /// True if all that was inserted since the last flush was erased again, and nothing else has changed.
+    /// Call this when a user gets the ids of units: those of the running turn must then not be given out again.
+    void keep_new_ids() const {
+        if (has_changed()) turn_->has_given_ids = true;
+    }
+    /// True if all that was inserted since the last flush was erased again, nobody has its ids, and nothing else has
+    /// changed.
     bool is_undone() const;
     /// Undoes what has changed since the last flush.
     void rollback();
@@ -139,8 +142,6 @@ public:
     /// `kind`: of a list's values; 0 if its elements are fields.
     static void check_delta(delta_validator& c, char kind = any_value);
     void join_delta(dunlin::delta_reader& a);
-    /// While this is set, `join_delta` and `join` append what they change, in the order in which it is to be repeated.
-    void tell(std::vector<edit>* edits) { edits_ = edits; }
 
     /// Joins another state. `mine`: what this side has seen.
     void join(body const& other, version_vector const& mine, writers const* table);
@@ -190,6 +191,7 @@ private:
         buffer<piece> removed;          // their content, for rollback
         std::vector<range> gone, holes; // only used by flush: of erased, the old ones and the new ones
         bool was_cleared = false;       // at some time everything was erased
+        bool has_given_ids = false;     // see keep_new_ids()
         turn() = default;
         turn(turn const&) = delete;
         ~turn() { clear(); }
@@ -251,7 +253,6 @@ private:
     bool is_next(unit_id x) const;
     void integrate(op const& o, writers const* table);
     void erase_units(range r);
-    void note_edit(place const& at, std::uint32_t erased, std::uint32_t inserted);
     eraser& eraser_of(std::uint32_t slot);
     void note_erased(std::uint32_t slot, erasure const& x);
     void copy(body const& other);
@@ -282,7 +283,6 @@ private:
     bool has_collected_ = false;  // an author has units that are known to be stable
     std::unique_ptr<turn> turn_;
     std::unique_ptr<shortcuts> shortcuts_;
-    std::vector<edit>* edits_ = nullptr;
     std::vector<range>* erased_ = nullptr;
     std::vector<unit_id> unused_; // own units that are to be erased with the next change
 };

@@ -1,7 +1,8 @@
 // Cell: the content of a list's element, as the bytes of its value.
 //
 //   up to 15 bytes   inline
-//   longer ones      on the heap; whoever holds a copy of the cell in a buffer owns its bytes, and frees them
+//   longer ones      on the heap. A cell only points to them: the container that stores the cell calls keep() to copy
+//                    them, and free() to release them
 //   none             the element's content is kept elsewhere (crdt/list.hpp)
 //
 // On the wire and in states: u 0 for none, else u size + 1, and the bytes.

@@ -146,14 +146,17 @@ template <class C> void body<C>::sort_erased() {
 }
 
 /// Called after everything was erased. One range for each author is then enough: the units in between are gone too.
+/// But no range has a long gap, because a receiver looks at each id in a range.
 template <class C> void body<C>::join_gone() {
+    constexpr std::uint32_t gap_max = 1024;
     auto& all = turn_->gone;
     std::sort(all.begin(), all.end(), [](range const& a, range const& b) {
         return a.first.author != b.first.author ? a.first.author < b.first.author : a.first.n < b.first.n;
     });
     std::size_t n = 0;
     for (auto& r : all)
-        if (n && all[n - 1].first.author == r.first.author)
+        if (n && all[n - 1].first.author == r.first.author &&
+            r.first.n <= all[n - 1].first.n + all[n - 1].units + gap_max)
             all[n - 1].units = r.first.n + r.units - all[n - 1].first.n;
         else
             all[n++] = r;
@@ -162,6 +165,7 @@ template <class C> void body<C>::join_gone() {
 
 template <class C> bool body<C>::is_undone() const {
     if (!turn_ || turn_->begin == none || turn_->removed.empty()) return false; // empty: a part was sent already
+    if (turn_->has_given_ids) return false;
     auto left = authors_[me_].end - turn_->begin;
     for (auto& r : turn_->erased) {
         if (r.first.author != me_ || r.first.n < turn_->begin) return false;
@@ -238,10 +242,10 @@ template <class C> bool body<C>::flush(dunlin::delta_writer& f) {
         w.id(r.first);
         note_erased(f.at.slot(), {f.at.number(), r.first, r.units, 0});
     }
-    auto next = t.begin;
-    if (next != none && (written == 0 || !w.is_full())) next = write_inserted(w, f.at);
-    w.finish(next == t.begin ? none : t.begin);
-    if (next != t.begin) authors_[me_].add_batch(f.at.number(), t.begin, next - t.begin);
+    // Even a full delta gets one new unit: the ids above are relative to it.
+    auto next = t.begin == none ? none : write_inserted(w, f.at);
+    w.finish(t.begin);
+    if (t.begin != none) authors_[me_].add_batch(f.at.number(), t.begin, next - t.begin);
     f.more = written < t.gone.size() || (next != none && next < authors_[me_].end);
     if (f.more)
         keep_rest(written, next);

@@ -151,7 +151,7 @@ template <class C> void body<C>::integrate(op const& o, writers const* table) {
     auto& me = authors_[id.author];
     insertion x{id.n, o.left, o.right, o.under_right};
     bool follows = o.follows && !me.insertions.empty();
-    if (follows && !edits_ && o.kind == op::inserts && o.pieces <= tree::chunk && is_next(me.insertions.back().right)) {
+    if (follows && o.kind == op::inserts && o.pieces <= tree::chunk && is_next(me.insertions.back().right)) {
         auto size = C::measure(o.content, o.pieces);
         if (tree_.extend(tree::anywhere, id, o.content, o.pieces, size)) return void(me.end = id.n + o.what.units);
     }
@@ -165,7 +165,6 @@ template <class C> void body<C>::integrate(op const& o, writers const* table) {
     me.end = id.n + o.what.units;
     if (o.kind == op::inserts_erased)
         return tree_.insert(to, span(id, o.what.units, state::erased, leans), nullptr, 0, {});
-    if (edits_) note_edit(to, 0, o.what.units);
     auto content = o.content;
     for (auto pieces = o.pieces; pieces;) {
         auto now = C::cut(content, pieces, tree::chunk);
@@ -191,25 +190,10 @@ template <class C> template <class F> void body<C>::each_span(range r, F f) {
     }
 }
 
-template <class C> void body<C>::note_edit(place const& at, std::uint32_t erased, std::uint32_t inserted) {
-    auto position = tree_.shown_before(at).units;
-    if (!edits_->empty()) { // often it continues the one before
-        auto& last = edits_->back();
-        if (position == last.position + last.inserted) {
-            last.erased += erased;
-            last.inserted += inserted;
-            return;
-        }
-    }
-    edits_->push_back({position, erased, inserted});
-}
-
 template <class C> void body<C>::erase_units(range r) {
     if (erased_) erased_->push_back(r);
     each_span(r, [&](place const& at, std::uint32_t units) {
-        if (!at.span().is_shown()) return;
-        if (edits_) note_edit(at, units, 0);
-        tree_.erase(at, units, state::erased);
+        if (at.span().is_shown()) tree_.erase(at, units, state::erased);
     });
 }
 

@@ -8,7 +8,7 @@
 //         | F | D                    flag: enable wins, disable wins
 //         | R value | V value        last-writer-wins register, multi-value register
 //         | X value | N value        maximum, minimum
-//         | < name > kind            every kind added from now on; later_kind.hpp has the rules for whoever adds one
+//         | < name > kind            a kind that older nodes can keep and pass on; later_kind.hpp has the rules
 //         | A                        text
 //         | E i                      expiry
 //         | P value                  presence, of one name

@@ -26,7 +26,7 @@ std::optional<entry> replica::seal() {
     return e;
 }
 
-std::vector<entry> replica::seal_in_parts(std::size_t full_at_bytes) {
+std::vector<entry> replica::seal_in_parts(std::size_t full_at_bytes, std::size_t full_at_writers) {
     std::vector<entry> all;
     auto changed = std::exchange(touched_, {});
     for (std::size_t n = 0; n < changed.size();) {
@@ -36,6 +36,7 @@ std::vector<entry> replica::seal_in_parts(std::size_t full_at_bytes) {
         table.begin(self_);
         delta_writer f{out, table, dot(self_, e.number), clock};
         f.full_at_bytes = full_at_bytes;
+        f.full_at_writers = full_at_writers;
         auto o = changed[n];
         bool has_delta = o->type().flush(o->value(), f);
         must(has_delta == (out.size() > 0), "flush said nothing and wrote something, or the other way round");

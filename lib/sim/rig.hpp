@@ -211,7 +211,7 @@ public:
     }
     std::optional<entry> seal();
     /// Like seal(), but begins a new entry whenever one is full at `full_at_bytes`.
-    std::vector<entry> seal_in_parts(std::size_t full_at_bytes);
+    std::vector<entry> seal_in_parts(std::size_t full_at_bytes, std::size_t full_at_writers = ~std::size_t(0));
     absorbed absorb(entry const& e);
     void join(state const& other);
     /// Closes runs that have ended and whose entries every replica has. Objects forget which of these runs did what.

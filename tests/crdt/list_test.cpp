@@ -277,6 +277,53 @@ TEST(list, a_cursor_stays_with_its_element) {
     EXPECT_EQ(t.y.words.position(end), 3u);
 }
 
+TEST(list, a_cursor_of_the_first_turn_stays_valid) {
+    two t{"a"};
+    t.y.words.push_back("b");
+    auto const b = t.y.words.cursor(1);
+    EXPECT_EQ(t.y.words.position(b), 1u);
+    t.a.absorb(*t.b.seal());
+    t.b.absorb(*t.a.turn([&] { t.x.words.insert(0, "new"); }));
+    EXPECT_EQ(t.y.words.position(b), 2u);
+    EXPECT_TRUE(b == t.y.words.cursor(2));
+    EXPECT_FALSE(b == t.y.words.cursor(0));
+}
+
+TEST(list, a_cursor_of_a_first_turn_that_was_undone_finds_no_other_element) {
+    two t{"a"};
+    dunlin::list_cursor undone;
+    EXPECT_FALSE(t.b.atomic([&] {
+        t.y.words.push_back("undone");
+        undone = t.y.words.cursor(1);
+        return false;
+    }));
+    t.y.words.push_back("other");
+    EXPECT_FALSE(t.y.words.position(undone));
+    EXPECT_FALSE(undone == t.y.words.cursor(1));
+}
+
+TEST(list, tells_the_edits_since_a_version) {
+    using edits = std::vector<dunlin::list<std::string>::edit>;
+    two t{"a", "b", "c", "d", "e"};
+    auto const shown = t.y.words.seen();
+    EXPECT_EQ(t.y.words.edits_since({}), (edits{{0, 0, 5}}));
+    t.b.absorb(*t.a.turn([&] {
+        t.x.words.move(3, 0);
+        t.x.words.erase(2);
+        t.x.words[2] = "C";
+        t.x.words.push_back("f");
+    }));
+    ASSERT_EQ(all_of(t.y.words), "d a C e f ");
+    EXPECT_EQ(t.y.words.edits_since(shown), (edits{{0, 0, 1}, {2, 1, 0}, {3, 1, 0}, {4, 0, 1}}));
+    EXPECT_EQ(t.y.words.edits_since(t.y.words.seen()), edits());
+}
+
+TEST(list, an_element_can_be_set_to_a_part_of_itself) {
+    two t{"a value that is too long to stand in its unit"};
+    t.b.absorb(*t.a.turn([&] { t.x.words.set(0, (*t.x.words.begin()).substr(2)); }));
+    EXPECT_EQ(all_of(t.y.words), "value that is too long to stand in its unit ");
+}
+
 TEST(list, says_which_position_it_does_not_have) {
     dunlin::list<std::string> words;
     auto problem = [](auto use) -> std::string {

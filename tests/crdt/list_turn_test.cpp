@@ -1,5 +1,6 @@
 // Turns of lists: what is undone, what is sent, and when nothing is left of what was erased.
 #include "list_plan.hpp"
+#include <random>
 
 namespace list_turn_test {
 using namespace list_plan;
@@ -176,6 +177,92 @@ TEST(list_turn, large_turns_go_into_several_entries) {
     }
     EXPECT_EQ(t.a.save(), t.b.save());
     EXPECT_EQ(t.a.json(), t.b.json());
+}
+
+void change_some(plan& p, std::mt19937& c, unsigned times, bool erases) {
+    for (; times && p.words.size() > 1 && p.tasks.size() > 1; --times) {
+        auto word = c() % p.words.size(), task = c() % p.tasks.size();
+        auto what = c() % (erases ? 6 : 2);
+        if (what == 0) {
+            p.words[word] = "set";
+            p.tasks[task].votes += 1;
+        } else if (what == 1) {
+            p.words.move(word, 0);
+            p.tasks.move(task, 0);
+        } else {
+            p.words.erase(word);
+            p.tasks.erase(task);
+        }
+    }
+}
+
+TEST(list_turn, erases_what_many_writers_changed_in_entries_that_name_few_of_them) {
+    constexpr std::size_t writers_wanted = 6;
+    for (unsigned seed = 0; seed < 40; ++seed) {
+        SCOPED_TRACE(seed);
+        std::mt19937 c(seed);
+        two t{"a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l"};
+        for (unsigned k = 3; k < 40; ++k) {
+            replica other(writer(k), types);
+            other.join(t.a.save());
+            if (auto e = other.turn([&] { change_some(other.get<plan>(), c, 2, false); })) {
+                t.a.absorb(*e);
+                t.b.absorb(*e);
+            }
+        }
+        auto const meanwhile = t.b.turn([&] { change_some(t.y, c, seed % 3, false); });
+        change_some(t.x, c, 10, seed % 5 != 1);
+        if (seed % 4 == 0) t.x.words.clear();
+        auto const shown = t.a.json();
+        for (auto& e : t.a.seal_in_parts(seed % 2 ? 30 : 10'000, writers_wanted)) {
+            EXPECT_LE(e.table.size(), 2 * writers_wanted);
+            ASSERT_EQ(t.b.absorb(e), absorbed::yes);
+        }
+        EXPECT_EQ(t.a.json(), shown);
+        if (meanwhile) t.a.absorb(*meanwhile);
+        EXPECT_EQ(t.a.json(), t.b.json());
+        ASSERT_EQ(t.a.save(), t.b.save());
+    }
+}
+
+TEST(list_turn, an_erase_of_several_entries_that_a_crash_cuts_short_leaves_all_nodes_equal) {
+    for (std::size_t saved = 1; saved < 4; ++saved) {
+        replica a(writer(1), types), b(writer(2), types), behind(writer(3), types), last(writer(4), types);
+        auto tell = [&](entry const& e) {
+            for (auto r : {&a, &b, &last}) r->absorb(e);
+        };
+        tell(*a.turn([&] { a.get<plan>().tasks.push_back(); }));
+        tell(*b.turn([&] { b.get<plan>().tasks[0].done = true; }));
+        behind.join(b.save());
+        tell(*last.turn([&] { last.get<plan>().tasks[0].done = false; }));
+        tell(*a.turn([&] { a.get<plan>().tasks.push_back().done = true; }));
+        a.get<plan>().tasks.clear();
+        auto const entries = a.seal_in_parts(1000, 2);
+        ASSERT_GE(entries.size(), 3u);
+        for (std::size_t n = 0; n < saved; ++n) b.absorb(entries[n]);
+        behind.join(b.save());
+        EXPECT_EQ(behind.json(), b.json()) << saved;
+    }
+}
+
+TEST(list_turn, a_clear_does_not_name_the_ids_of_all_that_came_and_went) {
+    two t{"first"};
+    constexpr unsigned passed = 20'000;
+    for (unsigned n = 0; n < passed; n += 1000) {
+        t.b.absorb(*t.a.turn([&] { t.x.words.insert_all(1, std::vector<std::string>(1000)); }));
+        t.b.absorb(*t.a.turn([&] { t.x.words.erase(1, 1000); }));
+    }
+    t.b.absorb(*t.a.turn([&] { t.x.words.push_back("last"); }));
+    forget(t.b, t.b.vector(), t.b.vector());
+    auto const cleared = *t.a.turn([&] { t.x.words.clear(); });
+    dunlin::decoder in(cleared.deltas[0].second);
+    in.u();
+    in.u32();
+    dunlin::decoder list(in.bytes());
+    list.u();
+    EXPECT_EQ(list.u() / 8, 2u) << "one op for each of the two elements (crdt/sequence/body.hpp)";
+    t.b.absorb(cleared);
+    EXPECT_TRUE(t.y.words.empty());
 }
 
 } // namespace list_turn_test

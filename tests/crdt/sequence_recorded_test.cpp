@@ -1,6 +1,6 @@
 // Sequences: histories and recorded sessions whose results others have computed. They are read from a folder outside
 // the project; without it, the tests are skipped by name.
-#include "sequence_rig.hpp"
+#include "sequence_replay.hpp"
 #include <gtest/gtest.h>
 #include <map>
 #include <set>
@@ -102,30 +102,53 @@ INSTANTIATE_TEST_SUITE_P(sequence_recorded, recorded,
                          testing::Values("sequential-automerge-paper.json.gz", "sequential-friendsforever_flat.json.gz",
                                          "sequential-json-crdt-blog-post.json.gz", "sequential-seph-blog1.json.gz"));
 
-TEST(sequence_recorded, a_session_of_two_people_ends_as_it_did) {
-    auto t = trace::read("concurrent-friendsforever.json.gz");
-    if (!t) GTEST_SKIP() << "concurrent-friendsforever.json.gz is not in " << material();
-    std::deque<replica<>> all;
-    for (std::uint32_t k = 0; k < t->agents; ++k) all.emplace_back(k + 1);
-    std::vector<std::vector<message>> log(t->agents);
-    std::vector<std::size_t> last(t->all.size()); // how many the agent had then
-    std::vector<std::vector<std::size_t>> seen(t->agents, std::vector<std::size_t>(t->agents));
-    auto take = [&](std::uint32_t to, std::uint32_t from, std::size_t count) {
-        for (auto& n = seen[to][from]; n < count; ++n) ASSERT_TRUE(all[to].take(log[from][n]));
+/// Every session in the folder, with any number of people.
+TEST(sequence_recorded, sessions_of_several_people_end_as_they_did) {
+    if (!std::filesystem::is_directory(material())) GTEST_SKIP() << "there is no folder " << material();
+    unsigned sessions = 0;
+    for (auto& file : std::filesystem::directory_iterator(material())) {
+        std::string const name = file.path().filename();
+        if (!name.starts_with("concurrent-")) continue;
+        auto t = trace::read(name);
+        ASSERT_TRUE(t) << name;
+        replay session(*t);
+        session.play(t->all.size());
+        for (std::uint32_t k = 0; k < t->agents; ++k) {
+            session.finish(k);
+            session.agents[k].body.check();
+            EXPECT_TRUE(session.agents[k].text() == t->end) << name << ", agent " << k;
+        }
+        EXPECT_EQ(session.refused, 0u) << name;
+        ++sessions;
+    }
+    EXPECT_GT(sessions, 0u);
+}
+
+/// Each person hears of others only through third ones, and writes their own letter at the front, then one behind it.
+TEST(sequence_recorded, a_session_of_hundreds_of_people_keeps_what_each_has_typed_together) {
+    chance c(1);
+    trace t;
+    t.agents = 200;
+    std::vector<std::vector<std::uint32_t>> latest(t.agents); // of each agent: its last transaction, if any
+    auto add = [&](std::uint32_t agent, std::vector<std::uint32_t> parents, std::uint32_t at, char letter) {
+        parents.insert(parents.end(), latest[agent].begin(), latest[agent].end());
+        latest[agent] = {std::uint32_t(t.all.size())};
+        t.all.push_back({agent, parents, {{at, 0, std::string(1, letter)}}});
     };
-    for (std::size_t n = 0; n < t->all.size(); ++n) {
-        auto& one = t->all[n];
-        for (auto p : one.parents)
-            if (t->all[p].agent != one.agent) take(one.agent, t->all[p].agent, last[p]);
-        edit(all[one.agent], one);
-        if (auto m = all[one.agent].seal()) log[one.agent].push_back(*m);
-        last[n] = seen[one.agent][one.agent] = log[one.agent].size();
+    constexpr std::size_t pairs = 1000;
+    for (std::size_t n = 0; n < pairs; ++n) {
+        auto agent = draw(c, t.agents);
+        add(agent, latest[draw(c, t.agents)], 0, char('A' + agent % 26));
+        add(agent, {}, 1, char('a' + agent % 26));
     }
-    for (std::uint32_t to = 0; to < t->agents; ++to) {
-        for (std::uint32_t from = 0; from < t->agents; ++from) take(to, from, log[from].size());
-        all[to].body.check();
-        EXPECT_TRUE(all[to].text() == t->end);
-    }
+    replay session(t);
+    session.play(t.all.size());
+    for (std::uint32_t k = 0; k < t.agents; ++k) session.finish(k);
+    auto const end = session.agents[0].text();
+    ASSERT_EQ(end.size(), 2 * pairs);
+    for (std::size_t n = 0; n < end.size(); n += 2) ASSERT_EQ(end[n] - 'A', end[n + 1] - 'a') << n;
+    for (auto& r : session.agents) ASSERT_TRUE(r.text() == end);
+    EXPECT_EQ(session.refused, 0u);
 }
 
 /// In these histories an agent is concurrent with itself. So each transaction has an author of its own, and is made on

@@ -136,39 +136,13 @@ struct cluster {
         ++seen[k][k];
         log[k].push_back({*m, done, seen[k]});
     }
-    /// An editor that repeats the edits has the new text where it has nothing new itself.
-    void expect_edits(std::string const& before, std::vector<seq::edit> const& edits, std::string const& after) {
-        auto points = [](std::string const& text) {
-            std::vector<std::string> out;
-            for (char b : text)
-                if ((b & 0xC0) != 0x80)
-                    out.emplace_back(1, b);
-                else
-                    out.back() += b;
-            return out;
-        };
-        auto mine = points(before), now = points(after);
-        for (auto& e : edits) {
-            ASSERT_LE(e.position + e.erased, mine.size());
-            auto at = mine.begin() + e.position;
-            at = mine.erase(at, at + e.erased);
-            mine.insert(at, e.inserted, "new");
-        }
-        ASSERT_EQ(mine.size(), now.size());
-        for (std::size_t n = 0; n < now.size(); ++n) ASSERT_TRUE(mine[n] == "new" || mine[n] == now[n]);
-    }
     /// The next change of `from` that `to` lacks, if it has everything that this one builds on.
     bool deliver(unsigned to, unsigned from) {
         if (seen[to][from] == log[from].size()) return false;
         auto& next = log[from][seen[to][from]];
         for (std::size_t k = 0; k < seen.size(); ++k)
             if (k != from && next.seen[k] > seen[to][k]) return false;
-        auto before = all[to].text();
-        std::vector<seq::edit> edits;
-        all[to].body.tell(next.m.number % 2 ? &edits : nullptr);
         EXPECT_TRUE(all[to].take(next.m));
-        if (next.m.number % 2) expect_edits(before, edits, all[to].text());
-        all[to].body.tell(nullptr);
         plains[to].take(next.c);
         ++seen[to][from];
         return true;

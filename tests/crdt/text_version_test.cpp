@@ -1,4 +1,5 @@
 // Cursors and versions of a text: what an editor needs.
+#include "sequence_rig.hpp"
 #include "text_rig.hpp"
 
 namespace text_test {
@@ -131,6 +132,37 @@ TEST(text, a_caret_steps_over_visible_characters) {
     for (int n = 0; n < 101; ++n) flags += "🇩";
     EXPECT_EQ(stops(marks + "b"), (places{0, 101, 102}));
     EXPECT_EQ(stops("a" + flags).size(), 53u);
+}
+
+TEST(text, an_edit_of_a_version_that_is_refused_erases_nothing) {
+    dunlin::text t;
+    t = "milk";
+    EXPECT_THROW(t.replace(t.seen(), 0, 4, "\xFF"), boost::system::system_error);
+    EXPECT_EQ(t.str(), "milk");
+}
+
+TEST(text, a_version_tells_new_characters_from_those_that_one_turn_has_typed_and_erased) {
+    sequence_rig::replica<> r(1);
+    r.insert(0, "abc");
+    auto const shown = r.body.seen();
+    r.body.erase(0, 3);
+    EXPECT_FALSE(r.body.is_undone());
+    r.seal();
+    r.insert(0, "xyz");
+    EXPECT_EQ(shown.edits_to(r.body.seen()), (std::vector<dunlin::text::edit>{{0, 3, 3}}));
+}
+
+TEST(text, takes_a_piece_of_itself) {
+    auto piece = [](dunlin::text const& t, std::size_t at, std::size_t count) { return *t.pieces(at, count).begin(); };
+    dunlin::text t;
+    t = "hello world";
+    t.insert(0, piece(t, 6, 5));
+    t.insert(0, piece(t, 5, 1));
+    ASSERT_EQ(t.str(), "hworldhello world");
+    t.replace(0, 3, piece(t, 6, 5));
+    ASSERT_EQ(t.str(), "hellorldhello world");
+    t.replace(t.seen(), 0, 8, piece(t, 14, 5));
+    EXPECT_EQ(t.str(), "worldhello world");
 }
 
 /// The tests of the Unicode Character Database, where they are installed (Debian: package unicode-data).

@@ -2,6 +2,7 @@
 #include "../heap_bytes.hpp"
 #include "forged_entry.hpp"
 #include "golden_space.hpp"
+#include <dunlin/crdt/list.hpp>
 #include <dunlin/lib/entries/entry_delta.hpp>
 
 using namespace golden;
@@ -49,6 +50,11 @@ std::vector<series> log_from(golden_space& s, std::uint64_t position) {
 }
 
 constexpr std::uint32_t crowd = 10'000;
+
+struct shared_lines {
+    list<std::string> lines;
+};
+DUNLIN_OBJECT_AS("many_writers.lines", shared_lines, lines)
 
 } // namespace
 
@@ -148,6 +154,38 @@ TEST(heavy_many_writers, of_a_counter_are_all_cancelled_by_one_reset) {
     a.body->seal();
     for (auto& s : log_from(a, before)) ASSERT_TRUE(takes(b, s));
     EXPECT_EQ(b.get<sums>().sum, 5);
+    EXPECT_EQ(a.digest(), b.digest());
+}
+
+TEST(heavy_many_writers, of_the_elements_of_a_list_are_all_erased_by_one_clear) {
+    constexpr std::uint32_t count = 70'000;
+    golden_space a(1), b(2);
+    for (auto s : {&a, &b}) (void)s->of<shared_lines>();
+    a.get<shared_lines>().lines.insert_all(0, std::vector<std::string>(count));
+    auto const inserted = a.seal();
+    b.absorb(inserted);
+    auto const number = a.body->known().of(inserted.writer).number;
+    for (std::uint32_t n = 0; n < count; ++n) { // each sets one element; crdt/list.hpp has the grammar
+        stranger_entry e(stranger(n));
+        e.depends(inserted.writer, number);
+        encoder sets;
+        for (std::uint64_t x : {std::uint64_t(4), std::uint64_t(e.index(inserted.writer) + 1), number}) sets.u(x);
+        sets.i(n);
+        sets.u(2); // how: set
+        sets.u(1); // the version
+        sets.i(0);
+        sets.bytes("set");
+        auto const made = e.says("many_writers.lines", "k", "lines", "Ls", sets.view()).made();
+        ASSERT_TRUE(takes(a, made) && takes(b, made));
+    }
+    ASSERT_EQ(b.get<shared_lines>().lines.back(), "set");
+    auto const before = a.body->log().next_position();
+    a.get<shared_lines>().lines.clear();
+    a.body->seal();
+    auto const entries = log_from(a, before);
+    EXPECT_LT(entries.size(), 100u);
+    for (auto& s : entries) ASSERT_TRUE(takes(b, s));
+    EXPECT_TRUE(b.get<shared_lines>().lines.empty());
     EXPECT_EQ(a.digest(), b.digest());
 }
 

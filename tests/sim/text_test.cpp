@@ -1,4 +1,5 @@
 // Texts in a cluster: people who type on several nodes, with cuts, restarts, watches, and states instead of entries.
+#include "../crdt/sequence_rig.hpp"
 #include "cluster_fixture.hpp"
 #include <dunlin/crdt/text.hpp>
 
@@ -51,6 +52,26 @@ TEST(texts, that_two_nodes_type_while_they_are_cut_off_stay_whole) {
     EXPECT_TRUE(all == "Shopping: milk, eggs, ." || all == "Shopping: eggs, milk, .") << all;
     EXPECT_EQ(read(c, 0), read(c, 1));
     EXPECT_NE(read(c, 0).find(R"("notes":{"x":"two pounds"})"), std::string::npos) << read(c, 0);
+}
+
+TEST(texts, a_recorded_session_ends_as_it_did_at_every_node) {
+    auto const session = sequence_rig::trace::read("sequential-friendsforever_flat.json.gz");
+    if (!session) GTEST_SKIP() << "the recorded session is not in " << sequence_rig::material();
+    cluster c(3, seed(66));
+    constexpr std::size_t each = 2000; // then the next node goes on, and the one that has typed is killed
+    for (std::size_t from = 0, i = 0; from < session->all.size(); from += each, i = (i + 1) % c.size()) {
+        c.run(i, [&](dunlin::node& n) -> awaitable<void> {
+            dunlin::ref<page> p = co_await n.open<page>("p");
+            for (auto k = from; k < std::min(from + each, session->all.size()); ++k) {
+                for (auto& patch : session->all[k].patches) p->body.replace(patch.at, patch.erased, patch.text);
+                n.seal();
+            }
+        });
+        ASSERT_SETTLES(c);
+        c.kill(i);
+        c.restart(i);
+    }
+    for (std::size_t i = 0; i < c.size(); ++i) EXPECT_TRUE(body(c, i) == session->end) << "node " << i;
 }
 
 TEST(texts, go_on_after_a_crash) {
