@@ -6,6 +6,7 @@ namespace dunlin {
 
 namespace {
 constexpr std::size_t runs_most = 8192; // in one call, because a call must fit into an entry
+constexpr std::uint64_t entries_of_one_alone = 100'000; // then it is worth a closing to free their markers
 
 void write_node(encoder& out, node_id const& n) { out.raw({reinterpret_cast<char const*>(n.data()), n.size()}); }
 node_id read_node(decoder& in) {
@@ -68,6 +69,12 @@ id_vector other_runs(closing_view const& v, id_vector const& ended) {
     }
     std::sort(all.begin(), all.end());
     return all.size() > runs_most ? id_vector() : all;
+}
+
+std::uint64_t entry_count(closing_view const& v) {
+    std::uint64_t all = 0;
+    for (std::uint32_t s = 0; s < v.known.size(); ++s) all += v.known[s].number;
+    return all;
 }
 
 bool all_guests_linked(closing_view const& v) {
@@ -169,7 +176,8 @@ bool closing::has_enough(closing_view const& v, id_vector const& ended) const {
                        return std::chrono::milliseconds(v.known.of(x.writer).stamp >> 16) + pace_.every <= v.now;
                    });
     bool alone = v.linked.empty() && v.cluster.members.size() + v.cluster.others.size() <= 1;
-    if (alone && !closed.closing()) return ended.size() >= pace_.hurry;
+    if (alone && !closed.closing())
+        return ended.size() >= pace_.hurry || (v.has_markers && !v.is_new && entry_count(v) >= entries_of_one_alone);
     return (ended.size() >= pace_.runs && all_guests_linked(v)) || (long_ago && !v.is_new);
 }
 

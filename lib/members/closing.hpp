@@ -21,7 +21,8 @@
 //   closed   a run that a closing has named;   settled   closed by a closing before the latest one
 //
 // The first closing of a space begins a day after it was announced. Until then a node can go back to the first release.
-// A node that is alone waits until there are many runs: two nodes that have both closed runs cannot join one cluster.
+// A node that is alone waits until there are many runs, or many entries that may have left markers. The reason: two
+// nodes that have both closed runs cannot join one cluster.
 // Size     a call has 27 bytes for each run that was not closed before.
 // Threads  none: these functions only compute; run_closer.hpp calls them.
 #pragma once

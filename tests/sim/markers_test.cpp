@@ -113,6 +113,35 @@ TEST(markers, go_while_everybody_types) {
     }
 }
 
+TEST(markers, of_a_node_that_is_alone_go_after_many_changes) {
+    desks c(1, seed(826));
+    auto type_and_erase = [&](int times) {
+        c.run(0, [times](dunlin::node& n) -> awaitable<void> {
+            dunlin::ref<papers> p = co_await n.open<papers>("desk");
+            for (auto k = 0; k < times; ++k) {
+                p->note.insert(0, "a");
+                n.seal();
+                p->note.erase(0);
+                auto r = n.seal();
+                if (k % 1000 == 0) co_await r.saved();
+            }
+        });
+    };
+    auto go_on = [&] {
+        for (int minutes = 0; minutes < 8; ++minutes) {
+            c.advance(61s);
+            type_and_erase(1);
+        }
+    };
+    type_and_erase(1000);
+    go_on();
+    EXPECT_EQ(c.closings(0), 0u) << "it can still join a cluster that has closed runs";
+    type_and_erase(50'000);
+    EXPECT_GT(c.bytes(0), 500'000u);
+    go_on();
+    EXPECT_LT(c.bytes(0), 50'000u);
+}
+
 // It does not know what all others have written and erased since then, and types there.
 TEST(markers, stay_for_an_old_copy_of_a_file_that_has_missed_one_closing) {
     put_old_copies_back(seed(823), [](papers& p, dunlin::sim::generator& c) { change_text(p.note, c); });
