@@ -24,6 +24,29 @@ std::vector<std::uint32_t> wide_in(std::string_view utf8) {
     return wide;
 }
 
+/// The same for a part of a text. It reads only the pieces that have such characters.
+void add_wide(text const& t, std::size_t from, std::size_t to, std::vector<std::uint32_t>& wide) {
+    if (t.utf16_offset(to) - t.utf16_offset(from) == to - from) return;
+    if (to - from <= 1024) {
+        for (auto at : wide_in(t.slice(from, to - from))) wide.push_back(std::uint32_t(from + at));
+        return;
+    }
+    auto middle = from + (to - from) / 2;
+    add_wide(t, from, middle, wide);
+    add_wide(t, middle, to, wide);
+}
+
+std::vector<std::uint32_t> wide_of(text const& t) {
+    std::vector<std::uint32_t> wide;
+    add_wide(t, 0, t.size(), wide);
+    return wide;
+}
+
+text const& or_empty(text const* t) {
+    static text const empty;
+    return t ? *t : empty;
+}
+
 struct edit_request {
     std::string version, insert;
     std::size_t at = 0, erase = 0;
@@ -61,6 +84,10 @@ std::size_t edited_texts::shown::position_of(std::size_t offset) const {
     return offset - before;
 }
 
+std::size_t edited_texts::shown::offset_of(std::size_t position) const {
+    return position + std::size_t(std::lower_bound(wide.begin(), wide.end(), position) - wide.begin());
+}
+
 std::size_t edited_texts::shown::bytes() const {
     return sizeof(shown) + type.size() + key.size() + 2 * path.size() + version.heap_bytes() + 4 * wide.size();
 }
@@ -90,15 +117,49 @@ edited_texts::shown const& edited_texts::find(std::string_view version, object c
          "' of this text, or not any more: get the text again, and edit that");
 }
 
+/// Returns the name of the version. Many watches that show one change get the same name.
+std::string edited_texts::remember(shown const& s) {
+    if (all_.empty() || s != all_.back()) add(s);
+    return name_of(forgotten_ + all_.size() - 1);
+}
+
 void edited_texts::show(object const& o, std::string const& path, text_place& place, std::string& out) {
-    auto t = place.find(o);
-    auto now = t ? t->str() : std::string();
-    shown s{o.type->name, o.key, path, place, t ? t->seen() : text::version(), wide_in(now)};
-    if (all_.empty() || s != all_.back()) add(std::move(s)); // else many watches show one change
+    auto& t = or_empty(place.find(o));
     out += "{\"text\":";
-    append_json(now, out);
+    append_json(t.str(), out);
     out += ",\"version\":";
-    append_json(name_of(forgotten_ + all_.size() - 1), out);
+    append_json(remember({o.type->name, o.key, path, place, t.seen(), wide_of(t)}), out);
+    out += '}';
+}
+
+edited_texts::client_version edited_texts::version_named(std::string const& name, object const& o,
+                                                         std::string const& path) const {
+    if (name.empty()) return {name, {o.type->name, o.key, path, text_place(path), {}, {}}};
+    return {name, find(name, o, path)};
+}
+
+void edited_texts::show_edits(object const& o, client_version& has, std::string& out) {
+    auto& t = or_empty(has.text.place.find(o));
+    out += "{\"since\":";
+    append_json(has.name, out);
+    out += ",\"edits\":[";
+    std::size_t erased = 0, inserted = 0; // by the edits on the left
+    for (auto e : t.edits_since(has.text.version)) {
+        auto before = e.at + erased - inserted; // the same place in the version of the client
+        auto units = has.text.offset_of(before + e.erased) - has.text.offset_of(before);
+        if (erased || inserted) out += ',';
+        out += "{\"at\":" + std::to_string(t.utf16_offset(e.at)) + ",\"erase\":" + std::to_string(units);
+        out += ",\"insert\":";
+        append_json(t.slice(e.at, e.inserted), out);
+        out += '}';
+        erased += e.erased;
+        inserted += e.inserted;
+    }
+    has.text.version = t.seen();
+    has.text.wide = wide_of(t);
+    has.name = remember(has.text);
+    out += "],\"version\":";
+    append_json(has.name, out);
     out += '}';
 }
 
@@ -128,9 +189,7 @@ void edited_texts::edited(object const& o) {
     latest_.reset();
     std::size_t size = 0;
     for (char c : inserted) size += (std::uint8_t(c) & 0xC0) != 0x80;
-    text const nothing;
-    auto t = after.place.find(o);
-    after.version = (t ? *t : nothing).seen_after(after.version, at, erased, place, size);
+    after.version = or_empty(after.place.find(o)).seen_after(after.version, at, erased, place, size);
     auto const before = std::exchange(after.wide, {});
     for (auto w : before)
         if (w < at) after.wide.push_back(w);

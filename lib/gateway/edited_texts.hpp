@@ -3,6 +3,7 @@
 //   GET   /v1/SPACE/TYPE/KEY?text=PATH      {"text":"Milk","version":"5f2c-17"}
 //   PATCH /v1/SPACE/TYPE/KEY?text=PATH      {"version":"5f2c-17","at":4,"erase":0,"insert":"!"}
 //                                           {"version":"5f2c-18"}: the same text, with this edit and no other
+//   GET   ...?text=PATH&since=5f2c-17       {"since":"5f2c-17","edits":[{"at":4,"erase":0,"insert":"!"}],"version":...}
 //
 // `at` and `erase` count units of UTF-16, as JavaScript does. text_place.hpp says what a path is.
 // Bounds   64 MiB of versions for each space: the oldest are forgotten.
@@ -21,6 +22,7 @@ class edited_texts {
         std::vector<std::uint32_t> wide; // positions of the characters that have two units
         bool operator==(shown const&) const = default;
         std::size_t position_of(std::size_t offset) const;
+        std::size_t offset_of(std::size_t position) const;
         std::size_t bytes() const;
     };
     /// What an edit has done to the version on which it was made.
@@ -39,6 +41,7 @@ class edited_texts {
     std::optional<edit_made> latest_;
 
     void add(shown s);
+    std::string remember(shown const& s);
     std::string name_of(std::uint64_t number) const { return prefix_ + std::to_string(number); }
     shown const& find(std::string_view version, object const& o, std::string_view path) const;
 
@@ -47,6 +50,17 @@ public:
     explicit edited_texts(std::string prefix) : prefix_(std::move(prefix)) {}
     /// Appends the text and its version. `place`: made from this path; a watch always uses the same one.
     void show(object const& o, std::string const& path, text_place& place, std::string& out);
+
+    /// The version that a client has. A watch keeps it, so it stays valid when this class forgets old versions.
+    struct client_version {
+        std::string name;
+        shown text;
+    };
+    /// An empty name stands for an empty text.
+    client_version version_named(std::string const& name, object const& o, std::string const& path) const;
+    /// Appends the edits that lead from the version `has` to the present text. Sets `has` to the present version.
+    void show_edits(object const& o, client_version& has, std::string& out);
+
     /// Makes an edit, and appends the version that its author sees. Call it in an atomic. If the atomic succeeds, call
     /// `edited` immediately: a version refers to characters by id, and only then do all new characters have their ids.
     void edit(object& o, std::string const& path, std::string_view request, std::string& out);

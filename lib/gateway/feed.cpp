@@ -101,6 +101,12 @@ awaitable<void> object_feed::begin() {
     watch_.emplace(body, body->find(*type, key_), type, object_watch::when::applied);
 }
 
+object const& object_feed::watched() const {
+    auto& body = *in_.space().body();
+    body.end_turn_before_a_look(); // what is new has its ids only then
+    return *body.find(*body.find_type(type_), key_);
+}
+
 awaitable<bool> object_feed::changed() {
     if (!watch_) co_await begin();
     auto change = co_await next_of(*watch_);

@@ -24,6 +24,9 @@ protected:
     std::string const type_, key_;
     any_ref object_;
 
+    /// Ends the running turn. Call it after begin().
+    object const& watched() const;
+
 public:
     object_feed(any_objects in, std::string type, std::string key)
         : in_(std::move(in)), type_(std::move(type)), key_(std::move(key)) {}

@@ -119,13 +119,21 @@ awaitable<void> objects::change(served_space& s, request const& q, target& t, re
 
 awaitable<void> objects::read_text(served_space& s, target& t, response& a) const {
     auto path = *t.take("text");
-    t.finish("text, watch");
+    auto since = t.take("since");
+    t.finish("text, since, watch");
     if (t.why()) co_return a.problem(t.why());
     std::string type(t[2]), key(t[3]);
     auto object = co_await s.all.open(type, key, asio::use_awaitable);
     auto& body = *s.all.space().body();
-    text_place place(path);
-    s.texts->show(*body.find(*body.find_type(type), key), path, place, a.body);
+    body.end_turn_before_a_look(); // new characters have their ids only then
+    auto& found = *body.find(*body.find_type(type), key);
+    if (since) {
+        auto has = s.texts->version_named(*since, found, path);
+        s.texts->show_edits(found, has, a.body);
+    } else {
+        text_place place(path);
+        s.texts->show(found, path, place, a.body);
+    }
     a.body += '\n';
 }
 

@@ -33,9 +33,29 @@ public:
         : object_feed(std::move(in), std::move(type), std::move(key)), path_(std::move(path)),
           texts_(std::move(texts)) {}
     awaitable<void> read(std::string& out) override {
-        auto& body = *in_.space().body();
         if (!place_) place_.emplace(path_);
-        texts_->show(*body.find(*body.find_type(type_), key_), path_, *place_, out);
+        texts_->show(watched(), path_, *place_, out);
+        co_return;
+    }
+};
+
+/// The edits of a text, first those since a version that the client names.
+class edit_feed final : public object_feed {
+    std::string const path_, since_;
+    std::optional<edited_texts::client_version> has_;
+    std::shared_ptr<edited_texts> const texts_;
+
+public:
+    edit_feed(any_objects in, std::string type, std::string key, std::string path, std::string since,
+              std::shared_ptr<edited_texts> texts)
+        : object_feed(std::move(in), std::move(type), std::move(key)), path_(std::move(path)), since_(std::move(since)),
+          texts_(std::move(texts)) {}
+    awaitable<void> begin() override {
+        co_await object_feed::begin();
+        has_ = texts_->version_named(since_, watched(), path_);
+    }
+    awaitable<void> read(std::string& out) override {
+        texts_->show_edits(watched(), *has_, out);
         co_return;
     }
 };
@@ -213,14 +233,17 @@ std::unique_ptr<feed> objects::watch(target& t, response& a) {
         }
     }
     auto text = t.size() == 4 ? t.take("text") : std::nullopt;
-    t.finish("watch, text");
+    auto since = text ? t.take("since") : std::nullopt;
+    t.finish("watch, text, and with text also since");
     if (t.why()) return a.problem(t.why()), nullptr;
     if (!s || t.size() < 3 || t.size() > 4 || t[2].empty() || (t.size() == 4 && t[3].empty()))
         return a.problem(404, "Objects can be watched at /v1/SPACE/TYPE/KEY, and all of a type at /v1/SPACE/TYPE."),
                nullptr;
     std::string type(t[2]), key(t[3]);
     std::unique_ptr<feed> made;
-    if (text)
+    if (since)
+        made = std::make_unique<edit_feed>(s->all, type, key, *text, *since, s->texts);
+    else if (text)
         made = std::make_unique<text_feed>(s->all, type, key, *text, s->texts);
     else if (t.size() == 4)
         made = std::make_unique<object_feed>(s->all, type, key);

@@ -1,5 +1,6 @@
 // Edits of texts by clients that state a version: random histories with delayed messages, and bad requests.
 #include "fixture.hpp"
+#include "watcher.hpp"
 #include <boost/json/serialize.hpp>
 #include <dunlin/lib/gateway/response.hpp>
 #include <map>
@@ -59,6 +60,21 @@ std::vector<char32_t> read(std::string_view text) {
     return out;
 }
 
+/// Applies what the gateway says has changed.
+void apply_edits(json::value const& change, std::vector<char32_t>& text) {
+    auto place = [&](std::size_t offset) {
+        auto at = text.begin();
+        for (std::size_t n = 0; n != offset; ++at) n += text.at(std::size_t(at - text.begin())) > 0xFFFF ? 2 : 1;
+        return at;
+    };
+    for (auto& e : change.at("edits").as_array()) {
+        auto at = e.at("at").to_number<std::size_t>();
+        auto inserted = read(e.at("insert").as_string());
+        auto to = text.erase(place(at), place(at + e.at("erase").to_number<std::size_t>()));
+        text.insert(to, inserted.begin(), inserted.end());
+    }
+}
+
 /// A person at a browser. Requests, answers and states all take their time.
 struct person {
     std::vector<char32_t> shown;
@@ -104,6 +120,14 @@ class history {
         }
         p.state = nullptr;
     }
+    void take_edits(person& p) {
+        if (!p.edits.empty()) return;
+        auto change = server_.get(target + "&since=" + p.version).json();
+        apply_edits(change, p.shown);
+        p.version = change.at("version").as_string();
+        p.state = nullptr;
+        ASSERT_EQ(utf8(p.shown), get().at("text").as_string());
+    }
     void arrive(person& p) { // a request at the gateway, or its answer at the browser
         if (!p.answered.empty()) {
             p.version = std::exchange(p.answered, {});
@@ -126,11 +150,12 @@ public:
         for (auto& p : people) p.state = first, take_state(p);
         for (int step = 0; step < 300; ++step) {
             auto& p = people[below(2)];
-            auto what = below(6);
+            auto what = below(7);
             if (what < 2) type(p);
             if (what == 2 || what == 3) arrive(p);
             if (what == 4) p.state = get();
             if (what == 5) take_state(p);
+            if (what == 6) take_edits(p);
         }
         for (auto& p : people)
             while (!p.edits.empty() && !testing::Test::HasFatalFailure()) arrive(p);
@@ -161,6 +186,44 @@ TEST(edited_texts, no_letter_is_lost_or_misplaced) {
         history(server, seed).play();
         if (HasFatalFailure()) return;
     }
+}
+
+TEST(edited_texts, a_watch_of_a_long_text_sends_only_the_edits) {
+    running server;
+    server.run(declare(server.node()));
+    auto change = [&](json::value const& operations) {
+        ASSERT_EQ(server.patch("/v1/main/paper/one", json::serialize(operations)).status(), 200);
+    };
+    auto replace = [](int at, int count, char const* text) {
+        return json::value{
+            {"op", "replace"}, {"path", "/body"}, {"value", {{"at", at}, {"count", count}, {"text", text}}}};
+    };
+    std::string const half = std::string(50'000, '.') + "\U0001F34B";
+    change({{"op", "set"}, {"path", "/body"}, {"value", half + half}});
+    gateway_test::watcher client(server);
+    client.send(json::serialize(json::value{{"watch", target + "&since="}}));
+    auto next = [&] { return json::parse(client.read()).at("state"); };
+    auto const first = next();
+    EXPECT_EQ(first.at("since"), "");
+    EXPECT_TRUE(first.at("edits") == (json::array{{{"at", 0}, {"erase", 0}, {"insert", half + half}}}));
+
+    change(json::array{replace(100'001, 1, "end"), replace(50'000, 2, ""), replace(1, 0, "\U0001F95B")});
+    auto const second = next();
+    EXPECT_EQ(second.at("since"), first.at("version"));
+    EXPECT_EQ(json::serialize(second.at("edits")), "[{\"at\":1,\"erase\":0,\"insert\":\"\U0001F95B\"},"
+                                                   R"({"at":50002,"erase":3,"insert":""},)"
+                                                   R"({"at":100001,"erase":2,"insert":"end"}])");
+
+    server.ask("DELETE", "/v1/main/paper/one");
+    EXPECT_EQ(json::serialize(next().at("edits")), R"([{"at":0,"erase":100004,"insert":""}])");
+}
+
+TEST(edited_texts, edits_since_an_unknown_version_are_refused) {
+    running server;
+    server.run(declare(server.node()));
+    for (auto more : {"&since=17", "&since=17&watch"})
+        EXPECT_TRUE(server.get(target + more).has("does not know the version '17'")) << more;
+    EXPECT_EQ(server.get("/v1/main/paper/one?since=&watch").status(), 400);
 }
 
 TEST(edited_texts, an_edit_that_cannot_be_meant_is_refused) {

@@ -15,17 +15,117 @@ export const pathOf = (...names) => names.map((name) => "/" + encodeURIComponent
 /// The JSON Pointer to a field.
 const pointerTo = (names) => names.map((name) => "/" + name.replace(/~/g, "~0").replace(/\//g, "~1")).join("")
 
-/// What turns one text into another, as one edit. It never splits a character that has two units.
-function editBetween(before, after) {
+/// What turns one text into another, as one edit that does not end before `caret`. It never splits a character that has
+/// two units.
+function editBetween(before, after, caret = 0) {
     const isInside = (text, at) => /[\uDC00-\uDFFF]/.test(text[at] ?? "")
     const shortest = Math.min(before.length, after.length)
-    let at = 0
-    while (at < shortest && before[at] === after[at]) ++at
-    while (isInside(before, at) || isInside(after, at)) --at
     let same = 0
-    while (same < shortest - at && before.at(-1 - same) === after.at(-1 - same)) ++same
+    while (same < Math.min(shortest, after.length - caret) && before.at(-1 - same) === after.at(-1 - same)) ++same
     while (same && isInside(after, after.length - same)) --same
+    let at = 0
+    while (at < shortest - same && before[at] === after[at]) ++at
+    while (at && (isInside(before, at) || isInside(after, at))) --at
     return {at, erase: before.length - same - at, insert: after.slice(at, after.length - same)}
+}
+
+/// Keeps a <textarea> equal to a text of a node. Each own edit is sent with the version on which it was made. Edits of
+/// others are shown when no own edit is on its way.
+class TextEditor {
+    #edits = [] // own ones that were not answered
+    #news = [] // what the watch has said and was not shown yet: {since, edits, version}
+    #version = "" // of `#shown`, without `#edits`; empty at first
+    #isAsking = false
+    #isWatched = false
+    #stopped = new AbortController() // also after an edit has failed
+    #shown
+
+    constructor(gateway, path, area, failed) {
+        Object.assign(this, {gateway, path, area, failed})
+        this.#shown = area.value
+        area.readOnly = true
+        area.addEventListener("input", () => this.#typed(), {signal: this.#stopped.signal})
+    }
+
+    stop() {
+        this.#stopped.abort()
+    }
+
+    heard(change, error) {
+        if (this.#stopped.signal.aborted) return
+        this.#isWatched = !error
+        if (error) return this.#fail(new Error(error.detail))
+        this.#news = [...this.#news.slice(-100), change]
+        this.#catchUp()
+    }
+
+    #fail(error) {
+        if (!this.#stopped.signal.aborted) this.area.readOnly = true
+        this.failed(error)
+    }
+
+    #typed() {
+        const edit = editBetween(this.#shown, this.area.value, this.area.selectionEnd)
+        const last = this.#edits.length > 1 && this.#edits.at(-1) // the first one is on its way
+        if (last && !edit.erase && edit.at === last.at + last.insert.length) last.insert += edit.insert
+        else this.#edits.push(edit)
+        this.#shown = this.area.value
+        if (this.#edits.length > 1) return
+        this.#send().catch((why) => {
+            this.#fail(why)
+            this.stop()
+        })
+    }
+
+    async #send() {
+        while (this.#edits.length) {
+            const edit = JSON.stringify({version: this.#version, ...this.#edits[0]})
+            this.#version = (await this.gateway.ask("PATCH", this.path, edit)).version
+            this.#edits.shift()
+        }
+        this.#catchUp()
+    }
+
+    #isIdle() {
+        return !this.#edits.length && !this.#stopped.signal.aborted
+    }
+
+    async #catchUp() {
+        while (this.#news.length && this.#isIdle() && !this.#isAsking) {
+            const from = this.#news.findLastIndex(({since}) => since === this.#version)
+            if (this.#news.at(-1).version === this.#version) this.#news = []
+            else if (from < 0) await this.#askForEdits()
+            else for (const change of this.#news.splice(0).slice(from)) this.#show(change)
+        }
+        if (this.#isIdle() && this.#isWatched && this.#version && !this.#news.length) this.area.readOnly = false
+    }
+
+    /// After own edits, and when the watch begins anew, this page can have a version that the watch never had.
+    async #askForEdits() {
+        const [known, version] = [new Set(this.#news), this.#version]
+        const since = (one) => this.gateway.get(`${this.path}&since=${encodeURIComponent(one)}`)
+        const ifForgotten = (why) => (why.status === 400 ? since("") : Promise.reject(why))
+        const pause = () => new Promise((again) => setTimeout(again, 1000))
+        this.#isAsking = true
+        const change = await since(version).catch(ifForgotten).catch(pause)
+        this.#isAsking = false
+        if (!this.#isWatched) this.#news = [] // the watch has said what is wrong
+        if (!change || !this.#isIdle() || version !== this.#version) return // somebody may have typed here meanwhile
+        this.#show(change)
+        this.#news = this.#news.filter((one) => !known.has(one))
+    }
+
+    #show({since, edits, version}) {
+        if (since === "") edits = [editBetween(this.#shown, edits[0]?.insert ?? "")]
+        for (const {at, erase, insert} of edits) {
+            const now = (place) => (place <= at ? place : Math.max(at, place - erase) + insert.length)
+            const selection = [now(this.area.selectionStart), now(this.area.selectionEnd), this.area.selectionDirection]
+            this.area.setRangeText(insert, at, at + erase)
+            this.area.setSelectionRange(...selection)
+        }
+        this.#shown = this.area.value
+        this.#version = version
+    }
 }
 
 export class Gateway {
@@ -49,12 +149,14 @@ export class Gateway {
         const token = sessionStorage.getItem(tokenName)
         const headers = token ? {Authorization: `Bearer ${token}`} : {}
         const signal = AbortSignal.timeout(10000)
-        const answer = await fetch(this.url(path), {method, headers, body, signal, keepalive: method !== "GET"})
+        const keepalive = method !== "GET" && (body?.length ?? 0) < 10000 // browsers allow 64 KiB for all such requests
+        const answer = await fetch(this.url(path), {method, headers, body, signal, keepalive})
         if (answer.status === 401) throw new TokenNeeded("The gateway wants a token.")
         const text = await answer.text()
         const found = text.startsWith("{") ? JSON.parse(text) : null
-        if (!answer.ok) throw new Error(found?.detail ?? `The answer has the status ${answer.status}.`)
-        return found
+        if (answer.ok) return found
+        const problem = new Error(found?.detail ?? `The answer has the status ${answer.status}.`)
+        throw Object.assign(problem, {status: answer.status})
     }
 
     /// Changes an object by operations such as ["add", ["votes", "ada"], 1]: by all of them, or none. Returns the new
@@ -92,57 +194,16 @@ export class Gateway {
         }
     }
 
-    /// Lets people edit one text together, each in a <textarea>. Every edit is sent with the version on which it was
-    /// made. What others type is shown as soon as no own edit is on its way. After a failure nothing more can be typed.
+    /// Lets people edit one text together, each in a <textarea>. After a failure nothing more can be typed. Returns
+    /// a function that ends this.
     editText(target, field, area, failed) {
         const path = `${target}?text=${encodeURIComponent(field)}`
-        const edits = [] // that were not answered
-        const numberOf = (version) => Number(version.split("-").at(-1))
-        let shown = area.value
-        let version = null // of `shown`, without `edits`
-        let latest = null
-        area.readOnly = true
-
-        const fail = (error) => {
-            area.readOnly = true
-            failed(error)
+        const editor = new TextEditor(this, path, area, failed)
+        const endWatch = this.watch(`${path}&since=`, (change, error) => editor.heard(change, error))
+        return () => {
+            editor.stop()
+            endWatch()
         }
-        const showLatest = () => {
-            if (!latest || edits.length) return
-            if (version && numberOf(latest.version) < numberOf(version)) return // it lacks an own edit
-            const {at, erase, insert} = editBetween(shown, latest.text)
-            const now = (place) => (place <= at ? place : Math.max(at, place - erase) + insert.length)
-            const selection = [now(area.selectionStart), now(area.selectionEnd)]
-            if (shown !== latest.text) {
-                area.value = shown = latest.text
-                area.setSelectionRange(...selection)
-            }
-            version = latest.version
-            latest = null
-        }
-        const send = async () => {
-            while (edits.length) {
-                const answer = await this.ask("PATCH", path, JSON.stringify({version, ...edits[0]}))
-                version = answer.version
-                edits.shift()
-            }
-            showLatest()
-        }
-        area.addEventListener("input", () => {
-            const edit = editBetween(shown, area.value)
-            const last = edits.length > 1 && edits.at(-1) // the first one is on its way
-            if (last && !edit.erase && edit.at === last.at + last.insert.length) last.insert += edit.insert
-            else edits.push(edit)
-            shown = area.value
-            if (edits.length === 1) send().catch(fail)
-        })
-        return this.watch(path, (state, error, isFirst) => {
-            if (error) return fail(new Error(error.detail))
-            if (isFirst && !edits.length) version = null // maybe of a node that has started again
-            latest = state
-            area.readOnly = false
-            showLatest()
-        })
     }
 
     #send(message) {

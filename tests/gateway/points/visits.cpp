@@ -110,7 +110,9 @@ awaitable<bool> scene::edits_a_text(tcp::socket& s) {
     }
     auto version = all.substr(from, to - from);
     co_await send(s, request("PATCH", small + "?text=note", R"({"at":0,"erase":0,"insert":"x","version":")" + version + "\"}"));
-    co_return co_await read(s, "HTTP/1.1 200", 1);
+    co_await read(s, "HTTP/1.1 200", 1);
+    co_await send(s, request("GET", small + "?text=note&watch&since=" + version));
+    co_return co_await read(s, "\"edits\":", 1);
 }
 
 awaitable<bool> scene::reads_slowly(tcp::socket& s) {
