@@ -111,6 +111,7 @@ function(dunlin_layer name folder)
     $<INSTALL_INTERFACE:include>)
   target_compile_features(dunlin_${name} PUBLIC cxx_std_20)
   set_target_properties(dunlin_${name} PROPERTIES UNITY_BUILD ${DUNLIN_UNITY} UNITY_BUILD_BATCH_SIZE 13
+    DEFINE_SYMBOL "" # so static and shared libraries can be made of the same objects
     OPTIMIZE_DEPENDENCIES ${is_part} # with make, no layer waits until the one below is compiled
     VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR} # before 1.0 a minor version may break
     SYSTEM ${is_part}) # the project's own warnings are not for these headers

@@ -76,9 +76,35 @@ function(dunlin_gtest_program name)
   set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
 endfunction()
 
+# Most of the time of a second build goes into these tests. With DUNLIN_TEST_OBJECTS, they are not compiled again: their
+# objects come from that build, and only dunlin itself is compiled with the flags of this one.
+set(DUNLIN_TEST_OBJECTS "" CACHE PATH "A build of the preset quick, whose objects of the large test programs are used")
+set(large_programs net_tests lib_tests sim_tests examples_tests gateway_tests)
+function(dunlin_relinked_program name)
+  file(READ ${DUNLIN_TEST_OBJECTS}/${name}.objects objects)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${DUNLIN_TEST_OBJECTS}/${name}.objects)
+  # The objects of dunlin stand first: of an inline function, the linker keeps the first copy.
+  set(own dunlin_crdt dunlin_net dunlin_lib ${simulator})
+  if(name STREQUAL gateway_tests)
+    list(APPEND own dunlin_gateway)
+  endif()
+  list(REMOVE_DUPLICATES own)
+  list(TRANSFORM own REPLACE ".+" "$<TARGET_OBJECTS:\\0>")
+  dunlin_gtest_program(${name} ${own})
+  set_source_files_properties(${objects} PROPERTIES EXTERNAL_OBJECT ON)
+  target_sources(${name} PRIVATE ${objects})
+endfunction()
+
 # dunlin_test_program(NAME SOURCES...): a GoogleTest program, each of whose tests CTest knows.
 function(dunlin_test_program name)
-  dunlin_gtest_program(${name} ${ARGN})
+  if(DUNLIN_TEST_OBJECTS AND name IN_LIST large_programs)
+    dunlin_relinked_program(${name})
+  else()
+    dunlin_gtest_program(${name} ${ARGN})
+    set(parts ${ARGN})
+    list(FILTER parts INCLUDE REGEX "TARGET_OBJECTS")
+    file(GENERATE OUTPUT ${name}.objects CONTENT "$<TARGET_OBJECTS:${name}>;${parts}")
+  endif()
   gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST TEST_PREFIX ${name}/ TEST_FILTER "-heavy_*:*/heavy_*" PROPERTIES LABELS quick)
   add_dependencies(quick ${name})
   foreach(file ${ARGN})
@@ -215,11 +241,11 @@ foreach(file ${fuzzers})
   set_target_properties(fuzz_${name} PROPERTIES EXCLUDE_FROM_ALL ON)
 endforeach()
 
+# Only `./run bench` builds these. In the long tests, clang-tidy finds out whether they compile.
 foreach(folder crdt net lib)
   dunlin_files(benches benchmarks/${folder}/*.cpp)
   dunlin_program(${folder}_bench ${benches})
   target_link_libraries(${folder}_bench PRIVATE benchmark::benchmark_main)
-  add_dependencies(long ${folder}_bench)
 endforeach()
 
 # The demo starts the service `lobby`. Both are built alone by ./run demo, so they do not use the headers of the tests, and

@@ -49,11 +49,11 @@ quick_tests() { tested quick quick quick; }
 long_tests() {
     (ensure_clang clang-tidy-19 clang-tidy-19) || true # without it, the tests that need it fail
     # Without these, their tests are skipped.
-    if command -v apt-get >/dev/null; then (install_missing absent chromium libjson-validator-perl) || true; fi
+    if command -v apt-get >/dev/null; then (install_missing absent chromium libjson-validator-perl unicode-data) || true; fi
     (ensure_promtool) || true # without it, the tests that need it are skipped
-    tested long quick quick long
-    tested links release dunlin
-    tested asan asan sanitized
+    timed '  of the long tests: many seeds, real processes, clang-tidy' tested long quick quick long
+    timed '  of the long tests: every way to link' tested links quick dunlin
+    timed '  of the long tests: ASan and UBSan' tested asan_layers asan_layers sanitized
 }
 # From nothing, as CI does it, the times are those of a new user.
 all_tests() {

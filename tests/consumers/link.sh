@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # Links dunlin as its users do, in projects outside of the source tree.
 #
-#   link.sh installed BUILD   what BUILD installs and packs: an installed prefix, a .tar.gz and a .deb
-#   link.sh shared            a prefix and a .tar.gz of a build with BUILD_SHARED_LIBS
+#   link.sh installed         static libraries in a prefix, a .tar.gz and a .deb; shared ones in a prefix and a .tar.gz
 #   link.sh subproject        add_subdirectory: what it brings into a project and what it leaves as it was (`readme` builds one)
 #   link.sh readme            the README, step by step: FetchContent of a git URL, hello, and a cluster of two nodes
 #
@@ -59,12 +58,18 @@ with_pkg_config() { # PREFIX
 }
 
 # Every way that leads to the files has to find them by itself: find_package, and pkg-config with a plain compiler.
-installed() { # BUILD
-    say "install and pack $1"
-    cmake --build "$1" -j "$jobs" --target dunlin_lib dunlin_gateway dunlin
-    cmake --install "$1" --prefix "$work/prefix"
-    cpack --config "$1/CPackConfig.cmake" -B "$work/packages"
-    rm -rf build # nothing may be taken from there
+installed() { # BUILD_SHARED_LIBS
+    say "install and pack, with BUILD_SHARED_LIBS=$1"
+    rm -rf prefix packages tar
+    if [ -d hidden ]; then mv hidden build; fi
+    # Not optimised: nothing is inlined, so every function that a header calls must be found in a library.
+    # Both kinds of libraries get the same flags, so the sources are compiled only once.
+    cmake -S "$top" -B build -DDUNLIN_TESTS=OFF -DBUILD_SHARED_LIBS="$1" -DCMAKE_BUILD_TYPE=Debug \
+        -DCMAKE_CXX_FLAGS_DEBUG=-O0 -DCMAKE_POSITION_INDEPENDENT_CODE=ON -DCMAKE_CXX_VISIBILITY_PRESET=default
+    cmake --build build -j "$jobs"
+    cmake --install build --prefix "$work/prefix"
+    cpack --config build/CPackConfig.cmake -B "$work/packages"
+    mv build hidden # nothing may be taken from there
     with_cmake prefix
 
     mkdir tar
@@ -76,14 +81,6 @@ debian_package() {
     dependencies
     dpkg-deb -x packages/*.deb deb
     with_cmake deb/usr
-}
-
-shared() {
-    # Not optimised: nothing is inlined, so every function that a header calls must be found in a library.
-    cmake -S "$top" -B build -DDUNLIN_TESTS=OFF -DBUILD_SHARED_LIBS=ON -DCMAKE_BUILD_TYPE=Debug \
-        -DCMAKE_CXX_FLAGS_DEBUG=-O0
-    cmake --build build -j "$jobs"
-    installed build
 }
 
 # What the package depends on is installed here, so Debian has packages of these names.
@@ -156,12 +153,12 @@ free_ports() {
 
 case ${1:-} in
 installed)
-    installed "$2"
+    installed OFF
     debian_package
+    installed ON
     ;;
-shared) shared ;;
 subproject) cmake -S "$top/tests/consumers/add_subdirectory" -B build -DDUNLIN_SOURCE_DIR="$top" ;;
 readme) readme ;;
-*) die "link.sh installed BUILD, shared, subproject or readme" ;;
+*) die "link.sh installed, subproject or readme" ;;
 esac
 say ok
