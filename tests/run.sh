@@ -45,25 +45,42 @@ timed() { # WHAT COMMAND...
     return $status
 }
 
+# part SHARE WHAT COMMAND...: a part of the long tests. From nothing, it takes SHARE percent of the time of the demo and
+# the quick tests. If it would not end within DUNLIN_MINUTES, it is left out, and so are all later parts. The result
+# names them.
+quick_seconds=0
+left_out=()
+part() {
+    local end=$((SECONDS + quick_seconds * $1 / 100))
+    if [ ${#left_out[@]} != 0 ] || [ $end -gt $((${DUNLIN_MINUTES:-100000} * 60)) ]; then
+        left_out+=("NOT RUN, because this machine would need more than $DUNLIN_MINUTES minutes: $2")
+    else
+        timed "  $2" "${@:3}"
+    fi
+}
+
 quick_tests() { tested quick quick quick; }
 long_tests() {
     (ensure_clang clang-tidy-19 clang-tidy-19) || true # without it, the tests that need it fail
     # Without these, their tests are skipped.
     if command -v apt-get >/dev/null; then (install_missing absent chromium libjson-validator-perl unicode-data) || true; fi
     (ensure_promtool) || true # without it, the tests that need it are skipped
-    timed '  of the long tests: many seeds, real processes, clang-tidy' tested long quick quick long
-    timed '  of the long tests: every way to link' tested links quick dunlin
-    timed '  of the long tests: ASan and UBSan' tested asan_layers asan_layers sanitized
+    part 80 'many seeds, real processes, clang-tidy' tested long quick quick long
+    part 40 'every way to link' tested links quick dunlin
+    part 80 'ASan and UBSan' tested asan_layers asan_layers sanitized
+    part 30 'ASan and UBSan, in the simulator' tested asan_layers_sim asan_layers sanitized
 }
 # From nothing, as CI does it, the times are those of a new user.
 all_tests() {
     timed './run demo' ./run demo || failed=$((failed + 1))
     timed './run tests, with the layers that the demo built' quick_tests
-    timed './run tests long' long_tests
+    quick_seconds=$SECONDS
+    timed './run tests long, which is the parts above' long_tests
+    [ -f "$logs/links.log" ] || return 0
     took "$(sed -nE 's/.* link_readme .* ([0-9]+)\.[0-9]+ sec.*/\1/p' "$logs/links.log")" 'of these, the README step by step, to a service with two nodes'
 }
 result() {
-    printf '%s\n' ${times[@]+"${times[@]}"}
+    printf '%s\n' ${times[@]+"${times[@]}"} ${left_out[@]+"${left_out[@]}"}
     say "$passed passed, $failed failed"
     [ "$failed" = 0 ]
 }
