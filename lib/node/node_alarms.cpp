@@ -196,14 +196,4 @@ void node_body::take_back_identity(boost::system::error_code ec) {
     if (is_useless && std::exchange(made_identity_, false)) ::unlink(identity_file(data_path_).c_str());
 }
 
-// ---- errors of a space
-
-boost::system::error_code space_body::memory_full() const {
-    return explained(node_errc::memory_full, setting_text("memory", std::to_string(setup_.memory_bytes)));
-}
-
-boost::system::error_code space_body::unsaved() const {
-    return store_error_ ? explained(node_errc::unsaved, setup_.file) : boost::system::error_code();
-}
-
 } // namespace dunlin

@@ -79,6 +79,7 @@ std::shared_ptr<space_body> node_body::make_space(std::string const& name, any_i
     setup.keep = machine_;
     setup.node = id_;
     setup.memory_bytes = options_.memory();
+    setup.memory_setting = setting_text("memory", std::to_string(options_.memory()));
     setup.log_bytes = options_.log_budget();
     setup.alone = alone();
     if (outside_ && outside_->closes_runs)

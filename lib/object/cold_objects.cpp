@@ -59,16 +59,10 @@ bool cold_objects::replace(type_and_key const& name, version_vector const& reach
     return is;
 }
 
-bool cold_objects::is_named(list_item const& row) const {
-    if (row.object.is != row_presence::damaged) return true;
-    auto name = row.type ? type_name(row.type) : std::string();
-    return !name.empty() && !row.key.empty() && object_hash(name, row.key) == row.hash;
-}
-
 std::vector<type_and_key> cold_objects::with_deltas() const {
     std::vector<type_and_key> names;
     auto add = [&](std::uint64_t, pending_deltas::place const& where) {
-        names.push_back({&type_of(where.type), where.key});
+        names.push_back({&codec_.type_of(where.type), where.key});
         return true;
     };
     received.each_after(-1, add);

@@ -11,13 +11,14 @@
 #include "object_codec.hpp"
 #include "pending_deltas.hpp"
 #include <map>
+#include <optional>
 
 namespace dunlin {
 
 class cold_objects {
 public:
-    cold_objects(object_codec const& codec, type_registry& types, pending_deltas::type_names const& names)
-        : received(names), replayed(names), codec_(codec), types_(types), names_(names) {}
+    explicit cold_objects(object_codec const& codec)
+        : received(type_names(codec)), replayed(type_names(codec)), codec_(codec) {}
 
     pending_deltas received; // since this start
     pending_deltas replayed; // from log rows above the checkpoint row, read at start
@@ -45,21 +46,17 @@ public:
     void set_known(type_and_key const& name) { unknown_.erase(name); }
 
     // ---- names
-    /// The type with this number in the file.
-    object_type& type_of(std::uint32_t number) const { return types_.named(names_(number)); }
-    /// Empty: no type has this number.
-    std::string type_name(std::uint32_t number) const { return names_(number); }
-    /// The name in a damaged row may be wrong too. It is right if its hash is that of the row.
-    bool is_named(list_item const& row) const;
     std::vector<type_and_key> with_deltas() const;
     /// The objects that have pending deltas or are unknown.
     std::vector<type_and_key> all() const;
 
 private:
     object_codec const& codec_;
-    type_registry& types_;
-    pending_deltas::type_names names_;
-    std::map<type_and_key, version_vector> unknown_;
+    std::map<type_and_key, version_vector> unknown_; // for each unknown object, the entries that it needs
+
+    static pending_deltas::type_names type_names(object_codec const& codec) {
+        return [&codec](std::uint32_t number) { return codec.type_name(number); };
+    }
 };
 
 } // namespace dunlin

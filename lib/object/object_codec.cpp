@@ -1,5 +1,4 @@
 #include "object_codec.hpp"
-#include "../store/store.hpp"
 #include "pending_deltas.hpp"
 
 namespace dunlin {
@@ -15,8 +14,12 @@ std::uint32_t object_codec::number_of(object_type& type) const {
     return type.number;
 }
 
-object_type& object_codec::type_of(std::uint32_t number) const {
-    return types_.named(file_->name(name_kind::type, number));
+/// The type and the key in a damaged row may be wrong too. They are right if their hash is that of the row.
+object_type* object_codec::type_of(list_item const& row) const {
+    if (row.object.is != row_presence::damaged) return &type_of(row.type);
+    auto name = row.type ? type_name(row.type) : std::string();
+    bool is_right = !name.empty() && !row.key.empty() && object_hash(name, row.key) == row.hash;
+    return is_right ? &type_named(name) : nullptr;
 }
 
 object_name object_codec::name_of(object_type& type, std::string_view key) const {

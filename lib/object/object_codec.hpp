@@ -9,13 +9,11 @@
 // Threads the executor of the space.
 #pragma once
 #include "../../net/wire/entry.hpp"
-#include "../store/store_rows.hpp"
+#include "../store/name_numbers.hpp"
 #include "object_state.hpp"
 #include "type_registry.hpp"
 
 namespace dunlin {
-
-class store;
 
 /// The 24 bytes of a writer id, as they are stored in the file.
 std::string view_of_writer(writer_id const& w);
@@ -23,7 +21,7 @@ std::string view_of_writer(writer_id const& w);
 class object_codec {
 public:
     /// `file`: null if there is none. Objects that are made here belong to `host`.
-    object_codec(store* file, type_registry& types, writers& table, object_host& host)
+    object_codec(name_numbers* file, type_source& types, writers& table, object_host& host)
         : file_(file), types_(types), table_(table), host_(host) {}
     bool has_file() const { return file_; }
     /// The slot of this run.
@@ -34,9 +32,14 @@ public:
     // ---- names
     /// The number of the type in the file. Assigns a number if the type has none yet.
     std::uint32_t number_of(object_type& type) const;
-    object_type& type_of(std::uint32_t number) const;
+    /// The name of the type with this number in the file. Empty if there is no such type.
+    std::string type_name(std::uint32_t number) const { return file_->name(name_kind::type, number); }
+    object_type& type_of(std::uint32_t number) const { return type_named(type_name(number)); }
+    object_type& type_named(std::string_view name) const { return types_.named(name); }
+    /// The type of a listed row. Null if the row is so damaged that its type or its key is lost.
+    object_type* type_of(list_item const& row) const;
     std::uint32_t number_of(writer_id const& w) const;
-    /// writers::none: the number names no writer.
+    /// The slot of the writer with this number in the file, or writers::none if there is no such writer.
     std::uint32_t slot_of(std::uint64_t number) const;
     object_name name_of(object_type& type, std::string_view key) const;
     object_name name_of(object const& o) const { return {space_, number_of(*o.type), o.hash, o.key}; }
@@ -61,12 +64,12 @@ public:
     [[nodiscard]] bool for_peers(bytes_view state_in_row, std::string& out) const;
 
 private:
-    store* file_;
-    type_registry& types_;
+    name_numbers* file_;
+    type_source& types_;
     writers& table_;
     object_host& host_;
     std::uint32_t self_ = writers::none, space_ = 0;
-    mutable boost::unordered_flat_map<writer_id, std::uint32_t> numbers_; // to ask the file takes a lock
+    mutable boost::unordered_flat_map<writer_id, std::uint32_t> numbers_; // a cache, because the store needs a lock
 
     /// How states in rows name writers.
     writer_names names() const;

@@ -6,23 +6,41 @@ void object_rows::moved() {
     for (auto& w : take_waiting()) host_.later(std::move(w));
 }
 
-void object_rows::read_page(list_query query, page_reader then) {
-    begin_page();
-    list(std::move(query), then);
-}
+// ---- writing
 
-void object_rows::list(list_query query, page_reader const& then) {
-    if (has_objects() && !host_.has_lost_file()) return wait([this, query, then] { list(query, then); });
-    query.space = host_.readable_space();
-    file_->list(query, answer_.to([this, then](auto ec, list_page const& rows) {
-        then(ec, rows);
-        end_page(); // last: `then` needs the waiting deltas, so none may be written before
-        moved();
-        host_.make_room();
+void object_rows::write(store_write write, write_handler then) {
+    ++writes_;
+    file_->write(std::move(write), answer_.to([this, then = std::move(then)](write_result const& r) {
+        write_is_answered();
+        then(r);
     }));
 }
 
-void object_rows::write_other(store_write write, std::function<void(write_result const&)> then) {
+/// While the row is written nobody may load the object, because a load overtakes queued writes.
+void object_rows::write_cold(type_and_key const& name, store_write write, write_handler then) {
+    begin(name);
+    ++writes_;
+    file_->write(std::move(write), answer_.to([this, name, then = std::move(then)](write_result const& r) {
+        write_is_answered();
+        then(r);
+        cold_row_is_written(name);
+    }));
+}
+
+void object_rows::write_is_answered() {
+    if (--writes_ == writes_wanted / 2) moved();
+}
+
+void object_rows::cold_row_is_written(type_and_key const& name) {
+    auto is = end(name);
+    if (is == row::being_written) return;
+    if (is == row::wanted) host_.load(*name.type, name.key);
+    moved();
+    host_.make_room();
+    host_.take_in_again();
+}
+
+void object_rows::write_other(store_write write, write_handler then) {
     begin();
     file_->write(std::move(write), answer_.to([this, then = std::move(then)](write_result const& r) {
         if (end()) moved();
@@ -36,6 +54,26 @@ void object_rows::when_written(std::function<void()> then) {
     wait([this, then = std::move(then)] { when_written(then); });
 }
 
+// ---- reading
+
+void object_rows::read_page(list_query query, page_reader then) {
+    begin_page();
+    read_after_writes(query, then);
+}
+
+void object_rows::read_after_writes(list_query query, page_reader const& then) {
+    if (has_objects() && !host_.has_lost_file()) return wait([this, query, then] { read_after_writes(query, then); });
+    query.space = host_.readable_space();
+    list(query, [this, then](auto ec, list_page&& rows) {
+        then(ec, std::move(rows));
+        end_page(); // only now, because `then` needs the pending deltas to be still in memory
+        moved();
+        host_.make_room();
+    });
+}
+
+void object_rows::list(list_query query, page_reader then) { file_->list(query, answer_.to(std::move(then))); }
+
 void object_rows::load(std::vector<object_name> const& names, std::function<void(std::vector<object_state>&&)> then) {
     when_written([this, names, then = std::move(then)] {
         auto rows = std::make_shared<std::vector<object_state>>(names.size());
@@ -47,6 +85,8 @@ void object_rows::load(std::vector<object_name> const& names, std::function<void
             }));
     });
 }
+
+// ---- deleting
 
 void object_rows::erase_all(std::uint32_t space, std::function<void(bool)> then) {
     if (!file_) return then(true);

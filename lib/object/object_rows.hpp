@@ -1,14 +1,12 @@
-// Object rows: reads, writes and deletes the rows of a space in the file. Reads wait for queued writes, so that they
-// miss nothing (row_writes.hpp).
+// Object rows: reads, writes and deletes the rows of a space in the store (row_access.hpp). Reads wait for queued
+// writes, so that they miss nothing (row_writes.hpp).
 //
-//   read_page()   rows in the order of their hashes, with all deltas for them
-//   erase_all()   deletes all rows of a space of the file
-//
-// While the file has failed, nobody waits for a write: each caller looks whether the file can be used.
+// After the file has failed, reads no longer wait for writes. Each caller then checks whether the file can be used.
 // Threads  the executor of the space.
 #pragma once
 #include "../call/answers.hpp"
 #include "../store/store.hpp"
+#include "row_access.hpp"
 #include "row_writes.hpp"
 
 namespace dunlin {
@@ -16,12 +14,16 @@ namespace dunlin {
 /// What the rows need from their space.
 class row_host {
 public:
-    /// The file cannot be used until it is open again.
+    /// True if the file cannot be used until it is open again.
     virtual bool has_lost_file() const = 0;
-    /// The space of the file in which the objects are; 0: nobody may read its rows now.
+    /// The number of the space in the file. 0 while its rows must not be read.
     virtual std::uint32_t readable_space() const = 0;
-    /// Deltas may be written to rows again.
+    /// Loads an object whose load had to wait until its row was written.
+    virtual void load(object_type& type, std::string const& key) = 0;
+    /// Called when deltas may be written to rows again.
     virtual void make_room() = 0;
+    /// Called when there may be room again for entries of peers that were refused.
+    virtual void take_in_again() = 0;
     /// Calls f soon, unless the space has stopped by then.
     virtual void later(std::function<void()> f) = 0;
 
@@ -29,34 +31,37 @@ protected:
     ~row_host() = default;
 };
 
-class object_rows : public row_writes {
+class object_rows final : public row_access, public row_writes {
 public:
-    using page_reader = std::function<void(boost::system::error_code, list_page const&)>;
-
-    /// `file`: null if there is none. Then only moved() and erase_all() may be called.
+    /// `file` is null if the space has none. Then only moved() and erase_all() may be called.
     object_rows(store* file, answers const& answer, row_host& host) : file_(file), answer_(answer), host_(host) {}
 
-    /// Reads the next rows of the space. First waits for deltas that are being written, because the read would miss
-    /// them. No further deltas are written until `then` has returned.
-    void read_page(list_query query, page_reader then);
-    /// Writes or deletes a row that is not one of an object of the space.
-    void write_other(store_write write, std::function<void(write_result const&)> then);
-    /// Calls `then` when all queued rows are on disk, so that a listing sees them. If the file fails, there is no call.
-    void when_written(std::function<void()> then);
-    /// Loads rows, in this order, when all queued rows are on disk. If one cannot be loaded, `then` is not called.
-    void load(std::vector<object_name> const& names, std::function<void(std::vector<object_state>&&)> then);
-    /// Deletes all rows of a space of the file. `then` is not called if this is started again for the same space.
-    void erase_all(std::uint32_t space, std::function<void(bool ok)> then);
-    /// A row was written, an object loaded or a state joined: calls all that wait for this.
+    void write(store_write write, write_handler then) override;
+    void write_cold(type_and_key const& name, store_write write, write_handler then) override;
+    void write_other(store_write write, write_handler then) override;
+    void erase_all(std::uint32_t space, std::function<void(bool ok)> then) override;
+    std::size_t queued_bytes() const override { return file_->queued_bytes(); }
+    void when_written(std::function<void()> then) override;
+    void read_page(list_query query, page_reader then) override;
+    void list(list_query query, page_reader then) override;
+    void load(std::vector<object_name> const& names, std::function<void(std::vector<object_state>&&)> then) override;
+
+    /// True if so many objects are being written that more would delay the changes of users.
+    bool is_writing_much() const { return writes_ >= writes_wanted; }
+    /// Resumes all callers of wait(). Call it after a row was written, an object was loaded or a state was joined.
     void moved();
 
 private:
+    static constexpr std::size_t writes_wanted = 4096;
     store* file_;
     answers const& answer_;
     row_host& host_;
+    std::size_t writes_ = 0;                          // writes of objects that the store has not answered
     std::map<std::uint32_t, std::uint64_t> erasings_; // by space of the file: only the latest erase_all() goes on
 
-    void list(list_query query, page_reader const& then);
+    void write_is_answered();
+    void cold_row_is_written(type_and_key const& name);
+    void read_after_writes(list_query query, page_reader const& then);
     void erase_page(std::uint32_t space, std::uint64_t erasing, std::function<void(bool ok)> const& then);
 };
 

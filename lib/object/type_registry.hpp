@@ -13,13 +13,24 @@
 
 namespace dunlin {
 
-class type_registry {
+/// The part of the registry that is needed to read objects from bytes.
+class type_source {
+public:
+    /// The type with this name. If it is new, it has the fields that the schema names.
+    virtual object_type& named(std::string_view name) = 0;
+    /// The kinds of all fields.
+    virtual dunlin::kind_registry& kinds() = 0;
+
+protected:
+    ~type_source() = default;
+};
+
+class type_registry final : public type_source {
     using names = std::set<std::string, std::less<>>;
     using types = std::map<std::string, std::unique_ptr<object_type>, std::less<>>;
 
 public:
-    /// The type with this name. If it is new, it has the fields that the schema names.
-    object_type& named(std::string_view name) { return make(name, nullptr); }
+    object_type& named(std::string_view name) override { return make(name, nullptr); }
     /// The type of a struct of the program. If the type is known already, it keeps the struct that it has.
     object_type& of(struct_ops const& ops) { return make(ops.name(), &ops); }
     /// Null: there is no type with this name.
@@ -36,8 +47,7 @@ public:
     /// Some type has a text or a list, which remember what was erased.
     bool has_markers() const { return has_markers_; }
 
-    /// The kinds of all fields.
-    dunlin::kind_registry& kinds() { return kinds_; }
+    dunlin::kind_registry& kinds() override { return kinds_; }
     dunlin::kind_registry const& kinds() const { return kinds_; }
     types::const_iterator begin() const { return types_.begin(); }
     types::const_iterator end() const { return types_.end(); }

@@ -2,7 +2,7 @@
 
 namespace dunlin {
 
-/// Reads rows of the file. Empty without a file.
+/// A function that reads log rows from the file. Empty if there is no file.
 static log_reader::read_rows rows_of(store* file, answers const& answer) {
     if (!file) return {};
     return [file, &answer](std::uint64_t from, std::size_t budget_bytes, log_reader::rows_handler handler) {
@@ -13,8 +13,8 @@ static log_reader::read_rows rows_of(store* file, answers const& answer) {
 }
 
 catch_up::catch_up(catch_up_host& host, store* file, answers const& answer, heads const& known, entry_log& log,
-                   cold_objects const& cold, clock const& time)
-    : host_(host), known_(known), log_(log), cold_(cold), time_(time), reader_(log, known, rows_of(file, answer)),
+                   clock const& time)
+    : host_(host), known_(known), log_(log), time_(time), reader_(log, known, rows_of(file, answer)),
       sender_(known, *this, [this](auto request, auto piece) { host_.state_is_read(request, std::move(piece)); }) {}
 
 void catch_up::read_log(std::uint64_t request, id_vector const& have, std::size_t budget_bytes) {
@@ -41,9 +41,10 @@ void catch_up::read_log(std::uint64_t request, id_vector const& have, std::size_
     });
 }
 
-/// Finds out whether a peer gets the state faster than so much of the log. May call `answer` at once.
+/// Finds out whether sending the state is faster than sending this much of the log. May call `answer` at once.
 void catch_up::weigh_state(load_of_a_peer const& log, std::function<void(bool is_less)> answer) {
-    if (!state_size::is_worth_a_look(log) || cold_.has_unknown() || !host_.can_read_objects()) return answer(false);
+    bool can_send_state = host_.can_read_objects() && !host_.has_unknown_objects();
+    if (!can_send_state || !state_size::is_worth_a_look(log)) return answer(false);
     if (size_.is_known(time_.steady_now())) return answer(size_.is_much_less_than(log));
     host_.read_objects(-1, [this, log, answer = std::move(answer)](state_page&& first) {
         load_of_a_peer sum{double(first.objects.size()), 0};

@@ -1,13 +1,12 @@
 // Catch-up: reads what is sent to a peer that lacks entries of a space: the next part of the log, or the whole state.
 //
-//   read_log()    ─▶ entries from rows of the file and from memory; and whether the state would be much less
+//   read_log()    ─▶ entries from rows of the file and from memory; also says if the state is much smaller
 //   read_state()  ─▶ the next piece of the state (state_sender.hpp)
 //
 // Threads  the executor of the space.
 #pragma once
 #include "../call/answers.hpp"
 #include "../entries/log_reader.hpp"
-#include "../object/cold_objects.hpp"
 #include "../state/state_sender.hpp"
 #include "../state/state_size.hpp"
 #include "../store/store.hpp"
@@ -17,14 +16,16 @@ namespace dunlin {
 /// What the catch-up needs from its space.
 class catch_up_host {
 public:
-    /// The rows of objects fit the heads, and can be read.
+    /// True if the rows of objects fit the heads, and can be read.
     virtual bool can_read_objects() const = 0;
+    /// True if the row of some object is damaged. The state would then be incomplete.
+    virtual bool has_unknown_objects() const = 0;
     /// Reads the states of the objects with the next hashes.
     virtual void read_objects(std::int64_t after, std::function<void(state_page&&)> then) = 0;
     /// The state of the schema object.
     virtual std::string schema_state() = 0;
 
-    // ---- the answers, once for each request, perhaps before the request has returned
+    // ---- answers. Each request gets exactly one, perhaps before the call that made the request returns.
     virtual void log_is_read(std::uint64_t request, log_range&& range) = 0;
     virtual void state_is_read(std::uint64_t request, state_piece&& piece) = 0;
 
@@ -36,7 +37,7 @@ class catch_up final : private state_source {
 public:
     /// `file`: null if there is none. `known`: the heads of the space.
     catch_up(catch_up_host& host, store* file, answers const& answer, heads const& known, entry_log& log,
-             cold_objects const& cold, clock const& time);
+             clock const& time);
     /// The number of the space in the file.
     void set_space(std::uint32_t n) { reader_.set_space(n); }
 
@@ -52,7 +53,6 @@ private:
     catch_up_host& host_;
     heads const& known_;
     entry_log const& log_;
-    cold_objects const& cold_;
     clock const& time_;
     log_reader reader_;
     state_sender sender_;

@@ -1,30 +1,32 @@
 // Object lister: reads pages of objects (object_pages.hpp) for programs and for peers, at times when the rows of the
 // file can be read.
 //
-//   list() ─▶ a state is being joined: waits ─▶ rows are read ─▶ with the objects in memory ─▶ answered
+//   list() ─▶ waits for the end of a join ─▶ reads rows ─▶ adds the objects in memory ─▶ answers
 //
 // Each listing is answered exactly once, also if the space stops.
 // Threads  the executor of the space.
 #pragma once
 #include "../index/indexes.hpp"
-#include "../object/object_rows.hpp"
+#include "../object/row_access.hpp"
 #include "object_pages.hpp"
 #include <map>
 
 namespace dunlin {
 
-/// What the lister needs from its space.
-class lister_host {
+/// What the lister needs from its space, besides what its pages need.
+class lister_host : public page_host {
 public:
     virtual void end_running_turn() = 0;
     /// Why the rows cannot be read; empty: they can.
     virtual boost::system::error_code rows_error() const = 0;
     /// A state is being joined: the rows hold more than the version vector says.
     virtual bool rebuilding() const = 0;
+    /// Calls f when a row was written, an object was loaded or a state was joined.
+    virtual void when_rows_have_moved(std::function<void()> f) = 0;
     virtual void make_room() = 0;
     /// The row of the object cannot be read.
     virtual void now_unknown(object_type& type, std::string const& key) = 0;
-    /// Only the state of a peer can bring what is missing here.
+    /// Asks a peer for its state, because some object cannot be read here.
     virtual void want_state() = 0;
 
 protected:
@@ -33,9 +35,8 @@ protected:
 
 class object_lister {
 public:
-    /// `rows`: null if there is no file.
-    object_lister(lister_host& host, object_pages pages, object_rows* rows)
-        : host_(host), pages_(std::move(pages)), rows_(rows) {}
+    object_lister(lister_host& host, row_access& rows, cold_objects const& cold, object_codec const& codec)
+        : host_(host), rows_(codec.has_file() ? &rows : nullptr), pages_(host, cold, codec) {}
 
     /// The next objects of one type or of all (null). Cold objects come as copies. Erased ones are included.
     void list(object_type* type, std::int64_t after, std::size_t limit, object_page done);
@@ -52,8 +53,8 @@ private:
         std::size_t limit;
     };
     lister_host& host_;
+    row_access* rows_; // null if there is no file
     object_pages pages_;
-    object_rows* rows_;
     std::map<std::uint64_t, object_page> waiting_;
     std::uint64_t requests_ = 0;
 

@@ -4,13 +4,13 @@
 
 namespace dunlin {
 
-/// The greatest hash of the page, as its rows say.
+/// The greatest hash that these rows cover.
 static std::int64_t last_hash(list_page const& rows) {
     return rows.end ? std::int64_t(hash_max) : std::int64_t(rows.items.back().hash);
 }
 
-/// Calls f for the objects in memory with after < hash <= last: the first `limit`, and at least one more if there are
-/// others.
+/// Calls f for the objects in memory with after < hash <= last. Stops soon after the first `limit` of them. The extra
+/// objects show the caller that the page is not the last one.
 template <class F> void object_pages::each_resident(object_type& type, std::int64_t after, std::int64_t last,
                                                     std::size_t limit, F f) const {
     auto& list = type.by_hash->list;
@@ -42,7 +42,7 @@ objects_page object_pages::objects(object_type* type, std::int64_t after, std::s
     if (type)
         each_resident(*type, after, page.last, limit, add_resident);
     else
-        for (auto& [name, t] : types_) each_resident(*t, after, page.last, limit, add_resident);
+        for (auto t : host_.all_types()) each_resident(*t, after, page.last, limit, add_resident);
     auto& found = page.objects;
     std::sort(found.begin(), found.end(), [](auto& a, auto& b) { return a->hash < b->hash; });
     if (found.size() > limit) {
@@ -57,8 +57,8 @@ objects_page object_pages::objects(object_type* type, std::int64_t after, std::s
     return page;
 }
 
-/// Objects with after < hash <= last that have only waiting deltas, and no row: the first `limit`, and at least one
-/// more if there are others.
+/// Returns the objects with after < hash <= last that have pending deltas but no row. Like each_resident(), it stops
+/// soon after the first `limit` of them.
 std::vector<type_and_key> object_pages::without_row(object_type* type, std::int64_t after, std::size_t limit,
                                                     std::int64_t last, list_page const& rows) const {
     std::set<std::pair<std::uint32_t, std::string_view>> seen;
@@ -70,8 +70,8 @@ std::vector<type_and_key> object_pages::without_row(object_type* type, std::int6
         waiting->each_after(after, [&](std::uint64_t hash, pending_deltas::place const& where) {
             if (std::int64_t(hash) > last || (n > limit && hash != before)) return false;
             if ((type && type->number != where.type) || !seen.insert({where.type, where.key}).second) return true;
-            auto& t = type ? *type : cold_.type_of(where.type);
-            if (!objects_.find(t, where.key)) {
+            auto& t = type ? *type : codec_.type_of(where.type);
+            if (!host_.in_memory(t, where.key)) {
                 found.push_back({&t, where.key});
                 ++n;
                 before = hash;
@@ -83,13 +83,13 @@ std::vector<type_and_key> object_pages::without_row(object_type* type, std::int6
 }
 
 void object_pages::add_row(list_item const& row, objects_page& to) const {
-    if (!cold_.is_named(row)) {
+    auto type = codec_.type_of(row);
+    if (!type) {
         to.whole = false;
         to.has_nameless = true;
         return;
     }
-    type_and_key name{&cold_.type_of(row.type), row.key};
-    if (!objects_.find(*name.type, name.key)) add_cold(name, row.object, to);
+    if (!host_.in_memory(*type, row.key)) add_cold({type, row.key}, row.object, to);
 }
 
 void object_pages::add_cold(type_and_key const& name, object_state const& row, objects_page& to) const {
@@ -112,14 +112,14 @@ state_page object_pages::states(std::int64_t after, std::size_t limit, list_page
 /// Adds the objects in memory with after < hash <= last. False: they do not fit into one piece, and `last` was lowered.
 bool object_pages::add_resident_states(std::int64_t after, std::size_t limit, state_page& to) const {
     std::vector<object*> all;
-    for (auto& [name, t] : types_) each_resident(*t, after, to.last, limit, [&](object& o) { all.push_back(&o); });
+    for (auto t : host_.all_types()) each_resident(*t, after, to.last, limit, [&](object& o) { all.push_back(&o); });
     std::sort(all.begin(), all.end(), [](auto a, auto b) { return a->hash < b->hash; });
     std::size_t bytes = 0, n = 0;
     for (; n < all.size(); ++n) { // never ends between two objects of one hash
         bool full = n >= limit || bytes > state_sender::piece_bytes;
         if (full && all[n]->hash != all[n - 1]->hash) break;
         auto& o = *all[n];
-        fold_(o);
+        host_.fold(o);
         if (o.fields().vacant(o.value())) continue;
         to.objects.push_back({o.type->name, o.key, codec_.encode_for_peers(o)});
         bytes += to.objects.back().state.size();
@@ -136,14 +136,14 @@ bool object_pages::add_cold_states(std::int64_t after, list_page const& rows, st
         if (std::int64_t(row.hash) > to.last) break;
         if (row.object.is == row_presence::damaged) return false;
         seen.insert({row.type, row.key});
-        type_and_key name{&cold_.type_of(row.type), row.key};
-        if (!objects_.find(*name.type, name.key) && !add_cold_state(name, row.object, to)) return false;
+        type_and_key name{&codec_.type_of(row.type), row.key};
+        if (!host_.in_memory(*name.type, name.key) && !add_cold_state(name, row.object, to)) return false;
     }
     bool whole = true;
     auto add = [&](std::uint64_t hash, pending_deltas::place const& where) {
         if (std::int64_t(hash) > to.last) return false;
-        type_and_key name{&cold_.type_of(where.type), where.key};
-        if (!objects_.find(*name.type, name.key) && seen.insert({where.type, where.key}).second)
+        type_and_key name{&codec_.type_of(where.type), where.key};
+        if (!host_.in_memory(*name.type, name.key) && seen.insert({where.type, where.key}).second)
             whole = whole && add_cold_state(name, {}, to);
         return whole;
     };
@@ -161,7 +161,7 @@ bool object_pages::add_cold_state(type_and_key const& name, object_state const& 
         auto o = cold_.copy(*name.type, name.key, row);
         if (!o) return false;
         if (o->fields().vacant(o->value())) return true;
-        fold_(*o);
+        host_.fold(*o);
         state = codec_.encode_for_peers(*o);
     }
     to.objects.push_back({name.type->name, name.key, std::move(state)});

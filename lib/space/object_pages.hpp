@@ -4,13 +4,12 @@
 //   rows of the file, from one hash to another ─┬─▶ objects(): for programs; cold objects as copies
 //                                               └─▶ states(): for peers, as bytes
 //
-// A page never ends between two objects of one hash, so a hash is enough to go on.
+// A page never ends between two objects of one hash, so the last hash says where the next page begins.
 // These functions only compute: object_lister reads the rows, after all deltas that were being written are on disk.
 // Cost     O(objects of the page).
 // Threads  the executor of the space.
 #pragma once
 #include "../object/cold_objects.hpp"
-#include "../object/object_cache.hpp"
 #include "../state/state_sender.hpp"
 
 namespace dunlin {
@@ -20,20 +19,31 @@ struct objects_page {
     std::int64_t last = 0; // greatest hash
     bool end = false;      // no object follows
     bool whole = true;     // false: there are more objects, but they cannot be read here
-    // ---- what has to be done about that
+    // ---- why the page is not whole
     std::vector<type_and_key> damaged; // objects whose rows were just found to be unreadable
-    bool has_nameless = false;         // the name in a damaged row cannot be read either
+    bool has_nameless = false;         // a damaged row has lost its type or its key too
 };
 
 /// The rows of a space without a file.
 inline list_page const no_rows{{}, 0, true};
 
+/// What the pages need from their space.
+class page_host {
+public:
+    virtual std::vector<object_type*> all_types() const = 0;
+    /// Null if the object is not in memory.
+    virtual object* in_memory(object_type& type, std::string_view key) = 0;
+    /// Called before an object is encoded (object_trimmer.hpp).
+    virtual void fold(object& o) = 0;
+
+protected:
+    ~page_host() = default;
+};
+
 class object_pages {
 public:
-    /// `fold` is called before an object is encoded (object_trimmer.hpp).
-    object_pages(type_registry const& types, object_cache const& objects, cold_objects const& cold,
-                 object_codec const& codec, std::function<void(object&)> fold)
-        : types_(types), objects_(objects), cold_(cold), codec_(codec), fold_(std::move(fold)) {}
+    object_pages(page_host& host, cold_objects const& cold, object_codec const& codec)
+        : host_(host), cold_(cold), codec_(codec) {}
 
     /// Which rows objects() needs.
     list_query rows_for(object_type* type, std::int64_t after, std::size_t limit) const {
@@ -45,11 +55,9 @@ public:
     state_page states(std::int64_t after, std::size_t limit, list_page const& rows) const;
 
 private:
-    type_registry const& types_;
-    object_cache const& objects_;
+    page_host& host_;
     cold_objects const& cold_;
     object_codec const& codec_;
-    std::function<void(object&)> fold_;
 
     template <class F>
     void each_resident(object_type& type, std::int64_t after, std::int64_t last, std::size_t limit, F f) const;

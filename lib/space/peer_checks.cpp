@@ -47,8 +47,8 @@ bool peer_checks::check(entry const& e, entry_body const& body, heads const& of)
 
 // ---- states
 
-/// `ours` has missed two closings or more and names settled runs: `theirs` does not know any more who has which of
-/// their entries. A new node names only itself, so it is not outdated.
+/// True if we have missed at least two closings, and have entries of a run that the peer has settled. The peer then no
+/// longer knows which entries of that run we have. A new node has only its own entries, so it is not outdated.
 static bool is_outdated(heads const& ours, heads const& theirs) {
     if (ours.closed().closing() + 2 > theirs.closed().closing()) return false;
     for (std::uint32_t s = 0; s < ours.size(); ++s)
@@ -66,13 +66,6 @@ bool peer_checks::accepts(heads const& of_state) {
 
 bool peer_checks::accepts(entry const& e, entry_body const& body, heads const& before) {
     return check(e, body, before) && (e.writer != known_.table().id(self_) || e.number <= known_[self_].number);
-}
-
-bool peer_checks::learn_schema(bytes_view schema) {
-    auto o = codec_.make(*schema_.get()->type, schema_.get()->key);
-    if (!schema.empty() && !codec_.decode_from_peer(*o, schema)) return false;
-    schema_.learn_all(*o);
-    return true;
 }
 
 } // namespace dunlin

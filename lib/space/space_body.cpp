@@ -12,25 +12,11 @@ space_body::space_body(space_setup setup)
       figures_(*setup_.clock, setup_.executor,
                setup_.on_figures ? std::function<void()>([this] { setup_.on_figures(figures()); }) : nullptr),
       schema_(types_, table_, [this](auto& text) { setup_.alarm({alarm_kind::setting, text}); }),
-      ephemerals_(types_, *setup_.clock, *this, setup_.memory_bytes / 8), gossip_(setup_, contact_, figures_,
-                                                                                  {[this] { return look_around(); },
-                                                                                   [this] {
-                                                                                       waits_.check_copies();
-                                                                                       rights_.look_again();
-                                                                                   },
-                                                                                   [this] { waits_.synced(); }}),
+      ephemerals_(types_, *setup_.clock, *this, setup_.memory_bytes / 8),
+      gossip_(setup_, contact_, figures_,
+              {[this] { return look_around(); }, [this] { copies_changed(); }, [this] { waits_.synced(); }}),
       rereader_(*this,
                 [this](auto from, auto then) { store_->read_rows(from, 1 << 20, answers_.to(std::move(then))); }),
-      row_(
-          store_, answers_, heads_, intake_.progress(), intake_.first(),
-          [this](auto& entries) {
-              durable_.join(entries);
-              committed();
-          },
-          [this] {
-              setup_.alarm("the heads of space " + setup_.name +
-                           " are too large to be saved: its log grows, and starts take longer");
-          }),
       rights_(*this, contact_, *setup_.clock, setup_.executor, heads_, removed_, *setup_.threads),
       expiry_sweeper_(*this, contact_, *setup_.clock, setup_.executor, table_),
       leases_(*this, *setup_.clock, setup_.executor, table_),
@@ -109,9 +95,7 @@ void space_body::end_changes() {
         put_all_back();
         seal();
     }
-    // Writes the changed objects, if they are few, so that the next start replays nothing.
-    bool may = loaded_ && !stopped_ && !turn_.is_atomic() && may_checkpoint();
-    if (may && saver_.finish() && row_.save()) row_.raise_checkpoint_row(checkpoint_write::all_queued);
+    checkpoint_at_stop();
     changes_ended_ = true;
     waits_.fail_room(node_errc::stopped);
 }
@@ -135,6 +119,12 @@ bool space_body::look_around() {
         ephemerals_.tick();
     }
     return !rebuilding();
+}
+
+/// More entries may be on the disks of peers now.
+void space_body::copies_changed() {
+    waits_.check_copies();
+    rights_.look_again();
 }
 
 void space_body::peer_up(peer_number p, node_id const& node, bool counted) {

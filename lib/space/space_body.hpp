@@ -9,10 +9,7 @@
 // An object is present, absent or unknown. A present object is in memory, or it is cold: then it consists of its row in
 // the file and of the deltas in memory that wait for it. An object is unknown if its row is damaged: opening it fails,
 // it is not part of a digest, it is not erased, and it is fetched from peers.
-// Files   space_turn: from changes to entries; _absorb: entries of peers; _objects: load, evict; _types: the program's
-//         structs; _disk: save entries; _reopen: after the file has failed; _join: a state from a peer; _list: pages of
-//         objects for programs and peers; _expiry; _ephemerals; _waiting: waits and watches; _rights; _closing: our own
-//         run has ended; _tombstones; _start; space_body.cpp: stop, links
+// Files   The functions are in space_*.cpp. The headings in the class below say in which one.
 // Threads the executor of the space, which may differ from the node's. The store answers through `on_executor`.
 //
 // Folder lib/space/: the life of a space: turns, entries of peers, saving, and the order of all this. Read next:
@@ -206,19 +203,19 @@ public:
 
 private:
     space_setup setup_;
-    store* store_;
+    store* store_; // null if there is no file
     writers table_;
     heads heads_;
-    version_vector durable_;
-    std::uint32_t self_ = writers::none;
+    version_vector durable_; // the entries that are on disk
+    std::uint32_t self_ = writers::none, store_space_ = 0;
     stamp_clock stamps_{*setup_.clock, heads_, setup_.alarm};
     entry_log log_;
-    std::uint32_t store_space_ = 0;
     bool stopped_ = false, loaded_ = false;
     bool changes_ended_ = false; // see end_changes()
     unsigned const forks_;       // number of forks when the space was made
-    bool log_damaged_ = false;   // found at start: entries that the heads count may be missing in the log
-    bool was_full_ = false;      // entries of peers were refused; pulled when there is room
+    bool log_damaged_ = false;   // the start has found that the log may lack entries that the heads count
+    bool was_full_ = false;      // entries of peers were refused; they are pulled when there is room
+    boost::system::error_code store_error_, shut_out_; // why the file has failed, and why changes are refused
 
     // objects
     type_registry types_;
@@ -226,50 +223,142 @@ private:
     figure_sender figures_;
     object_codec codec_{store_, types_, table_, *this};
     object_cache objects_{*this, *this};
-    cold_objects cold_{codec_, types_, [this](auto number) { return store_->name(name_kind::type, number); }};
-    bool room_posted_ = false; // make_room() is posted: there is more to evict
+    cold_objects cold_{codec_};
+    bool room_posted_ = false; // make_room() is posted, because there is more to evict
     space_schema schema_;
-    peer_checks checks_{*this, codec_, types_, schema_, heads_};
+    peer_checks checks_{*this, types_, schema_, heads_};
     answers answers_{*this, setup_.on_executor};
     object_rows rows_{store_, answers_, *this};
-    object_saver saver_{*this, store_, answers_, codec_, objects_, cold_, rows_, log_, setup_.log_above_checkpoint()};
+    object_lister lister_{*this, rows_, cold_, codec_};
+    object_saver saver_{*this, rows_, codec_, objects_};
+    delta_saver deltas_{*this, rows_, codec_, cold_};
+    checkpointer checkpointer_{*this, setup_.log_above_checkpoint()};
 
-    // turn
+    // the turn, and the callers that wait
     turn turn_;
     std::optional<thread_check::scope> inside_atomic_;
     new_dependencies unnamed_;
     entry_maker entries_{heads_, unnamed_};
-    series made_; // our last entry, as passed to the replication; reused to avoid an allocation in each turn
-
-    // waiting
+    series made_;             // our last entry, as passed to the replication; kept to save an allocation in each turn
+    bool hold_entry_ = false; // the next entry must not be sent before it is on disk
     space_waits waits_{*this, setup_.executor, *setup_.clock, threads()};
-    bool room_asked_ = false;                      // a write is queued whose answer calls check_room()
     watch_notifier watches_;
-    bool commit_posted_ = false;
-    boost::system::error_code store_error_;
+    bool room_asked_ = false, commit_posted_ = false; // a call of check_room() is due; one of committed() is due
 
-    // gossip
+    // peers
     cluster_contact contact_{heads_};
     ephemeral_exchange ephemerals_;
     gossip_runner gossip_;
     instant ephemerals_due_{};
     std::map<type_and_key, std::uint64_t> watch_loads_; // objects being loaded for watches, and their changed fields
 
-    // disk
+    // the log in the file, and states of peers
     std::uint64_t objects_hold_ = 0; // see stored_space
     log_rereader rereader_;
-    catch_up catch_up_{*this, store_, answers_, heads_, log_, cold_, *setup_.clock};
-    state_intake intake_{*this, store_, answers_, rows_, codec_, cold_, schema_, heads_};
-    space_row row_;
-    std::uint64_t joined_position_ = 0; // of the log, at the end of the last join
+    catch_up catch_up_{*this, store_, answers_, heads_, log_, *setup_.clock};
+    state_intake intake_{*this, rows_, codec_, cold_, checks_, heads_};
+    space_row row_{*this, store_, answers_, heads_, intake_.progress()};
+    std::uint64_t joined_position_ = 0; // the position in the log at which the last join has ended
     std::vector<std::function<void()>> after_joining_;
 
-    // closing runs (space_closing.cpp)
+    // work that the space does by itself
     run_closer closer_{*this, *setup_.clock, *setup_.chance, heads_, setup_.closing};
     object_trimmer trimmer_{heads_};
-    object_lister lister_{
-        *this, {types_, objects_, cold_, codec_, [this](object& o) { fold(o); }}, store_ ? &rows_ : nullptr};
-    bool hold_entry_ = false; // do not send the next entry before it is on disk
+    tombstone_collector tombstones_{*this, setup_, heads_, store_ ? durable_ : heads_.applied()};
+    removed_nodes removed_;
+    rights rights_;
+    expiry_sweeper expiry_sweeper_;
+    leases leases_;
+    indexes indexes_;
+
+    // ---- space_turn.cpp
+    void end_atomic();
+    std::uint64_t seal_turn(std::size_t bytes);
+    std::uint64_t make_entry(std::vector<object*> const& changed, std::size_t& from, std::size_t bytes);
+    void mark_written(std::vector<object*> const& content, entry const& e, std::uint64_t position);
+    void end_turn();
+    std::uint64_t publish(entry const& e, std::uint64_t prior, bool hold = false);
+    void describe_turn();
+    void end_running_turn() override { seal(); }
+    bool disk_is_behind() const;
+    // ---- space_absorb.cpp
+    std::size_t join_entry(entry const& e, entry_body const& body, std::uint64_t position, std::uint64_t row = 0);
+    void note_change(object& o, std::uint64_t members, bool remote, dot at, bool ephemeral = false);
+    void notify_of_pending(object_type& type, change_record c);
+    void notify_watches();
+    // ---- space_objects.cpp, space_types.cpp
+    void object_is_made(object& o) override { ephemerals_.show(o); }
+    void object_is_forgotten(object& o) override { expiry_sweeper_.forget(o); }
+    bool has_rights(object& o) const override { return o.type->holds_rights && rights_.has_pocket(o); }
+    bool put_rights_back(object& o) override;
+    void begin_load(type_and_key const& name) override;
+    void load(object_type& type, std::string const& key) override;
+    void loaded(object_type& type, std::string const& key, boost::system::error_code ec, object_state&& row);
+    void now_unknown(object_type& type, std::string const& key) override;
+    void finish_open(object_type& type, std::string const& key, boost::system::error_code ec, object* o);
+    void make_room() override;
+    object* in_memory(object_type& type, std::string_view key) override { return find(type, key); }
+    void relocate(object_type& type, struct_ops const& ops);
+    // ---- space_disk.cpp, space_reopen.cpp
+    void write_entry(writer_id const& w, entry_log::item const& i, std::uint64_t position);
+    void entry_saved(std::uint64_t position, write_result const& r);
+    void committed();
+    void entries_are_saved(version_vector const& entries) override;
+    void heads_are_too_large() override;
+    bool has_lost_file() const override { return bool(store_error_); }
+    bool lost(boost::system::error_code ec) override;
+    void rows_are_lost() override;
+    void log_is_reread() override;
+    // ---- space_checkpoints.cpp
+    /// The row of an unknown object must not be overwritten.
+    bool may_save(object const& o) const { return store_ && !cold_.is_unknown(o); }
+    void mark_dirty(object& o, std::uint64_t position);
+    void mark_unsaved(object& o, std::uint64_t position) override;
+    bool may_checkpoint() const override;
+    void checkpoint() { checkpointer_.begin(log_.next_position()); }
+    void checkpoint_at_stop();
+    void raise_checkpoint_row() override;
+    void save_state(object& o) override { saver_.save(o); }
+    bool save_waiting_deltas(std::uint64_t before) override { return deltas_.save_older(before); }
+    bool load_replayed() override { return deltas_.load_replayed(); }
+    bool has_queue_room() const override { return !store_->half_full(); }
+    bool is_writing_much() const override { return rows_.is_writing_much(); }
+    void when_rows_have_moved(std::function<void()> f) override { rows_.wait(std::move(f)); }
+    bool may_append_to_row(type_and_key const& name) const override;
+    void fold(object& o) override { trimmer_.fold(o); }
+    void row_is_queued(std::int64_t ends_ms) override;
+    void state_not_saved(type_and_key const& name, write_result const& r) override;
+    void row_not_written(type_and_key const& name, write_result const& r) override;
+    std::uint64_t log_position() const override { return log_.next_position(); }
+    // ---- space_list.cpp
+    boost::system::error_code rows_error() const override;
+    bool can_read_objects() const override;
+    bool has_unknown_objects() const override { return cold_.has_unknown(); }
+    std::vector<object_type*> all_types() const override;
+    void log_is_read(std::uint64_t request, log_range&& range) override;
+    void state_is_read(std::uint64_t request, state_piece&& piece) override;
+    std::string schema_state() override;
+    void read_objects(std::int64_t after, std::function<void(state_page&&)> then) override;
+    // ---- space_join.cpp
+    void rows_fell_behind();
+    void fold_log();
+    void want_state() override { gossip_->want_state(); }
+    /// While a state is received in place, this is 0: a space of the file that has no rows.
+    std::uint32_t readable_space() const override { return intake_.first().hides_rows() ? 0 : store_space_; }
+    std::string reach_of_hidden_rows() override { return intake_.first().stored_reach(table_); }
+    std::uint32_t place_of_state(bool in_place) override;
+    void piece_is_written(bool ok) override;
+    void save_progress() override { row_.save(); }
+    void hidden_rows_are_gone() override;
+    bool has_room_for_state() const override { return objects_.bytes() <= 2 * setup_.memory_bytes; }
+    std::vector<object*> objects_in_memory() const override { return objects_.all(); }
+    void write_joined(object const& o, std::string state) override { saver_.save_cold(o, std::move(state)); }
+    std::vector<object*> join_residents(incoming_state const& s);
+    void switch_to(incoming_state const& s) override;
+    void joined_in_part(std::string const& why) override;
+    void state_finished(bool ok) override;
+    void join_has_ended() override;
+    // ---- space_closing.cpp, space_tombstones.cpp
     closing_view view_of_closing(cluster_view const& cluster, bool is_new) const override;
     bool may_close_runs() const override;
     void end_turn_on_disk() override;
@@ -278,107 +367,32 @@ private:
     void later_run_found(std::uint32_t run) override;
     void outdated() override;
     void run_has_ended(bool has_spoken);
-
-    // tombstones of counters (space_tombstones.cpp)
-    tombstone_collector tombstones_{*this, setup_, heads_, store_ ? durable_ : heads_.applied()};
     bool may_free_tombstones() const override;
-    std::uint64_t log_position() const override { return log_.next_position(); }
     bool is_checkpointed(std::uint64_t position, std::uint64_t& row) override;
     void tombstones_are_freed(object& o) override;
-
-    removed_nodes removed_;
-    boost::system::error_code shut_out_; // why changes are refused; empty: they are not
-    rights rights_;
-    expiry_sweeper expiry_sweeper_;
-    leases leases_;
-    indexes indexes_;
+    // ---- space_ephemerals.cpp, space_expiry.cpp, space_waiting.cpp
+    void see_stamp_of_peer(std::uint64_t stamp, bool impossible) override { stamps_.see_of_peer(stamp, impossible); }
+    void ephemerals_changed(object_type& type, std::string_view key, std::uint64_t members, bool remote) override;
+    void send_ephemerals(peer_number to, word::ephemerals&& content) override { setup_.send(to, std::move(content)); }
+    void when_link_is_idle(peer_number p) override;
     void deadlines_changed(object& o);
-
-    void end_atomic();
-    std::uint64_t seal_turn(std::size_t bytes);
-    std::uint64_t make_entry(std::vector<object*> const& changed, std::size_t& from, std::size_t bytes);
-    void object_is_made(object& o) override { ephemerals_.show(o); }
-    void object_is_forgotten(object& o) override { expiry_sweeper_.forget(o); }
-    bool has_rights(object& o) const override { return o.type->holds_rights && rights_.has_pocket(o); }
-    bool put_rights_back(object& o) override;
-    void load(object_type& type, std::string const& key) override;
-    void loaded(object_type& type, std::string const& key, boost::system::error_code ec, object_state&& row);
-    void now_unknown(object_type& type, std::string const& key) override;
-    void finish_open(object_type& type, std::string const& key, boost::system::error_code ec, object* o);
-    boost::system::error_code unsaved() const override;
     std::size_t copies_of(dot d) const override;
-    void make_room() override;
-    bool has_lost_file() const override { return bool(store_error_); }
-    void mark_dirty(object& o, std::uint64_t position);
-    void mark_written(std::vector<object*> const& content, entry const& e, std::uint64_t position);
-    void save_state(object& o) override { saver_.save(o); }
-    void fold(object& o) override { trimmer_.fold(o); }
-    void row_is_queued(std::int64_t ends_ms) override;
-    void state_not_saved(type_and_key const& name, write_result const& r) override;
-    void row_not_written(type_and_key const& name, write_result const& r) override;
-    void relocate(object_type& type, struct_ops const& ops);
-
-    std::size_t join_entry(entry const& e, entry_body const& body, std::uint64_t position, std::uint64_t row = 0);
+    void ask_for_room() override;
+    void check_room() override { waits_.check_room(); }
+    boost::system::error_code unsaved() const override;
+    // ---- space_start.cpp, space_body.cpp
     void see_head(std::uint32_t slot);
     std::vector<entry_log::span> spans_here(std::vector<entry_span> const& runs);
     template <class F> void open_own(char const* type_name, char const* key, F then);
     void closings_found(object& o);
     void start_is_complete();
-    void end_turn();
-    std::uint64_t publish(entry const& e, std::uint64_t prior, bool hold = false);
-    void describe_turn();
-    object* in_memory(object_type& type, std::string_view key) override { return find(type, key); }
-    void end_running_turn() override { seal(); }
-    void see_stamp_of_peer(std::uint64_t stamp, bool impossible) override { stamps_.see_of_peer(stamp, impossible); }
-    void ephemerals_changed(object_type& type, std::string_view key, std::uint64_t members, bool remote) override;
-    void send_ephemerals(peer_number to, word::ephemerals&& content) override { setup_.send(to, std::move(content)); }
-    void when_link_is_idle(peer_number p) override;
-    void note_change(object& o, std::uint64_t members, bool remote, dot at, bool ephemeral = false);
-    void notify_of_pending(object_type& type, change_record c);
-    void notify_watches();
-
-    bool lost(boost::system::error_code ec) override;
-    void rows_are_lost() override;
-    void log_is_reread() override;
-    void write_entry(writer_id const& w, entry_log::item const& i, std::uint64_t position);
-    void entry_saved(std::uint64_t position, write_result const& r);
-    void committed();
-    bool may_checkpoint() const override;
-    void raise_checkpoint_row(std::uint64_t position) override;
     void later(std::function<void()> f) override { post(std::move(f)); }
-    void rows_fell_behind();
-    void fold_log();
-    bool disk_is_behind() const;
     boost::system::error_code ended() const override;
     /// In a forked child. The parent has the saving thread and the links: two processes must not go on as one writer.
     bool is_forked() const { return (store_ || contact_.links()) && forks() != forks_; }
     bool look_around();
+    void copies_changed();
     instant now() const { return setup_.clock->steady_now(); }
-    void ask_for_room() override;
-    void check_room() override { waits_.check_room(); }
-    boost::system::error_code rows_error() const override;
-    void want_state() override { gossip_->want_state(); }
-    bool can_read_objects() const override;
-    void log_is_read(std::uint64_t request, log_range&& range) override;
-    void state_is_read(std::uint64_t request, state_piece&& piece) override;
-    std::string schema_state() override;
-    void read_objects(std::int64_t after, std::function<void(state_page&&)> then) override;
-    // receiving and joining a state (space_join.cpp)
-    /// 0, which has no rows, while a state is received into our rows.
-    std::uint32_t readable_space() const override { return intake_.first().hides_rows() ? 0 : store_space_; }
-    std::shared_ptr<incoming_state> make_state(bool in_place) override { return checks_.new_state(in_place); }
-    std::uint32_t place_of_state(bool in_place) override;
-    void piece_is_written(bool ok) override;
-    void save_progress() override { row_.save(); }
-    void hidden_rows_are_gone() override;
-    bool has_room_for_state() const override { return objects_.bytes() <= 2 * setup_.memory_bytes; }
-    std::vector<object*> objects_in_memory() const override { return objects_.all(); }
-    void write_joined(object const& o, std::string state) override { saver_.write_state(o, std::move(state)); }
-    std::vector<object*> join_residents(incoming_state const& s);
-    void switch_to(incoming_state const& s) override;
-    void joined_in_part(std::string const& why) override;
-    void state_finished(bool ok) override;
-    void join_has_ended() override;
 };
 
 } // namespace dunlin

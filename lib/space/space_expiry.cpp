@@ -63,7 +63,7 @@ void space_body::load_due(due_item const& item, std::function<void()> done) {
              if (o) {
                  expiry_sweeper_.look_at(*o); // while it is pinned
                  if (expiry_sweeper::first_deadline_ms(*o) != ends_ms && !o->dirty)
-                     saver_.mark_unsaved(*o, log_.next_position());
+                     mark_unsaved(*o, log_.next_position());
                  unpin(*o);
              }
              done();

@@ -55,7 +55,7 @@ std::vector<object*> space_body::join_residents(incoming_state const& s) {
         joined.join(*o, other.get(), is_known);
         if (!watched || codec_.encode_for_peers(*o) != before) changed.push_back(o);
         if (store_) {
-            saver_.mark_unsaved(*o, log_.next_position());
+            mark_unsaved(*o, log_.next_position());
             saver_.save(*o);
         }
     }
@@ -148,6 +148,6 @@ void space_body::nobody_else() {
 
 /// Checkpoints, so that the hole in the log soon lies below the checkpoint row. Else the next start would find it
 /// again.
-void space_body::fold_log() { setup_.on_long_log ? setup_.on_long_log() : saver_.checkpoint(); }
+void space_body::fold_log() { setup_.on_long_log ? setup_.on_long_log() : checkpoint(); }
 
 } // namespace dunlin

@@ -18,6 +18,12 @@ boost::system::error_code space_body::rows_error() const {
     return !store_error_ && rows_mislead() ? make_error_code(node_errc::object_unknown) : store_error_;
 }
 
+std::vector<object_type*> space_body::all_types() const {
+    std::vector<object_type*> all;
+    for (auto& [name, type] : types_) all.push_back(type.get());
+    return all;
+}
+
 // ---- for peers
 
 bool space_body::can_read_objects() const { return !rebuilding() && !rows_mislead() && !store_error_; }

@@ -43,7 +43,7 @@ void space_body::make_room() {
             room_posted_ = false;
             make_room();
         });
-    saver_.limit_deltas(setup_.pending_bytes_max()); // they count too
+    deltas_.limit(setup_.pending_bytes_max());
 }
 
 void space_body::take_in_again() {
@@ -93,6 +93,10 @@ void space_body::open(object_type& type, std::string key, open_handler handler) 
     if (objects_.load({&type, key}, std::move(handler))) load(type, key);
 }
 
+void space_body::begin_load(type_and_key const& name) {
+    if (objects_.load(name)) load(*name.type, name.key);
+}
+
 void space_body::load(object_type& type, std::string const& key) {
     // The file has failed and may lack changes of this run: an object that is loaded from it would lose them.
     if (store_error_) return post([this, &type, key] { finish_open(type, key, store_errc::reopen_needed, nullptr); });
@@ -105,8 +109,8 @@ void space_body::load(object_type& type, std::string const& key) {
     name.space = readable_space();
     // If the disk is behind, this load waits for it. So a program that makes many objects is slowed down, before one of
     // its changes is refused. Loads also wait until the schema is there, which has to describe what is changed.
-    bool behind =
-        !schema_.get() || store_->half_full() || saver_.is_behind() || log_.unsaved_bytes() > setup_.log_bytes / 2;
+    bool behind = !schema_.get() || store_->half_full() || checkpointer_.is_behind() ||
+                  log_.unsaved_bytes() > setup_.log_bytes / 2;
     store_->load(name,
                  answers_.to([this, &type, key](auto ec, object_state row) { loaded(type, key, ec, std::move(row)); }),
                  behind);

@@ -20,6 +20,8 @@
 #include "../schema/space_schema.hpp"
 #include "../store/store.hpp"
 #include "catch_up.hpp"
+#include "checkpointer.hpp"
+#include "delta_saver.hpp"
 #include "entry_maker.hpp"
 #include "ephemeral_exchange.hpp"
 #include "gossip_runner.hpp"
@@ -43,7 +45,9 @@ class host_of_parts : public answer_host,
                       public cache_host,
                       public catch_up_host,
                       public check_host,
+                      public checkpoint_host,
                       public closing_host,
+                      public delta_host,
                       public expiry_host,
                       public ephemeral_host,
                       public index_host,
@@ -54,6 +58,7 @@ class host_of_parts : public answer_host,
                       public rights_host,
                       public row_host,
                       public saver_host,
+                      public space_row_host,
                       public tombstone_host,
                       public waits_host {
 protected:

@@ -87,7 +87,8 @@ void space_body::log_is_reread() {
             return true;
         });
     }
-    saver_.save_joined(); // before the version vector that counts what is in them
+    // Changes that came with a peer's state are in no entry. So they are saved before the heads that count them.
+    if (readable_space()) checkpointer_.save_all(1);
     row_.save();
     rereader_.end();
     bool is_joining = loaded_ && intake_.progress().is_under_way();

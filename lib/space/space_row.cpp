@@ -8,10 +8,9 @@ bool space_row::save(bool ends_join) {
         return false;
     }
     if (ends_join) join_end_ = join_end::queued;
-    encoder all, joined, reach;
+    encoder all, joined;
     known_.write_whole(all);
-    if (first_.has_rows()) first_.write_reach(known_.table(), reach);
-    join_.write(joined, ends_join, reach.view());
+    join_.write(joined, ends_join, host_.reach_of_hidden_rows());
     auto reached = std::make_shared<version_vector>(known_.applied());
     file_->write(space_write{space_, joined.take(), all.take(), known_.closed().closing() != 0},
                  answer_.to([this, reached, ends_join](write_result const& r) { answered(r, *reached, ends_join); }));
@@ -19,9 +18,9 @@ bool space_row::save(bool ends_join) {
 }
 
 void space_row::answered(write_result const& r, version_vector const& reached, bool ends_join) {
-    if (is_refused(r)) too_large_();
-    if (r.error) return; // else the whole file has failed: see reopened()
-    when_saved_(reached);
+    if (is_refused(r)) host_.heads_are_too_large();
+    if (r.error) return; // if the whole file has failed, reopened() follows
+    host_.entries_are_saved(reached);
     if (!ends_join) return;
     join_.set_last_joined_row(r.row);
     if (std::exchange(join_end_, join_end::written) == join_end::queued_and_outdated) save();

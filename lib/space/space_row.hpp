@@ -1,27 +1,38 @@
-// Space row: what the file has about a space as a whole: its heads, how far the state of a peer is joined, and the
+// Space row: writes what the file stores about a space as a whole: its heads, the progress of a join, and the
 // checkpoint row.
 //
-//   save() ─▶ heads and join_progress, in one write ─▶ answered: all that was queued before is on disk too
-//   save(true): the write that ends a join ─▶ answered: from which row of the log on entries are replayed
-//        └─ meanwhile the heads are not written again: the file would no longer say at which row the join has ended
+//   save()      writes heads and join_progress together. When that is answered, all earlier writes are on disk too.
+//   save(true)  is the write that ends a join. Its answer says from which row of the log on entries are replayed.
 //
+// Until save(true) is answered, the heads are not written again. Otherwise the file would no longer say at which row
+// the join has ended.
 // Threads  the executor of the space.
 #pragma once
 #include "../call/answers.hpp"
-#include "../state/first_state.hpp"
 #include "../state/join_progress.hpp"
 #include "../store/store.hpp"
 
 namespace dunlin {
 
+/// What the row needs from its space.
+class space_row_host {
+public:
+    /// Which entries hidden rows may include, as bytes (first_state.hpp). Empty if there are no hidden rows.
+    virtual std::string reach_of_hidden_rows() = 0;
+    /// Called when these entries are on disk.
+    virtual void entries_are_saved(version_vector const& entries) = 0;
+    /// Called when the heads do not fit into the file.
+    virtual void heads_are_too_large() = 0;
+
+protected:
+    ~space_row_host() = default;
+};
+
 class space_row {
 public:
-    /// `known`: the heads of the space. `when_saved` is called when entries are on disk, `too_large` when the heads
-    /// do not fit into the file.
-    space_row(store* file, answers const& answer, heads& known, join_progress& join, first_state const& first,
-              std::function<void(version_vector const& entries)> when_saved, std::function<void()> too_large)
-        : file_(file), answer_(answer), known_(known), join_(join), first_(first), when_saved_(std::move(when_saved)),
-          too_large_(std::move(too_large)) {}
+    /// `known`: the heads of the space.
+    space_row(space_row_host& host, store* file, answers const& answer, heads& known, join_progress& join)
+        : host_(host), file_(file), answer_(answer), known_(known), join_(join) {}
     /// The number of the space in the file.
     void set_space(std::uint32_t n) { space_ = n; }
 
@@ -37,15 +48,13 @@ public:
     bool reopened(std::uint64_t checkpoint_row);
 
 private:
+    space_row_host& host_;
     store* file_;
     answers const& answer_;
     heads& known_;
     join_progress& join_;
-    first_state const& first_;
-    std::function<void(version_vector const&)> when_saved_;
-    std::function<void()> too_large_;
     std::uint32_t space_ = 0;
-    std::uint64_t checkpoint_row_ = 0; // as the file says
+    std::uint64_t checkpoint_row_ = 0; // as stored in the file
     std::uint32_t refused_ = 0;        // how many of our writes the store has refused, as far as we know
     /// The write that ends a join. `queued_and_outdated`: the heads are written again when it is answered.
     enum class join_end : std::uint8_t { written, queued, queued_and_outdated } join_end_ = join_end::written;

@@ -18,6 +18,7 @@ struct space_setup {
     std::string file;               // named in error messages: DUNLIN_DATA 'game.db'
     node_id node;                   // this node
     std::size_t memory_bytes = std::size_t(256) << 20;
+    std::string memory_setting = "options.memory"; // named in error messages: DUNLIN_MEMORY '1000000'
     std::size_t log_bytes = std::size_t(256) << 20;
     std::size_t piece_objects = 512; // in one piece of a state that a peer receives
     std::chrono::milliseconds sync_deadline{3000};

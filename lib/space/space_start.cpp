@@ -48,7 +48,7 @@ std::vector<entry_log::span> space_body::spans_here(std::vector<entry_span> cons
 void space_body::replay(std::uint64_t row, series const& s) {
     if (row <= intake_.progress().last_joined_row()) return;
     bool const starting = self_ == writers::none;
-    if (starting) saver_.log_has_grown(s.size()); // else a node that restarts often would never cut its log
+    if (starting) checkpointer_.log_has_grown(s.size()); // else a node that restarts often would never cut its log
     entry_body body;
     auto slot = table_.intern(s.writer);
     auto prior = s.prior;
@@ -140,7 +140,7 @@ void space_body::start_is_complete() {
     if (rows_mislead()) gossip_->want_state();
     expiry_sweeper_.start(cold_.replayed.size() != 0);
     // Without this, every start would read the rows again that a crash left above the checkpoint row.
-    if (objects_hold_ || (cold_.replayed.size() && cold_.replayed.size() <= folded_at_start_max)) saver_.checkpoint();
+    if (objects_hold_ || (cold_.replayed.size() && cold_.replayed.size() <= folded_at_start_max)) checkpoint();
     if (synced()) waits_.synced(); // alone: there is nobody to wait for
 }
 

@@ -25,7 +25,7 @@ void space_body::tombstones_are_freed(object& o) {
     figures_.changed();
     objects_.measure(o);
     if (store_) {
-        saver_.mark_unsaved(o, log_.next_position());
+        mark_unsaved(o, log_.next_position());
         if (o.dirty) saver_.save(o);
     }
     if (!o.pins && o.fields().vacant(o.value())) objects_.evict(o);

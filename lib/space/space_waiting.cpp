@@ -5,6 +5,14 @@
 
 namespace dunlin {
 
+boost::system::error_code space_body::memory_full() const {
+    return explained(node_errc::memory_full, setup_.memory_setting);
+}
+
+boost::system::error_code space_body::unsaved() const {
+    return store_error_ ? explained(node_errc::unsaved, setup_.file) : boost::system::error_code();
+}
+
 /// Counts only copies that are on a disk, not those in the memory of nodes without a file.
 std::size_t space_body::copies_of(dot d) const {
     std::size_t others = gossip_ ? gossip_->copies(table_.id(d.slot()), d.number()) : 0;

@@ -7,8 +7,8 @@ namespace dunlin {
 
 /// A space without any row can receive a state in place: directly into its own rows.
 void state_intake::take(std::string piece) {
-    bool has_no_row = file_ && first_.is_fresh() && !cold_.has_unknown() && progress_.is(join_progress::stage::fitting);
-    receiver_.take(std::move(piece), has_no_row);
+    bool has_no_row = first().is_fresh() && !cold_.has_unknown() && progress_.is(join_progress::stage::fitting);
+    receiver_.take(std::move(piece), codec_.has_file() && has_no_row);
 }
 
 void state_intake::abandon() {
@@ -25,7 +25,7 @@ void state_intake::finish(bool may_join) {
         return host_.state_finished(false);
     }
     begin_joining();
-    if (!file_) return switch_over();
+    if (!codec_.has_file()) return switch_over();
     if (receiver_->in_place) return joiner_->join_in_place(names_to_join_in_place());
     progress_.begin(receiver_->heads);
     host_.save_progress();
@@ -38,13 +38,13 @@ bool state_intake::found(bytes_view joined, std::uint64_t last_row, bool is_new)
     progress_.read(joined, last_row);
     heads reached(known_.table());
     bool is_read = !progress_.is(join_progress::stage::ahead) || progress_.read_heads(reached);
-    first_.found(is_new, reached);
-    if (first_.hides_rows()) progress_.end();
+    first().found(is_new, reached);
+    if (first().hides_rows()) progress_.end();
     return is_read;
 }
 
 void state_intake::erase_hidden_rows() {
-    if (first_.hides_rows()) receiver_.erase_hidden_rows();
+    if (first().hides_rows()) receiver_.erase_hidden_rows();
 }
 
 /// The last rows of an incoming state may be lost. If its join has begun, all of them were saved.
@@ -55,25 +55,15 @@ void state_intake::file_was_lost() {
 }
 
 void state_intake::join_again() {
-    receiver_.found(host_.make_state(false));
+    receiver_.resume();
     begin_joining();
     if (!progress_.read_heads(receiver_->heads)) return join_failed("what is staged cannot be read");
     if (progress_.replaces_rows() && !receiver_->covers(known_, self_))
         return join_failed("more of its rows can be read than before");
-    auto schema = codec_.name_of(*schema_.get()->type, space_schema::key); // the names of the fields in the rows
-    schema.space = host_.place_of_state(false);
-    file_->load(schema, answer_.to(while_joining([this](auto ec, object_state const& row) {
-        if (!ec) join_staged_rows(row);
-    })));
-}
-
-void state_intake::join_staged_rows(object_state const& schema) {
-    if (schema.is == row_presence::present) {
-        auto o = codec_.read(*schema_.get()->type, space_schema::key, schema);
-        if (!o) return join_failed("the staged schema cannot be read");
-        schema_.learn_all(*o);
-    }
-    joiner_->join_rows();
+    rows_.load({receiver_->schema_row(host_.place_of_state(false))}, while_joining([this](auto&& rows) {
+                   if (!receiver_->learn_schema(rows[0])) return join_failed("the staged schema cannot be read");
+                   joiner_->join_rows();
+               }));
 }
 
 // ---- joining the rows
@@ -97,20 +87,22 @@ std::vector<type_and_key> state_intake::names_to_join_in_place() const {
 void state_intake::list_rows(rows_of whose, std::int64_t after, std::function<void(row_page&&)> then) {
     constexpr std::size_t queued_max = 4 << 20;
     auto space = host_.place_of_state(whose == rows_of::space);
-    auto list = [this, space, after, then = std::move(then)] {
-        file_->list({space, 0, after, 256, 1 << 20, true}, answer_.to([this, then](auto ec, list_page&& page) {
-            if (ec) return;
-            row_page rows;
-            rows.last = page.end ? std::int64_t(hash_max) : std::int64_t(page.items.back().hash);
-            for (auto& i : page.items)
-                rows.rows.push_back({i.hash, cold_.is_named(i) ? &codec_.type_of(i.type) : nullptr, std::move(i.key),
-                                     std::move(i.object)});
-            then(std::move(rows));
-        }));
+    auto read = [this, then = std::move(then)](boost::system::error_code ec, list_page&& page) {
+        if (ec) return;
+        row_page rows;
+        rows.last = page.end ? std::int64_t(hash_max) : std::int64_t(page.items.back().hash);
+        for (auto& i : page.items) {
+            auto type = codec_.type_of(i);
+            rows.rows.push_back({i.hash, type, std::move(i.key), std::move(i.object)});
+        }
+        then(std::move(rows));
     };
-    // The rows that a join has queued have smaller hashes than its next page. So that is read at once, unless too much
-    // is queued.
-    bool at_once = after >= 0 && file_->queued_bytes() < queued_max;
+    auto list = [this, space, after, read = std::move(read)] {
+        rows_.list({space, 0, after, 256, 1 << 20, true}, read);
+    };
+    // The rows that a join has queued have smaller hashes than its next page. So the next page need not wait for them,
+    // unless too much is queued.
+    bool at_once = after >= 0 && rows_.queued_bytes() < queued_max;
     at_once ? list() : rows_.when_written(std::move(list));
 }
 
@@ -121,9 +113,8 @@ void state_intake::load_rows(std::vector<type_and_key> const& names,
     rows_.load(rows, std::move(then));
 }
 
-/// If the object cannot be read here, theirs replaces it, provided that their state covers all that the row may have
-/// held. Else the object stays unknown, and its waiting deltas are dropped: only a state that covers them too can
-/// replace it.
+/// If our row cannot be read, the peer's object replaces it, but only if the peer has all entries that the row may have
+/// held. Otherwise the object stays unknown and its pending deltas are dropped. A later state must cover those too.
 join_host::cold_object state_intake::take_cold(type_and_key const& name, object_state const& row,
                                                version_vector const& reach) {
     auto& [type, key] = name;
@@ -152,7 +143,8 @@ void state_intake::rows_are_joined() {
 
 void state_intake::switch_over() {
     host_.switch_to(*receiver_.get()); // writes the objects in memory too: from now on all are there
-    for (auto hash : std::exchange(nameless_, {})) file_->write(erase_write{{host_.place_of_state(true), 0, hash, {}}});
+    for (auto hash : std::exchange(nameless_, {}))
+        rows_.write(erase_write{{host_.place_of_state(true), 0, hash, {}}}, [](auto&) {});
     if (!receiver_->in_place) rows_.erase_all(host_.place_of_state(false), [](bool) {});
     end(true);
 }
@@ -161,11 +153,11 @@ void state_intake::rows_fit() {
     progress_.end();
     if (!receiver_.get() || !receiver_->in_place) return;
     cold_.clear_deltas();
-    first_.end(true);
+    first().end(true);
 }
 
-/// The join cannot be completed. Rows may hold more than the vector says, and the incoming rows that would allow to
-/// raise the vector are lost.
+/// The join cannot be completed. Some rows may already hold more than the version vector says. The vector cannot be
+/// raised, because the rest of the incoming rows is lost.
 void state_intake::join_failed(std::string const& why) {
     host_.joined_in_part(why);
     if (!receiver_->in_place) {

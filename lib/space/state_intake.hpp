@@ -3,17 +3,17 @@
 //   take() ... finish() ─▶ the rows are joined (state_joiner.hpp) ─▶ the space joins the rest in one step ─▶ rows_fit()
 //                               └─ power or file lost ─▶ join_again()
 //
-// Opens and entries of peers wait during a join: a joined row holds more than the version vector says, so no entry may
-// be applied to it, and nobody may change it. Before the first row is joined, the file records that the join has begun,
-// with the heads of the incoming state. If the power or the file fails, the join begins again from the incoming rows,
-// which stay until the end. If the incoming rows cannot be read any more, the space opens no object that is not in
-// memory, and takes no entries, until it has a state that holds at least as much.
-// It does the same if the file has lost entries that the vector counts. Then an object that is missing in the rows was
-// perhaps never removed. So the rows are joined with an empty version vector, and the peer's state replaces them.
+// During a join, a joined row holds more than the version vector says. So no entry may be applied to that row, and the
+// program must not change it: opens and entries of peers wait.
+// Before the first row is joined, the file records that the join has begun, with the heads of the incoming state. If
+// the power or the file fails, the join begins again from the incoming rows, which are kept until the end.
+// If the incoming rows cannot be read any more, the space waits for a state that holds at least as much. Until then it
+// opens no cold object and takes no entries.
+// The space also waits like this if the file has lost entries that the version vector counts. A missing object may then
+// be lost rather than erased. So the rows are joined with an empty version vector, and the peer's state replaces them.
 // Threads  the executor of the space.
 #pragma once
 #include "../object/cold_objects.hpp"
-#include "../schema/space_schema.hpp"
 #include "../state/state_receiver.hpp"
 #include "state_joiner.hpp"
 
@@ -44,11 +44,11 @@ protected:
 
 class state_intake final : private join_host {
 public:
-    /// `file`: null if there is none. `known`: the heads of the space.
-    state_intake(intake_host& host, store* file, answers const& answer, object_rows& rows, object_codec const& codec,
-                 cold_objects& cold, space_schema& schema, heads& known)
-        : host_(host), file_(file), answer_(answer), rows_(rows), codec_(codec), cold_(cold), schema_(schema),
-          known_(known), receiver_(host, rows, first_) {}
+    /// `known`: the heads of the space.
+    state_intake(intake_host& host, row_access& rows, object_codec const& codec, cold_objects& cold,
+                 state_checks& checks, heads& known)
+        : host_(host), rows_(rows), codec_(codec), cold_(cold), known_(known),
+          receiver_(host, rows, codec, checks, known.table()) {}
     /// The slot of this run.
     void own(std::uint32_t self) { self_ = self; }
 
@@ -74,30 +74,24 @@ public:
     bool is_joining() const { return joiner_ != nullptr; }
     join_progress& progress() { return progress_; }
     join_progress const& progress() const { return progress_; }
-    /// The heads of the space include the state.
+    /// Call this when the heads of the space include the state.
     void rows_fit();
-    /// Whether the rows of the space belong to a state that is still being received.
-    first_state& first() { return first_; }
-    first_state const& first() const { return first_; }
+    first_state& first() { return receiver_.first(); }
+    first_state const& first() const { return receiver_.first(); }
 
 private:
     intake_host& host_;
-    store* file_;
-    answers const& answer_;
-    object_rows& rows_;
+    row_access& rows_;
     object_codec const& codec_;
     cold_objects& cold_;
-    space_schema& schema_;
     heads& known_;
     std::uint32_t self_ = writers::none;
-    first_state first_;
     join_progress progress_;
     state_receiver receiver_;
     std::shared_ptr<state_joiner> joiner_; // null: no state is being joined
-    std::vector<std::uint64_t> nameless_; // hashes of damaged rows that hide nothing any more
+    std::vector<std::uint64_t> nameless_;  // hashes of damaged rows that can be deleted after the join
 
     void begin_joining();
-    void join_staged_rows(object_state const& schema);
     std::vector<type_and_key> names_to_join_in_place() const;
     void switch_over();
     void end(bool ok);

@@ -5,8 +5,8 @@
 //
 // While the rows are hidden nobody reads them, and the space writes no objects of its own to rows: its changes are in
 // memory, and in the log above the checkpoint row. So the hidden rows can be deleted at any time. Before the first of
-// them is written, the file records how far they may reach, as heads without hashes (docs/disk.md). If a start finds
-// such heads, it deletes the rows.
+// them is written, the file records which entries they may include, as heads without hashes (docs/disk.md). If a start
+// finds such heads, it deletes the rows.
 //
 // Size    a vector.   Threads  the executor of its space.
 #pragma once
@@ -23,10 +23,8 @@ public:
     bool is_fresh() const { return fresh_; }
     /// The rows of the space must not be read: they belong to a state that is still being received.
     bool hides_rows() const { return hidden_; }
-    /// Hidden rows may have been written.
-    bool has_rows() const { return hidden_ && reach_.size() != 0; }
 
-    /// Called at start. `reached`: the heads in what the file says of a half-joined state.
+    /// Called at start. `reached`: the heads that the file stores for an unfinished join.
     void found(bool fresh, heads const& reached) {
         hidden_ = reached.size() != 0;
         for (std::uint32_t s = 0; s < reached.size(); ++s)
@@ -36,15 +34,19 @@ public:
     void row_written() { fresh_ = false; }
 
     void hide() { hidden_ = true; }
-    /// The file already says that hidden rows may reach as far as `as_of`.
+    /// True if the file already says that hidden rows may include the entries up to `as_of`.
     bool reaches(version_vector const& as_of) const { return reach_.covers(as_of); }
     void reach(version_vector const& as_of) { reach_.join(as_of); }
-    /// Writes how far the rows may reach, in the form that the file has for it: heads without hashes.
-    void write_reach(writers& table, encoder& out) const {
+    /// Which entries hidden rows may include, in the form that the file stores: heads without hashes. Empty if no
+    /// hidden row was written.
+    std::string stored_reach(writers& table) const {
+        if (!hidden_ || reach_.size() == 0) return {};
         heads all(table);
         for (std::uint32_t s = 0; s < reach_.size(); ++s)
             if (reach_[s]) all.adopt(s, {reach_[s], 0, {}, {}});
+        encoder out;
         all.write(out);
+        return out.take();
     }
     /// The hidden rows have become ordinary rows (`joined`), or they have been deleted.
     void end(bool joined) {

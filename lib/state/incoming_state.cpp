@@ -2,6 +2,7 @@
 #include "../../crdt/bytes/value.hpp"
 #include "../expiry/expiry_sweeper.hpp"
 #include "../object/packing.hpp"
+#include "../schema/space_schema.hpp"
 #include "../watch/watches.hpp"
 #include "state_sender.hpp"
 
@@ -35,6 +36,28 @@ bool incoming_state::read(bytes_view piece, std::uint32_t space, std::int64_t no
     return false;
 }
 
+object_type& incoming_state::schema_type() const { return codec_.type_named(space_schema::type_name); }
+
+object_name incoming_state::schema_row(std::uint32_t space) const {
+    return name_of(schema_type(), space_schema::key, space);
+}
+
+bool incoming_state::learn_schema(object_state const& row) {
+    if (row.is != row_presence::present) return true; // the join finds a damaged row, and fails then
+    auto schema = codec_.read(schema_type(), space_schema::key, row);
+    if (schema) checks_.learn_schema(*schema);
+    return schema != nullptr;
+}
+
+/// `state` is empty if the piece has no schema.
+bool incoming_state::read_schema(bytes_view state) {
+    if (state.empty()) return true;
+    auto schema = codec_.make(schema_type(), space_schema::key);
+    if (!codec_.decode_from_peer(*schema, state)) return false;
+    checks_.learn_schema(*schema);
+    return true;
+}
+
 bool incoming_state::read_part(decoder& in, std::uint32_t space, std::int64_t now_ms, rows& out) {
     auto more = in.u();
     auto part = in.bytes();
@@ -57,13 +80,13 @@ bool incoming_state::read_objects(decoder& in, std::uint32_t space, rows& out) {
     auto above = ranges_.empty() ? std::int64_t(-1) : ranges_.back().last;
     if (last > hash_max || std::int64_t(last) <= above) return false;
     p.last = std::int64_t(last);
-    if (!checks_.learn_schema(in.bytes())) return false;
+    if (!read_schema(in.bytes())) return false;
     if (in_place && !checks_.has_room_for_state()) return false;
     if (in_place) out.reach = p.as_of;
     for (auto n = in.count(3); n && in.ok(); --n) {
         auto name = in.bytes(512), key = in.bytes(512), state = in.bytes();
         if (!in.ok() || name.empty() || key.empty() || !is_utf8(name) || !is_utf8(key)) return false;
-        auto& type = types_.named(name);
+        auto& type = codec_.type_named(name);
         auto hash = std::int64_t(object_hash(name, key));
         if (hash <= above || hash > p.last) return false;
         auto o = codec_.make(type, key);
@@ -107,7 +130,7 @@ bool incoming_state::read_entries(decoder& in, std::uint32_t space, std::int64_t
 
 void incoming_state::add_delta(entry const& e, entry_body const& body, object_delta const& d, std::uint32_t space,
                                std::int64_t now_ms, rows& out) {
-    auto& type = types_.named(d.type);
+    auto& type = codec_.type_named(d.type);
     auto look = in_place ? expiry_sweeper::look_at_row_ms(type, now_ms) : 0;
     ends(look);
     if (in_place) {

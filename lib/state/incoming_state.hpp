@@ -5,9 +5,9 @@
 //
 // The space writes the rows to its file. So a state may be larger than memory: only its heads and a vector for each
 // piece are kept here. Without a file, the rows stay here.
-// If the rows are written where they stay (first_state.hpp), nobody reads them all again when the state is complete. So
-// this also notes which objects have changed, and when the first one expires.
-// Errors   read() is false for a piece that no peer sends. Then the transfer has to be given up.
+// If the state is written in place (first_state.hpp), its rows are not all read again when it is complete. So this
+// class also notes which objects have changed, and when the first one expires.
+// Errors   read() is false for a malformed piece. Then the transfer has to be given up.
 // Threads  the executor of the space.
 #pragma once
 #include "../entries/entry_delta.hpp"
@@ -23,8 +23,8 @@ public:
     virtual bool accepts(heads const& of_state) = 0;
     /// The entry follows the objects of the state. `before`: the heads that have the author's earlier entries.
     virtual bool accepts(entry const& e, entry_body const& body, heads const& before) = 0;
-    /// Learns the names of the fields in the objects that follow. `schema`: the state of the schema object, or empty.
-    virtual bool learn_schema(bytes_view schema) = 0;
+    /// Learns the fields of the objects that follow, from the peer's schema object.
+    virtual void learn_schema(object const& schema) = 0;
     /// False: too many objects are in memory. No object is evicted while a state is received in place.
     virtual bool has_room_for_state() const = 0;
 
@@ -35,9 +35,8 @@ protected:
 class incoming_state {
 public:
     /// `in_place`: the state is written directly into the rows of the space (first_state.hpp).
-    incoming_state(writers& table, type_registry& types, object_codec const& codec, state_checks& checks,
-                   bool is_in_place)
-        : heads(table), in_place(is_in_place), types_(types), codec_(codec), checks_(checks) {}
+    incoming_state(writers& table, object_codec const& codec, state_checks& checks, bool is_in_place)
+        : heads(table), in_place(is_in_place), codec_(codec), checks_(checks) {}
 
     /// What to write for a piece, in this order.
     struct rows {
@@ -46,7 +45,11 @@ public:
     };
     /// Reads the next piece. `space`: the space of the file that gets the rows. `now_ms`: the wall clock.
     [[nodiscard]] bool read(bytes_view piece, std::uint32_t space, std::int64_t now_ms, rows& out);
-    /// No piece with objects is missing.
+    /// The name of the row that has the peer's schema object, if the state is in this space of the file.
+    object_name schema_row(std::uint32_t space) const;
+    /// Learns the fields of the objects from that row. This is needed after a restart. False if it cannot be read.
+    [[nodiscard]] bool learn_schema(object_state const& row);
+    /// True if no piece with objects is missing.
     bool whole() const { return begun_ && !ranges_.empty() && ranges_.back().last == std::int64_t(hash_max); }
     /// True if the state includes all entries that the heads in `join` count, or if these heads cannot be read.
     bool covers(join_progress const& join) const;
@@ -60,22 +63,23 @@ public:
     /// Changes for watches: type -> key -> whether the object is erased. A watch reports only a limited number of keys,
     /// so this map does not grow much beyond that limit.
     std::map<std::string, std::map<std::string, bool>> changed;
-    // Only in place: changed objects that later entries have changed too, and the first deadline (0: none).
-    std::set<type_and_key> late;
-    std::int64_t first_end_ms = 0;
+    // The next two are used only for a state that is written in place.
+    std::set<type_and_key> late;   // objects in `changed` that entries after the pieces have changed again
+    std::int64_t first_end_ms = 0; // the first deadline in the rows, or 0
 
 private:
     struct range { // of the hashes in one piece
         version_vector as_of;
         std::int64_t last = 0; // greatest hash
     };
-    type_registry& types_;
     object_codec const& codec_;
     state_checks& checks_;
     bool begun_ = false;
     std::vector<range> ranges_; // in the order of `last`
-    std::string parts_;         // of a large piece, as far as they have come
+    std::string parts_;         // the parts of a large piece that have arrived so far
 
+    object_type& schema_type() const;
+    bool read_schema(bytes_view state);
     bool read_part(decoder& in, std::uint32_t space, std::int64_t now_ms, rows& out);
     bool read_objects(decoder& in, std::uint32_t space, rows& out);
     bool read_entries(decoder& in, std::uint32_t space, std::int64_t now_ms, rows& out);

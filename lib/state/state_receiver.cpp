@@ -5,11 +5,7 @@ namespace dunlin {
 
 void state_receiver::take(std::string piece, bool may_stay) {
     bool begins = !state_ || (!piece.empty() && piece[0] == char(piece_kind::heads));
-    if (begins) {
-        bool in_place = first_.hides_rows() || may_stay;
-        state_ = host_.make_state(in_place);
-        if (in_place) first_.hide();
-    }
+    if (begins) begin(first_.hides_rows() || may_stay);
     auto go_on = [this, to = state_, piece = std::move(piece)](bool is_cleared) {
         if (to != state_) return;
         is_cleared ? write(piece) : host_.piece_is_written(false);
@@ -18,6 +14,11 @@ void state_receiver::take(std::string piece, bool may_stay) {
         if (begins && to == state_) return rows_.erase_all(host_.place_of_state(to->in_place), go_on);
         go_on(true);
     });
+}
+
+void state_receiver::begin(bool in_place) {
+    state_ = std::make_shared<incoming_state>(table_, codec_, checks_, in_place);
+    if (in_place) first_.hide();
 }
 
 /// Writes the rows of a piece. When all of them are on disk, the space is told, unless the transfer was given up.

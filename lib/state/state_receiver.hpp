@@ -1,13 +1,13 @@
 // State receiver: receives the state of a space from a peer, piece by piece, and writes it to rows of the file.
 //
-//   take() ─▶ the piece is checked as a whole (incoming_state.hpp) ─▶ rows of their own, to be joined with ours later
-//                                                                  └▶ or rows that stay, if the space had none
+//   take() ─▶ the piece is checked as a whole (incoming_state.hpp) ─▶ staging rows, joined with ours later
+//                                                                  └▶ or in place, if the space had no rows
 //
-// Rows that stay are hidden until the state is complete (first_state.hpp). If the transfer is given up, they are
-// deleted. A transfer that begins again replaces the one before it.
+// Rows that are written in place are hidden until the state is complete (first_state.hpp). If the transfer is given up,
+// they are deleted. A transfer that begins again replaces the one before it.
 // Threads  the executor of the space.
 #pragma once
-#include "../object/object_rows.hpp"
+#include "../object/row_access.hpp"
 #include "first_state.hpp"
 #include "incoming_state.hpp"
 
@@ -16,9 +16,8 @@ namespace dunlin {
 /// What the receiver needs from its space.
 class receiver_host {
 public:
-    /// `in_place`: the state is written directly into the rows of the space (first_state.hpp).
-    virtual std::shared_ptr<incoming_state> make_state(bool in_place) = 0;
-    /// The space of the file that gets the rows of the incoming state; 0: there is no file.
+    /// The space of the file that gets the rows of the incoming state, or 0 if there is no file. With `in_place`, the
+    /// state is written directly into the rows of the space (first_state.hpp).
     virtual std::uint32_t place_of_state(bool in_place) = 0;
     /// All rows of the piece are on disk. `ok` is false if it cannot be taken: the transfer has to be given up.
     virtual void piece_is_written(bool ok) = 0;
@@ -38,29 +37,37 @@ protected:
 
 class state_receiver {
 public:
-    state_receiver(receiver_host& host, object_rows& rows, first_state& first)
-        : host_(host), rows_(rows), first_(first) {}
+    state_receiver(receiver_host& host, row_access& rows, object_codec const& codec, state_checks& checks,
+                   writers& table)
+        : host_(host), rows_(rows), codec_(codec), checks_(checks), table_(table) {}
 
     /// Takes the next piece. `may_stay`: a state that begins with this piece may be written in place.
     void take(std::string piece, bool may_stay);
     /// The state that is being received, or that is complete and being joined. Null: there is none.
     incoming_state* get() const { return state_.get(); }
     incoming_state* operator->() const { return state_.get(); }
-    /// A state whose rows were complete before the last start, or before the file was opened again.
-    void found(std::shared_ptr<incoming_state> state) { state_ = std::move(state); }
-    /// The state was joined, or its rows may be lost.
+    /// Goes on with a state that was received completely before the last start, or before the file was opened again.
+    void resume() { begin(false); }
+    /// Forgets the state, because it was joined or because its rows may be lost.
     void end() { state_.reset(); }
     /// Discards the state.
     void give_up();
     /// Deletes the hidden rows. They stay hidden until they are gone, or another state replaces them.
     void erase_hidden_rows();
+    /// Says whether the rows of the space belong to a state that is still being received.
+    first_state& first() { return first_; }
+    first_state const& first() const { return first_; }
 
 private:
     receiver_host& host_;
-    object_rows& rows_;
-    first_state& first_;
+    row_access& rows_;
+    object_codec const& codec_;
+    state_checks& checks_;
+    writers& table_;
+    first_state first_;
     std::shared_ptr<incoming_state> state_;
 
+    void begin(bool in_place);
     void write(bytes_view piece);
 };
 

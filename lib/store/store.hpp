@@ -27,6 +27,7 @@
 // Folder lib/store/: the file of a node: a queue before SQLite, tables and their bytes. Read next: store_rows.hpp (what
 // goes in and out), store_file.hpp (the tables) and store_format.hpp (the bytes in them).
 #pragma once
+#include "name_numbers.hpp"
 #include "store_error.hpp"
 #include "store_names.hpp"
 #include "store_rows.hpp"
@@ -38,7 +39,7 @@ class store_file;
 
 enum class store_state : std::uint8_t { closed, open, disk_full, broken, stopped };
 
-class store {
+class store final : public name_numbers {
 public:
     using error_code = boost::system::error_code;
     static constexpr std::size_t batch_bytes_max = 4 << 20;
@@ -77,11 +78,10 @@ public:
     void read_rows(std::uint64_t row, std::size_t bytes_max,
                    std::function<void(error_code, std::vector<log_row>)> done);
 
-    /// Returns the persistent number of a name; a new name gets one. Its row is queued before all later writes. 0:
-    /// there are too many names, or the file was never opened.
-    std::uint32_t intern(name_kind kind, bytes_view bytes);
+    std::uint32_t intern(name_kind kind, bytes_view bytes) override;
+    std::string name(name_kind kind, std::uint32_t number) const override;
+    /// The number of a name, or 0 if it has none.
     std::uint32_t find(name_kind kind, bytes_view bytes) const;
-    std::string name(name_kind kind, std::uint32_t number) const;
 
     store_state state() const;
     bool full() const { return queued_bytes() >= queue_bytes_max_; }

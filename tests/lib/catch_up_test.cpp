@@ -1,6 +1,5 @@
 // What a peer is given that lacks entries: a part of the log, the advice to take the state, and pieces of the state.
 #include "lone_space.hpp"
-#include "plain_host.hpp"
 #include <dunlin/lib/space/catch_up.hpp>
 #include <gtest/gtest.h>
 
@@ -9,19 +8,15 @@ namespace {
 
 struct late_peer : testing::Test, answer_host, catch_up_host {
     answers answer{*this, {}};
-    plain_host owner;
-    type_registry types;
     writers table;
     heads known{table};
     entry_log log;
-    object_codec codec{nullptr, types, table, owner};
-    cold_objects cold{codec, types, [](auto) { return std::string(); }};
     lone::still_clock time;
-    catch_up gives{*this, nullptr, answer, known, log, cold, time};
+    catch_up gives{*this, nullptr, answer, known, log, time};
     writer_id const ann{{1}, 7};
     std::uint32_t slot = table.intern(ann);
 
-    bool can_read = true;
+    bool can_read = true, has_unknown = false;
     std::vector<state_page::object> objects;
     int pages = 0;
     std::map<std::uint64_t, log_range> ranges; // by request
@@ -30,6 +25,7 @@ struct late_peer : testing::Test, answer_host, catch_up_host {
     bool stopped() const override { return false; }
     std::weak_ptr<void const> life() const override { return {}; }
     bool can_read_objects() const override { return can_read; }
+    bool has_unknown_objects() const override { return has_unknown; }
     void read_objects(std::int64_t, std::function<void(state_page&&)> then) override {
         ++pages;
         then({objects, hash_max, true, true});
@@ -72,7 +68,9 @@ TEST_F(late_peer, is_not_told_so_if_the_state_is_large_or_cannot_be_read) {
     objects = {{"lamp", "a", std::string(1000, 'x')}};
     can_read = false;
     EXPECT_FALSE(lacking(0, 10'000).state_is_less);
-    can_read = true;
+    can_read = has_unknown = true;
+    EXPECT_FALSE(lacking(0, 10'000).state_is_less);
+    has_unknown = false;
     objects[0].state.resize(2'000'000);
     EXPECT_FALSE(lacking(0, 10'000).state_is_less);
 }

@@ -1,4 +1,5 @@
-// Objects that are only in the file: deltas that wait for them, and rows that cannot be read. There is no file here.
+// Objects that are only in the file: deltas that wait for them, and rows that cannot be read.
+#include "memory_rows.hpp"
 #include "plain_host.hpp"
 #include <dunlin/lib/dunlin.hpp>
 #include <dunlin/lib/object/cold_objects.hpp>
@@ -15,11 +16,12 @@ namespace {
 
 struct cold_lamps : testing::Test {
     plain_host owner;
+    memory_rows file;
     type_registry types;
     writers table;
-    object_codec codec{nullptr, types, table, owner};
+    object_codec codec{&file, types, table, owner};
     object_type& lamps = types.of(struct_of<cold_lamp>());
-    cold_objects cold{codec, types, [](auto) { return "cold lamp"; }};
+    cold_objects cold{codec};
     writer_id us{{1}, 1};
     std::uint32_t self = table.intern(us);
     std::shared_ptr<object> source = codec.make(lamps, "a"); // where the entries come from
@@ -27,7 +29,7 @@ struct cold_lamps : testing::Test {
 
     cold_lamps() {
         codec.own(self);
-        lamps.number = 1;
+        EXPECT_EQ(codec.number_of(lamps), 1u);
     }
     static std::int64_t lit(std::shared_ptr<object> const& o) {
         return static_cast<cold_lamp const*>(o->value())->lit.value();

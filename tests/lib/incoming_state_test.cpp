@@ -24,12 +24,12 @@ struct received_state : testing::Test, state_checks {
     writer_id peer{{2}, 1};
     std::uint32_t slot = table.intern(peer);
     heads known{table}; // of the peer
-    incoming_state state{table, types, codec, *this, false};
+    incoming_state state{table, codec, *this, false};
     bool takes_heads = true, takes_entries = true;
 
     bool accepts(heads const&) override { return takes_heads; }
     bool accepts(entry const&, entry_body const&, heads const&) override { return takes_entries; }
-    bool learn_schema(bytes_view) override { return true; }
+    void learn_schema(object const&) override {}
     bool has_room_for_state() const override { return true; }
 
     bool read(encoder const& piece) {

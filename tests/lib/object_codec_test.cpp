@@ -1,4 +1,5 @@
 // Objects as rows have them, without a space and without a file: states, and deltas that came later.
+#include "memory_rows.hpp"
 #include "plain_host.hpp"
 #include <dunlin/lib/dunlin.hpp>
 #include <dunlin/lib/object/object_codec.hpp>
@@ -59,6 +60,18 @@ TEST_F(coded_rows, are_not_read_if_they_are_damaged) {
     EXPECT_FALSE(codec.read(lamps, "a", {row_presence::damaged, 0, {}, {}}));
     EXPECT_FALSE(codec.read(lamps, "a", {row_presence::present, 0, "no state", {}}));
     EXPECT_FALSE(codec.read(lamps, "a", {row_presence::present, 0, {}, record(1, 3, 0) + "x"}));
+}
+
+TEST_F(coded_rows, keep_their_type_after_damage_only_if_their_name_fits_their_hash) {
+    memory_rows file;
+    object_codec of_file{&file, types, table, host};
+    list_item row{of_file.number_of(lamps), object_hash(lamps.name, "a"), "a", {row_presence::damaged, 0, {}, {}}};
+    EXPECT_EQ(of_file.type_of(row), &lamps);
+    row.key = "A";
+    EXPECT_EQ(of_file.type_of(row), nullptr);
+    row.key = "a";
+    ++row.type;
+    EXPECT_EQ(of_file.type_of(row), nullptr);
 }
 
 } // namespace

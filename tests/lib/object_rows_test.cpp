@@ -13,7 +13,8 @@ struct rows_of_objects : testing::Test, answer_host, row_host {
     object_rows rows{&disk.file, answer, *this};
     object_type lamp;
     bool lost = false;
-    int pages = 0;
+    int rooms = 0, retries = 0;
+    std::vector<std::string> loaded;
 
     rows_of_objects() { lamp.name = "type 1"; }
 
@@ -21,17 +22,13 @@ struct rows_of_objects : testing::Test, answer_host, row_host {
     std::weak_ptr<void const> life() const override { return alive; }
     bool has_lost_file() const override { return lost; }
     std::uint32_t readable_space() const override { return 1; }
-    void make_room() override { ++pages; }
+    void make_room() override { ++rooms; }
+    void take_in_again() override { ++retries; }
+    void load(object_type&, std::string const& key) override { loaded.push_back(key); }
     void later(std::function<void()> f) override { boost::asio::post(disk.io, std::move(f)); }
 
     void write_delta(std::string const& key) {
-        type_and_key name{&lamp, key};
-        rows.begin(name);
-        disk.file.write(delta_write{named(key), "delta", 0, 0}, answer.to([this, name](write_result const& r) {
-            EXPECT_FALSE(r.error);
-            rows.end(name);
-            rows.moved();
-        }));
+        rows.write_cold({&lamp, key}, delta_write{named(key), "delta", 0, 0}, [](auto& r) { EXPECT_FALSE(r.error); });
     }
 };
 
@@ -46,8 +43,31 @@ TEST_F(rows_of_objects, are_read_with_the_deltas_that_were_being_written) {
     disk.wait([&] { return read.has_value(); });
     ASSERT_EQ(read->items.size(), 1u);
     EXPECT_EQ(read->items[0].object.deltas, "delta");
-    EXPECT_EQ(pages, 1);
+    EXPECT_EQ(rooms, 2) << "after the write, and after the page";
     EXPECT_FALSE(rows.must_wait({&lamp, "b"}));
+}
+
+TEST_F(rows_of_objects, delay_a_load_until_all_writes_of_the_object_are_done) {
+    write_delta("a");
+    write_delta("a");
+    write_delta("b");
+    EXPECT_TRUE(rows.load_after({&lamp, "a"}));
+    EXPECT_FALSE(rows.load_after({&lamp, "c"})) << "its row is not being written";
+    disk.wait([&] { return rows.none(); });
+    EXPECT_EQ(loaded, std::vector<std::string>{"a"});
+    EXPECT_EQ(retries, 2) << "once for each object";
+}
+
+TEST_F(rows_of_objects, resume_a_checkpoint_when_half_of_many_writes_are_done) {
+    int queued = 0, written = 0;
+    for (; !rows.is_writing_much(); ++queued)
+        rows.write(state_write{named(std::to_string(queued)), "state", 0}, [&](auto&) { ++written; });
+    bool resumed = false;
+    rows.wait([&] { resumed = true; });
+    disk.wait([&] { return resumed; });
+    EXPECT_GE(written, queued / 2);
+    EXPECT_FALSE(rows.is_writing_much());
+    disk.wait([&] { return written == queued; });
 }
 
 TEST_F(rows_of_objects, are_loaded_in_the_order_of_their_names) {

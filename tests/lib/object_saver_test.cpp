@@ -1,103 +1,54 @@
-// What the rows of objects hold after a checkpoint, and when the checkpoint row may rise. The file is a real one.
-#include "sent_state.hpp"
+// What is written to the row of an object, and what happens to the object when the store answers.
+#include "stored_lamps.hpp"
 #include <dunlin/lib/space/object_saver.hpp>
 
 namespace dunlin {
-
-struct saved_book {
-    counter read;
-    latest<std::string> text;
-};
-DUNLIN_OBJECT_AS("saved book", saved_book, read, text)
-
 namespace {
 
-struct saved_objects : sent_state, cache_host, saver_host {
+struct saved_objects : stored_lamps, cache_host, saver_host {
+    using positions = std::vector<std::uint64_t>;
     std::uint32_t self = table.intern({{1}, 1});
-    object_type& books = types.of(struct_of<saved_book>());
-    entry_log log;
-    cold_objects cold{codec, types, [this](auto number) { return disk.file.name(name_kind::type, number); }};
     object_cache objects{*this, owner};
-    object_saver saver{*this, &disk.file, answer, codec, objects, cold, rows, log, 1 << 20};
+    object_saver saver{*this, file, codec, objects};
+    std::uint64_t entries = 0;
+    bool is_joining = false;
+    positions unsaved; // of the calls of mark_unsaved()
+    keys failed;
 
-    std::vector<std::uint64_t> positions; // up to which the rows include the log
-    std::vector<std::string> failed, loaded;
-    std::size_t queued = 0, answered = 0;
-
-    saved_objects() {
-        codec.own(self);
-        codec.set_space(1);
-    }
+    saved_objects() { codec.own(self); }
     ~saved_objects() {
         for (auto o : objects.all()) objects.forget(*o);
     }
-    static saved_book& book(object& o) { return *static_cast<saved_book*>(o.value()); }
-    /// The program has changed the object: makes an entry of that.
+    /// Makes an entry of the changes to the object.
     void seal(object& o) {
-        encoder delta;
-        entry_writers named;
-        named.begin(self);
-        auto number = log.next_position();
-        delta_writer f{delta, named, dot(self, number), number};
-        EXPECT_TRUE(o.fields().flush(o.value(), f));
-        auto position = log.append(dot(self, number), number, 0, delta.view());
-        bool was_dirty = o.dirty;
-        saver.changed(o, position);
-        saver.keep_delta(o, was_dirty, {table.id(self), number, number, {}}, {}, delta.view());
-        o.in_turn = false;
+        ++entries;
+        auto delta = delta_of(o, dot(self, entries));
+        saver.keep_delta(o, std::exchange(o.dirty, true), {table.id(self), entries, entries, {}}, {}, delta);
     }
-    object& read(std::string const& key) {
-        auto o = objects.find(books, key);
-        if (!o) o = &objects.make(books, key);
-        ++book(*o).read;
+    object& light(std::string const& key) {
+        auto o = objects.find(lamps, key);
+        if (!o) o = &objects.make(lamps, key);
+        ++lamp_of(*o).lit;
         seal(*o);
         return *o;
     }
-    /// A peer has changed a book that is not in memory.
-    void wait_for(std::string const& key) {
-        auto o = codec.make(books, key);
-        ++book(*o).read;
-        encoder delta;
-        entry_writers named;
-        named.begin(slot);
-        auto number = log.next_position();
-        delta_writer f{delta, named, dot(slot, number), number};
-        EXPECT_TRUE(o->fields().flush(o->value(), f));
-        auto position = log.append(dot(slot, number), number, 0, delta.view());
-        cold.received.add(codec.number_of(books), key, codec.record_of({peer, number, number, {}}, {}, delta.view(), 0),
-                          position);
+    void save(object& o) {
+        saver.save(o);
+        file.run();
     }
-    void checkpoint() {
-        auto before = positions.size();
-        saver.checkpoint();
-        disk.wait([&] { return positions.size() > before; });
-        wait_for_rows();
-    }
-    void wait_for_rows() {
-        disk.wait([&] { return answered == queued; });
-    }
-    object_state row(std::string const& key) {
-        std::optional<object_state> found;
-        disk.file.load(codec.name_of(books, key), [&](auto, object_state s) { found = std::move(s); });
-        disk.wait([&] { return found.has_value(); });
-        return std::move(*found);
-    }
+    std::int64_t lit_in_row(std::string const& key) { return lamp_of(*codec.read(lamps, key, row(key))).lit.value(); }
 
-    bool may_checkpoint() const override { return true; }
-    bool rebuilding() const override { return false; }
-    std::uint32_t readable_space() const override { return 1; }
-    std::int64_t now_ms() const override { return owner.wall_ms; }
-    void end_running_turn() override {}
-    void later(std::function<void()> f) override { sent_state::later(std::move(f)); }
+    bool rebuilding() const override { return is_joining; }
+    std::uint64_t log_position() const override { return entries + 1; }
     void fold(object&) override {}
-    void load(object_type&, std::string const& key) override { loaded.push_back(key); }
-    void row_is_queued(std::int64_t) override { ++queued; }
+    void mark_unsaved(object& o, std::uint64_t position) override {
+        o.dirty = true;
+        unsaved.push_back(position);
+    }
+    void row_is_queued(std::int64_t) override {}
     void state_not_saved(type_and_key const& name, write_result const&) override { failed.push_back(name.key); }
     void row_not_written(type_and_key const& name, write_result const&) override { failed.push_back(name.key); }
-    void check_room() override { ++answered; }
-    void make_room() override {}
-    void take_in_again() override { ++answered; }
-    void raise_checkpoint_row(std::uint64_t position) override { positions.push_back(position); }
+    void check_room() override {}
 
     void object_is_made(object&) override {}
     void object_is_forgotten(object&) override {}
@@ -106,74 +57,74 @@ struct saved_objects : sent_state, cache_host, saver_host {
     bool put_rights_back(object&) override { return false; }
 };
 
-TEST_F(saved_objects, are_in_their_rows_after_a_checkpoint) {
-    read("a");
-    read("b");
-    EXPECT_TRUE(disk.keys(1).empty());
-    checkpoint();
-    EXPECT_EQ(positions.back(), 3u) << "all entries";
-    EXPECT_EQ(disk.keys(1).size(), 2u);
-    auto copy = codec.read(books, "a", row("a"));
-    ASSERT_TRUE(copy);
-    EXPECT_EQ(book(*copy).read.value(), 1);
+TEST_F(saved_objects, are_in_their_rows) {
+    auto& o = light("a");
+    save(o);
+    EXPECT_FALSE(o.dirty);
+    EXPECT_EQ(lit_in_row("a"), 1);
+    EXPECT_TRUE(unsaved.empty() && failed.empty());
 }
 
-TEST_F(saved_objects, keep_the_checkpoint_row_low_if_one_of_them_is_refused) {
-    std::string const too_long(key_bytes_max + 1, 'k');
-    read("a");
-    read(too_long);
-    checkpoint();
-    EXPECT_EQ(failed, std::vector<std::string>{too_long});
-    read("b");
-    saver.save(*objects.find(books, "b"));
-    ASSERT_TRUE(objects.find(books, too_long)->dirty);
-    EXPECT_EQ(objects.find(books, too_long)->since, 0u);
-    wait_for_rows();
+TEST_F(saved_objects, lose_their_rows_when_they_are_empty) {
+    row("a").is = row_presence::present;
+    save(objects.make(lamps, "a"));
+    EXPECT_TRUE(file.keys(1).empty());
+}
+
+TEST_F(saved_objects, leave_the_memory_only_when_their_rows_are_on_disk) {
+    objects.evict(light("a"));
+    EXPECT_TRUE(objects.find(lamps, "a"));
+    file.run();
+    EXPECT_FALSE(objects.find(lamps, "a"));
+    objects.evict(light("b"));
+    is_joining = true;
+    file.run();
+    EXPECT_TRUE(objects.find(lamps, "b")) << "a join relies on which objects are in memory";
+}
+
+TEST_F(saved_objects, stay_in_memory_and_keep_the_checkpoint_row_low_if_the_write_fails) {
+    file.error = store_errc::too_large;
+    objects.evict(light("a"));
+    file.run();
+    EXPECT_EQ(failed, keys{"a"});
+    EXPECT_EQ(unsaved, positions{0});
+    EXPECT_TRUE(objects.find(lamps, "a"));
+}
+
+TEST_F(saved_objects, are_written_again_if_the_store_asks_for_the_whole_state) {
+    file.wants_fold = true;
+    save(light("a"));
+    EXPECT_EQ(unsaved, positions{2}) << "the row lacks no earlier entry";
 }
 
 TEST_F(saved_objects, that_are_large_are_written_whole_only_after_many_changes) {
-    auto& o = objects.make(books, "a");
-    std::string text; // that cannot be packed
-    for (unsigned n = 1; text.size() < 200'000; n = n * 1664525 + 1013904223) text += char(' ' + (n >> 24) % 90);
-    book(o).text = text;
+    auto& o = objects.make(lamps, "a");
+    std::string const text(200'000, 'x');
+    lamp_of(o).label = text;
     seal(o);
     objects.measure(o);
-    checkpoint();
+    save(o);
     EXPECT_TRUE(row("a").deltas.empty());
-    read("a");
-    checkpoint();
-    EXPECT_FALSE(row("a").deltas.empty()) << "the whole text was written for a small change";
-    EXPECT_EQ(book(*codec.read(books, "a", row("a"))).read.value(), 1);
-    book(o).text = text + "!";
+    save(light("a"));
+    EXPECT_FALSE(row("a").deltas.empty()) << "the whole label was written for a small change";
+    EXPECT_EQ(lit_in_row("a"), 1);
+    lamp_of(o).label = text + "!";
     seal(o);
-    checkpoint();
+    save(o);
     EXPECT_TRUE(row("a").deltas.empty());
-    EXPECT_EQ(book(*codec.read(books, "a", row("a"))).text.value(), text + "!");
+    EXPECT_EQ(lamp_of(*codec.read(lamps, "a", row("a"))).label.value(), text + "!");
 }
 
-TEST_F(saved_objects, have_the_deltas_that_waited_for_them) {
-    wait_for("a");
-    wait_for("b");
-    EXPECT_EQ(cold.received.size(), 2u);
-    saver.limit_deltas(2 * cold.received.bytes() - 1); // half of this is a little less than what waits
-    EXPECT_EQ(cold.received.size(), 1u);
-    std::string first = object_hash(books.name, "a") < object_hash(books.name, "b") ? "a" : "b";
-    EXPECT_FALSE(cold.has_deltas({&books, first})) << "its row comes first in the file";
-    EXPECT_TRUE(rows.load_after({&books, first})) << "its row is being written";
-    disk.wait([&] { return !loaded.empty(); });
-    EXPECT_EQ(loaded, std::vector<std::string>{first});
-    EXPECT_EQ(book(*codec.read(books, first, row(first))).read.value(), 1);
-}
-
-TEST_F(saved_objects, are_all_in_their_rows_after_a_stop) {
-    read("a");
-    wait_for("b");
-    saver.log_has_grown(1);
-    EXPECT_TRUE(saver.finish());
-    wait_for_rows();
-    EXPECT_EQ(disk.keys(1).size(), 2u);
-    cold.replayed.add(codec.number_of(books), "c", "?", 0);
-    EXPECT_FALSE(saver.finish()) << "nobody knows yet what is in the row of c";
+TEST_F(saved_objects, that_are_cold_get_the_state_that_a_join_has_made) {
+    auto copy = lit_once("a", slot);
+    saver.save_cold(*copy, codec.encode(*copy));
+    EXPECT_EQ(lit_in_row("a"), 1);
+    saver.save_cold(*copy, {});
+    EXPECT_TRUE(file.keys(1).empty());
+    file.error = store_errc::too_large;
+    saver.save_cold(*copy, codec.encode(*copy));
+    file.run();
+    EXPECT_EQ(failed, keys{"a"});
 }
 
 } // namespace

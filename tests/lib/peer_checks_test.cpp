@@ -3,7 +3,6 @@
 #include "plain_host.hpp"
 #include <dunlin/lib/schema/schema.hpp>
 #include <dunlin/lib/space/peer_checks.hpp>
-#include <dunlin/lib/state/state_sender.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin {
@@ -14,10 +13,10 @@ struct checked_peers : testing::Test, check_host {
     type_registry types;
     writers table;
     heads known{table};
-    object_codec codec{nullptr, types, table, owner};
     space_schema schema{types, table, [](auto&) {}};
-    std::shared_ptr<object> lines = codec.make(types.of(struct_of<schema_object>()), space_schema::key);
-    peer_checks checks{*this, codec, types, schema, known};
+    std::shared_ptr<object> lines{object::make(owner, types.of(struct_of<schema_object>()), space_schema::key),
+                                  object::destroy};
+    peer_checks checks{*this, types, schema, known};
     writer_id const us{{1}, 1}, ann{{2}, 1}, bob{{3}, 1};
     std::uint32_t self = table.intern(us);
     bool has_room = true;
@@ -42,14 +41,6 @@ struct checked_peers : testing::Test, check_host {
         forged::entry_of e(by);
         e.says("lamp", key, "on", "F", "\1");
         return e;
-    }
-    /// Begins a state with these heads.
-    bool takes(heads const& of_peer) {
-        encoder piece;
-        piece.u8(std::uint8_t(piece_kind::heads));
-        of_peer.write_whole(piece);
-        incoming_state::rows rows;
-        return checks.new_state(false)->read(piece.view(), 0, owner.wall_ms, rows);
     }
 };
 
@@ -85,9 +76,9 @@ TEST_F(checked_peers, cannot_know_more_of_this_run_than_itself) {
     known.adopt(self, {3, 1, {1}, {}});
     heads of_peer(table);
     of_peer.adopt(self, {3, 1, {1}, {}});
-    EXPECT_TRUE(takes(of_peer));
+    EXPECT_TRUE(checks.accepts(of_peer));
     of_peer.adopt(self, {4, 1, {1}, {}});
-    EXPECT_FALSE(takes(of_peer));
+    EXPECT_FALSE(checks.accepts(of_peer));
 }
 
 } // namespace

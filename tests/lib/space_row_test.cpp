@@ -16,7 +16,7 @@ struct space_in_file final : store_sink {
     }
 };
 
-struct row_of_a_space : testing::Test, answer_host {
+struct row_of_a_space : testing::Test, answer_host, space_row_host {
     open_store disk;
     std::shared_ptr<int> alive = std::make_shared<int>();
     answers answer{*this, {}};
@@ -24,19 +24,15 @@ struct row_of_a_space : testing::Test, answer_host {
     heads known{table};
     std::uint32_t slot = table.intern({{1}, 1});
     join_progress join;
-    first_state first;
     std::vector<std::uint64_t> saved; // by answer: how many entries are on disk
-    space_row row{&disk.file,
-                  answer,
-                  known,
-                  join,
-                  first,
-                  [this](version_vector const& entries) { saved.push_back(entries[slot]); },
-                  [] { ADD_FAILURE(); }};
+    space_row row{*this, &disk.file, answer, known, join};
 
     row_of_a_space() { row.set_space(disk.file.intern(name_kind::space, "main")); }
     bool stopped() const override { return false; }
     std::weak_ptr<void const> life() const override { return alive; }
+    std::string reach_of_hidden_rows() override { return {}; }
+    void entries_are_saved(version_vector const& entries) override { saved.push_back(entries[slot]); }
+    void heads_are_too_large() override { ADD_FAILURE(); }
 
     void apply(std::uint64_t entries) { known.adopt(slot, {entries, 1, {1}, {}}); }
     void wait(std::size_t answers) {

@@ -1,7 +1,6 @@
 // How a space takes in the state of a peer: from the first piece to the moment when all objects are joined; also if the
-// program ends in between, or the received rows are damaged. The file is a real one, and the space is not there.
+// program ends in between, or the received rows are damaged.
 #include "sent_state.hpp"
-#include <dunlin/lib/schema/schema.hpp>
 #include <dunlin/lib/space/state_intake.hpp>
 
 namespace dunlin {
@@ -11,9 +10,7 @@ struct taken_state : sent_state, intake_host {
     using stage = join_progress::stage;
     std::uint32_t self = table.intern({{1}, 1});
     heads ours{table};
-    cold_objects cold{codec, types, [this](auto number) { return disk.file.name(name_kind::type, number); }};
-    space_schema schema{types, table, [](auto&) {}};
-    std::shared_ptr<object> described = codec.make(types.of(struct_of<schema_object>()), space_schema::key);
+    cold_objects cold{codec};
     std::unique_ptr<state_intake> intake;
 
     std::vector<bool> written, finished; // by piece; by state
@@ -23,46 +20,35 @@ struct taken_state : sent_state, intake_host {
 
     taken_state() {
         codec.own(self);
-        codec.set_space(1);
-        schema.take(*described);
         start({});
     }
     /// The program starts, with what it has saved.
     void start(std::string const& joined) {
-        alive = std::make_shared<int>(); // nobody waits for earlier answers any more
-        intake = std::make_unique<state_intake>(*this, &disk.file, answer, rows, codec, cold, schema, ours);
+        file.drop_answers();
+        intake = std::make_unique<state_intake>(*this, file, codec, cold, *this, ours);
         intake->own(self);
         EXPECT_TRUE(intake->found(joined, 0, false));
     }
     /// The space has a row with this lamp, which it has lit itself.
     void has(std::string const& key) {
         ours.adopt(self, {1, 1, {1}, {}});
-        bool is = false;
-        auto name = codec.name_of(lamps, key);
-        disk.file.write(state_write{name, codec.encode(*lamp(key, self)), 0}, [&](auto&) { is = true; });
-        disk.wait([&] { return is; });
+        file.row(codec.name_of(lamps, key)) = {row_presence::present, 0, codec.encode(*lit_once(key, self)), {}};
     }
     /// How often the lamp was lit, as its row says.
     std::int64_t lit(std::string const& key) {
-        std::optional<object_state> row;
-        disk.file.load(codec.name_of(lamps, key), [&](auto, object_state found) { row = std::move(found); });
-        disk.wait([&] { return row.has_value(); });
-        return static_cast<sent_lamp*>(codec.read(lamps, key, *row)->value())->lit.value();
+        return lamp_of(*codec.read(lamps, key, file.row(codec.name_of(lamps, key)))).lit.value();
     }
     bool take(std::string piece) {
         auto before = written.size();
         intake->take(std::move(piece));
-        disk.wait([&] { return written.size() > before; });
+        file.run();
+        EXPECT_EQ(written.size(), before + 1);
         return written.back();
-    }
-    void wait_for_end() {
-        disk.wait([&] { return !finished.empty(); });
     }
 
     bool has_lost_file() const override { return false; }
-    void later(std::function<void()> f) override { sent_state::later(std::move(f)); }
+    void later(std::function<void()> f) override { file.post(std::move(f)); }
     std::int64_t now_ms() const override { return owner.wall_ms; }
-    std::shared_ptr<incoming_state> make_state(bool in_place) override { return new_state(in_place); }
     std::uint32_t place_of_state(bool in_place) override { return in_place ? 1 : 9; }
     void piece_is_written(bool ok) override { written.push_back(ok); }
     void save_progress() override {
@@ -76,7 +62,7 @@ struct taken_state : sent_state, intake_host {
     std::vector<object*> objects_in_memory() const override { return {}; }
     void now_unknown(object_type&, std::string const&) override {}
     void write_joined(object const& o, std::string state) override {
-        rows.write_other(state_write{codec.name_of(*o.type, o.key), std::move(state), 0}, [](auto&) {});
+        file.write_cold({o.type, o.key}, state_write{codec.name_of(o), std::move(state), 0}, [](auto&) {});
     }
     void switch_to(incoming_state const& s) override {
         ++switches;
@@ -102,13 +88,13 @@ TEST_F(taken_state, is_joined_with_the_rows_of_the_space) {
     intake->finish(true);
     EXPECT_TRUE(intake->progress().is_under_way());
     EXPECT_FALSE(saved.empty()) << "the file does not say that a join has begun";
-    wait_for_end();
+    file.run();
     EXPECT_EQ(finished, std::vector<bool>{true});
     EXPECT_EQ(switches, 1);
     EXPECT_EQ(ends, 1);
     EXPECT_EQ(lit("a"), 2);
     EXPECT_TRUE(intake->progress().is(stage::fitting));
-    disk.wait([&] { return rows.none() && disk.keys(9).empty(); });
+    EXPECT_TRUE(file.keys(9).empty());
 }
 
 TEST_F(taken_state, stays_where_it_is_in_a_new_space) {
@@ -117,7 +103,7 @@ TEST_F(taken_state, stays_where_it_is_in_a_new_space) {
     ASSERT_TRUE(take(lamp_piece("a")));
     EXPECT_TRUE(intake->first().hides_rows());
     intake->finish(true);
-    wait_for_end();
+    file.run();
     EXPECT_EQ(finished, std::vector<bool>{true});
     EXPECT_FALSE(intake->first().hides_rows());
     EXPECT_EQ(lit("a"), 1);
@@ -132,9 +118,25 @@ TEST_F(taken_state, is_joined_after_the_next_start_if_the_program_ends_meanwhile
     EXPECT_TRUE(intake->progress().is_under_way());
     EXPECT_TRUE(finished.empty());
     intake->join_again();
-    wait_for_end();
+    file.run();
     EXPECT_EQ(finished, std::vector<bool>{true});
     EXPECT_EQ(lit("a"), 2);
+}
+
+TEST_F(taken_state, is_not_joined_after_the_next_start_if_its_schema_cannot_be_read) {
+    has("a");
+    ASSERT_TRUE(take(heads_piece()));
+    ASSERT_TRUE(take(lamp_piece("a")));
+    intake->finish(true);
+    start(saved);
+    auto schema = codec.name_of(types.named("dunlin.schema"), "schema");
+    schema.space = 9;
+    file.row(schema) = {row_presence::present, 0, "?", {}};
+    intake->join_again();
+    file.run();
+    EXPECT_EQ(finished, std::vector<bool>{false});
+    EXPECT_EQ(errors, std::vector<std::string>{"the staged schema cannot be read"});
+    EXPECT_EQ(lit("a"), 1);
 }
 
 TEST_F(taken_state, that_is_lost_on_the_way_leaves_rows_that_mislead) {
@@ -143,12 +145,12 @@ TEST_F(taken_state, that_is_lost_on_the_way_leaves_rows_that_mislead) {
     ASSERT_TRUE(take(lamp_piece("a")));
     auto broken = codec.name_of(lamps, "a");
     broken.space = 9;
-    disk.file.write(state_write{broken, "?", 0});
+    file.row(broken).state = "?";
     intake->finish(true);
-    wait_for_end();
+    file.run();
     EXPECT_EQ(finished, std::vector<bool>{false});
     ASSERT_EQ(errors.size(), 1u);
-    EXPECT_NE(errors[0].find("sent lamp a"), std::string::npos) << errors[0];
+    EXPECT_NE(errors[0].find("stored lamp a"), std::string::npos) << errors[0];
     EXPECT_TRUE(intake->progress().rows_mislead());
     start(saved);
     EXPECT_TRUE(intake->progress().rows_mislead()) << "the next start does not know it";

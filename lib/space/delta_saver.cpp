@@ -1,0 +1,81 @@
+#include "delta_saver.hpp"
+#include "../expiry/expiry_sweeper.hpp"
+
+namespace dunlin {
+
+/// Appends the deltas of one object to its row. False if that is not possible now.
+bool delta_saver::save(pending_deltas::place const& where) {
+    auto name = name_of(where);
+    if (!host_.readable_space()) { // no row may be written, so the object is loaded instead
+        host_.begin_load(name);
+        return false;
+    }
+    if (!host_.may_append_to_row(name)) return false;
+    if (cold_.replayed.contains(where.type, where.key)) {
+        host_.begin_load(name);
+        return false;
+    }
+    auto records = cold_.received.take(where.type, name.key).records;
+    auto look = expiry_sweeper::look_at_row_ms(*name.type, host_.now_ms());
+    host_.row_is_queued(look);
+    auto answered = [this, name](write_result const& r) {
+        if (r.error) host_.row_not_written(name, r);
+    };
+    rows_.write_cold(name, delta_write{codec_.name_of(*name.type, name.key), std::move(records), 0, look}, answered);
+    return true;
+}
+
+/// Takes the objects in the order of their rows, and begins again after the last one. unsaved_objects.hpp says why.
+bool delta_saver::save_next() {
+    std::optional<std::pair<std::uint64_t, pending_deltas::place>> next;
+    auto take = [&](std::uint64_t hash, pending_deltas::place const& where) {
+        next.emplace(hash, where);
+        return false;
+    };
+    cold_.received.each_after(last_hash_, take);
+    if (!next) cold_.received.each_after(-1, take);
+    if (!next || !save(next->second)) return false;
+    last_hash_ = std::int64_t(next->first);
+    return true;
+}
+
+void delta_saver::save_some(std::size_t bytes_max) {
+    while (cold_.received.bytes() > bytes_max / 2 && save_next()) {}
+    if (cold_.replayed.bytes() > bytes_max) load_replayed();
+}
+
+bool delta_saver::save_older(std::uint64_t position) {
+    pending_deltas::place where;
+    std::uint64_t since = 0;
+    return cold_.received.oldest(where, since) && since < position && save_next();
+}
+
+bool delta_saver::load_replayed() {
+    pending_deltas::place where;
+    std::uint64_t since = 0;
+    if (!cold_.replayed.oldest(where, since)) return false;
+    host_.begin_load(name_of(where));
+    return true;
+}
+
+std::optional<std::uint64_t> delta_saver::oldest() const {
+    if (cold_.replayed.size()) return 0;
+    pending_deltas::place where;
+    std::uint64_t since = 0;
+    if (!cold_.received.oldest(where, since)) return {};
+    return since;
+}
+
+bool delta_saver::are_few() const {
+    constexpr std::size_t objects_max = 1'000;
+    return !cold_.replayed.size() && cold_.received.size() <= objects_max;
+}
+
+bool delta_saver::save_all() {
+    pending_deltas::place where;
+    for (std::uint64_t since = 0; cold_.received.oldest(where, since);)
+        if (!save(where)) return false;
+    return true;
+}
+
+} // namespace dunlin
