@@ -1,78 +1,74 @@
 #include "error.hpp"
 #include "../net/explain.hpp"
 #include <string>
+#include <utility>
 
 namespace dunlin {
 
 namespace {
+constexpr std::pair<node_errc, char const*> messages[] = {
+    {node_errc::overloaded,
+     "dunlin.node.overloaded: changes are made faster than the disk can save them; this one was not made; co_await "
+     "node.ready() and try again"},
+    {node_errc::memory_full,
+     "dunlin.node.memory_full: refs keep so many objects in memory that options.memory is used up, or an index needs "
+     "more than half of it; drop refs that you do not need (a key<T> names an object without keeping it in memory), "
+     "or raise options.memory"},
+    {node_errc::timed_out,
+     "dunlin.node.timed_out: not confirmed before the deadline; nothing was undone: the change is kept, and will "
+     "still be saved and sent to the peers"},
+    {node_errc::stopped, "dunlin.node.stopped: the node was stopped; create a new one"},
+    {node_errc::object_unknown,
+     "dunlin.node.object_unknown: the object's row in the file is damaged and set aside; it is being fetched from "
+     "peers; try again when one is linked"},
+    {node_errc::bad_name,
+     "dunlin.node.bad_name: names and keys are 1 to 512 bytes of UTF-8, and names that begin with 'dunlin' are "
+     "reserved; choose another"},
+    {node_errc::turn_too_large,
+     "dunlin.node.turn_too_large: the changes of one atomic exceed 3 MiB, or touch what more than 32,768 writers "
+     "wrote; they were undone; split them"},
+    {node_errc::refused_listen,
+     "dunlin.node.refused_listen: listening beyond loopback needs a key; make one with `dunlin key new FILE` and "
+     "name FILE by options.key_file or DUNLIN_KEY_FILE, or listen on 127.0.0.1"},
+    {node_errc::unsaved,
+     "dunlin.node.unsaved: the file failed while this change was being saved, so it may or may not be on disk; it is "
+     "kept in memory and sent to the peers; check the disk; the node reopens its file by itself"},
+    {node_errc::rights_elsewhere,
+     "dunlin.node.rights_elsewhere: a bounded counter of the object has rights that are not in the pocket of this "
+     "node, so others may spend them; nothing was erased; spend what is left (co_await ref.spend) and erase it then"},
+    {node_errc::removed,
+     "dunlin.node.removed: this node was removed from its cluster for good, and nobody takes its changes; start it "
+     "again: it keeps its old file beside the new one, and joins as a new node"},
+    {node_errc::bad_member,
+     "dunlin.node.bad_member: this member cannot be removed; `dunlin status` lists the members with their ids"},
+    {node_errc::outdated,
+     "dunlin.node.outdated: this node's copy is older than what the other nodes remember, and nobody takes its "
+     "changes; start it again: it keeps its old file beside the new one and begins empty, and the others refill it"},
+    {node_errc::forked,
+     "dunlin.node.forked: this process was made by fork() or daemon() after the node, whose thread that saves has "
+     "stayed in the other process; create the node after the fork"},
+    {node_errc::unknown_type,
+     "dunlin.node.unknown_type: no program of this cluster has declared such a type, as far as this node knows; "
+     "`dunlin schema` lists the types"},
+    {node_errc::not_indexed,
+     "dunlin.node.not_indexed: this node has no index by that field; its program makes one when it first queries the "
+     "objects in this order (order_by); list them without an order, or ask such a node"},
+    {node_errc::read_only,
+     "dunlin.node.read_only: types and spaces whose names begin with 'dunlin' belong to dunlin; they can be read, "
+     "but not changed"},
+    {node_errc::older_member,
+     "dunlin.node.older_member: a text or a list can be changed only when all nodes of the cluster can read it; "
+     "update this one, or `dunlin remove` it if it will never return"},
+    {node_errc::bad_option, "dunlin.node.bad_option: this value is not valid; correct it, or leave it out"},
+};
+
 class category final : public explainable_category {
 public:
     category() : explainable_category(0x93F06D2B8E41A75C) {}
     char const* name() const noexcept override { return "dunlin.node"; }
     std::string message(int code) const override {
-        switch (node_errc(code)) {
-        case node_errc::overloaded:
-            return "dunlin.node.overloaded: changes are made faster than the disk can save them; this one was not "
-                   "made; co_await node.ready() and try again";
-        case node_errc::memory_full:
-            return "dunlin.node.memory_full: refs keep so many objects in memory that options.memory is used up, or "
-                   "an index needs more than half of it; drop refs that you do not need (a key<T> names an object "
-                   "without keeping it in memory), or raise options.memory";
-        case node_errc::timed_out:
-            return "dunlin.node.timed_out: not confirmed before the deadline; nothing was undone: the change is "
-                   "kept, and will still be saved and sent to the peers";
-        case node_errc::stopped:
-            return "dunlin.node.stopped: the node was stopped; create a new one";
-        case node_errc::object_unknown:
-            return "dunlin.node.object_unknown: the object's row in the file is damaged and set aside; it is being "
-                   "fetched from peers; try again when one is linked";
-        case node_errc::bad_name:
-            return "dunlin.node.bad_name: names and keys are 1 to 512 bytes of UTF-8, and names that begin with "
-                   "'dunlin' are reserved; choose another";
-        case node_errc::turn_too_large:
-            return "dunlin.node.turn_too_large: the changes of one atomic exceed 3 MiB, or touch what more than "
-                   "32,768 writers wrote; they were undone; split them";
-        case node_errc::refused_listen:
-            return "dunlin.node.refused_listen: listening beyond loopback needs a key; make one with `dunlin key "
-                   "new FILE` and name FILE by options.key_file or DUNLIN_KEY_FILE, or listen on 127.0.0.1";
-        case node_errc::unsaved:
-            return "dunlin.node.unsaved: the file failed while this change was being saved, so it may or may not be "
-                   "on disk; it is kept in memory and sent to the peers; check the disk; the node reopens its file "
-                   "by itself";
-        case node_errc::rights_elsewhere:
-            return "dunlin.node.rights_elsewhere: a bounded counter of the object has rights that are not in the "
-                   "pocket of this node, so others may spend them; nothing was erased; spend what is left (co_await "
-                   "ref.spend) and erase it then";
-        case node_errc::removed:
-            return "dunlin.node.removed: this node was removed from its cluster for good, and nobody takes its "
-                   "changes; start it again: it keeps its old file beside the new one, and joins as a new node";
-        case node_errc::bad_member:
-            return "dunlin.node.bad_member: this member cannot be removed; `dunlin status` lists the members with "
-                   "their ids";
-        case node_errc::outdated:
-            return "dunlin.node.outdated: this node's copy is older than what the other nodes remember, and nobody "
-                   "takes "
-                   "its changes; start it again: it keeps its old file beside the new one and begins empty, and the "
-                   "others "
-                   "refill it";
-        case node_errc::forked:
-            return "dunlin.node.forked: this process was made by fork() or daemon() after the node, whose thread that "
-                   "saves has stayed in the other process; create the node after the fork";
-        case node_errc::unknown_type:
-            return "dunlin.node.unknown_type: no program of this cluster has declared such a type, as far as this node "
-                   "knows; `dunlin schema` lists the types";
-        case node_errc::not_indexed:
-            return "dunlin.node.not_indexed: this node has no index by that field; its program makes one when it first "
-                   "queries the objects in this order (order_by); list them without an order, or ask such a node";
-        case node_errc::read_only:
-            return "dunlin.node.read_only: types and spaces whose names begin with 'dunlin' belong to dunlin; they can "
-                   "be read, but not changed";
-        case node_errc::older_member:
-            return "dunlin.node.older_member: a text or a list can be changed only when all nodes of the cluster can read "
-                   "it; update this one, or `dunlin remove` it if it will never return";
-        case node_errc::bad_option:
-            return "dunlin.node.bad_option: this value is not valid; correct it, or leave it out";
-        }
+        for (auto [error, text] : messages)
+            if (int(error) == code) return text;
         return "dunlin.node: unknown code " + std::to_string(code);
     }
 };

@@ -24,28 +24,8 @@ std::vector<object*> entry_maker::flush(std::vector<object*> const& all, std::si
     while (from < all.size() && out.size() < bytes && named_.slots().size() < writers_wanted) {
         auto o = all[from];
         o->past.reset();
-        auto before_it = out.size();
-        auto t = std::size_t(std::find(types_.begin(), types_.end(), o->type) - types_.begin());
-        if (t == types_.size()) {
-            out.u(0);
-            out.bytes(o->type->name);
-        } else
-            out.u(t + 1);
-        out.bytes(o->key);
-        out.u8(0);
-        auto delta = out.size();
-        auto members = struct_ops::touched_in(o->head().dirty);
         bool erased = o->head().dirty & header::erased;
-        f.full_at_bytes = std::max(bytes, delta + 4096);
-        if (o->fields().flush(o->value(), f)) {
-            if (o->made_by->ephemeral_members())
-                members &= o->made_by->touched_by(out.view().substr(delta)); // ephemerals are in no entry
-            out.patch(delta - 1, out.size() - delta);
-            if (t == types_.size()) types_.push_back(o->type);
-            in_entry.push_back(o);
-            o->changed |= members;
-        } else
-            out.resize(before_it);
+        if (write_delta(*o, f, bytes)) in_entry.push_back(o);
         flushed(*o, erased);
         if (f.more) break; // the next entry has the rest
         o->in_turn = false;
@@ -56,6 +36,31 @@ std::vector<object*> entry_maker::flush(std::vector<object*> const& all, std::si
     if (in_entry.empty()) return in_entry;
     depend_on_named();
     return in_entry;
+}
+
+/// Adds the type, the key and the delta of the object to the entry. False if the object has no delta: nothing is added.
+inline bool entry_maker::write_delta(object& o, delta_writer& f, std::size_t bytes_wanted) {
+    auto& out = builder_.delta();
+    auto const size_before = out.size();
+    auto const type = std::size_t(std::find(types_.begin(), types_.end(), o.type) - types_.begin());
+    bool const is_new_type = type == types_.size();
+    out.u(is_new_type ? 0 : type + 1);
+    if (is_new_type) out.bytes(o.type->name);
+    out.bytes(o.key);
+    out.u8(0); // the length of the delta, patched below
+    auto const delta = out.size();
+    auto members = struct_ops::touched_in(o.head().dirty);
+    f.full_at_bytes = std::max(bytes_wanted, delta + 4096);
+    if (!o.fields().flush(o.value(), f)) {
+        out.resize(size_before);
+        return false;
+    }
+    if (o.made_by->ephemeral_members())
+        members &= o.made_by->touched_by(out.view().substr(delta)); // ephemerals are in no entry
+    out.patch(delta - 1, out.size() - delta);
+    if (is_new_type) types_.push_back(o.type);
+    o.changed |= members;
+    return true;
 }
 
 /// Peers refuse an entry that names a writer on which no entry of this run depends. The first entry of a run depends

@@ -61,6 +61,7 @@ private:
     std::size_t tombstones_ = 0;
     bool is_first_ = true;
 
+    bool write_delta(object& o, delta_writer& f, std::size_t bytes_wanted);
     void depend_on_named();
 };
 
