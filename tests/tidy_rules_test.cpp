@@ -2,6 +2,7 @@
 #include "source_dir.hpp"
 #include "tidy/folders.hpp"
 #include "tidy/pages.hpp"
+#include "tidy/parts.hpp"
 #include "tidy/rules.hpp"
 #include <gtest/gtest.h>
 
@@ -193,6 +194,22 @@ TEST(tidy_rules, a_folder_that_is_not_as_the_page_shows_it_is_found) {
     EXPECT_EQ(folders_follow_page(page, {a, b, source("crdt/type/c.hpp", "#include \"../b.hpp\"\n")}).size(), 1u);
     EXPECT_EQ(folders_follow_page(page, {a, b, source("net/c.hpp", "")}).size(), 1u);
     EXPECT_EQ(folders_follow_page(page, {a}).size(), 1u);
+}
+
+TEST(tidy_rules, a_part_whose_test_needs_three_others_is_found) {
+    auto parts = parts_of_page("| Job | Part in `lib/` |\n|---|---|\n| one | `a`, `b` |\n| two | `c`, `d` |\n\n`e`\n");
+    ASSERT_EQ(parts, (std::set<std::string>{"a", "b", "c", "d"}));
+    std::vector<source> all{source("tests/lib/b_test.cpp", "b x;"), source("tests/lib/c_test.cpp", "c x;"),
+                            source("tests/lib/d_test.cpp", "d x;"), source("tests/lib/with_d.hpp", "d z{1};")};
+    auto with = [&](char const* test_of_a) {
+        auto more = all;
+        more.emplace_back("tests/lib/a_test.cpp", test_of_a);
+        return parts_stand_alone(parts, more).size();
+    };
+    EXPECT_EQ(parts_stand_alone(parts, all).size(), 1u) << "a has no test";
+    EXPECT_EQ(with("a w; b x; c y(x); void f(d const& z);"), 0u);
+    EXPECT_EQ(with("a w; b x; c y(x); auto z = std::make_unique<d>();"), 1u);
+    EXPECT_EQ(with("#include \"with_d.hpp\"\na w; b x; c y(x);"), 1u);
 }
 
 TEST(tidy_rules, an_include_of_an_old_place_is_found) {

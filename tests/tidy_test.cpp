@@ -2,6 +2,7 @@
 #include "source_dir.hpp"
 #include "tidy/folders.hpp"
 #include "tidy/pages.hpp"
+#include "tidy/parts.hpp"
 #include "tidy/rules.hpp"
 #include <gtest/gtest.h>
 
@@ -42,6 +43,14 @@ TEST(tidy, folders_are_as_the_architecture_page_shows_them) {
     std::ifstream file(std::filesystem::path(source_dir()) / "docs/architecture.md");
     std::string page{std::istreambuf_iterator<char>(file), {}};
     for (auto const& complaint : folders_follow_page(page, tree())) ADD_FAILURE() << complaint;
+}
+
+TEST(tidy, each_part_of_a_space_is_tested_with_at_most_two_others) {
+    std::ifstream file(std::filesystem::path(source_dir()) / "docs/architecture.md");
+    std::string page{std::istreambuf_iterator<char>(file), {}};
+    auto parts = parts_of_page(page);
+    ASSERT_TRUE(parts.contains("object_cache"));
+    for (auto const& complaint : parts_stand_alone(parts, tree())) ADD_FAILURE() << complaint;
 }
 
 TEST(tidy, includes_name_the_present_places_of_headers) {
