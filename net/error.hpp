@@ -4,8 +4,8 @@
 // boost::system::system_error, or returned with as_tuple. message() is "dunlin.net.NAME: TEXT".
 // Errors of the operating system (connection refused, no route) keep their codes.
 //
-// Folder net/: keys, errors, and the clock of the machine: what programs include. The other headers here are for
-// programs too: key.hpp and system.hpp.
+// Folder net/: keys, errors, and the clock of the machine. Programs include these headers directly. Besides this one,
+// they need key.hpp and system.hpp.
 #pragma once
 #include <boost/system/error_code.hpp>
 #include <boost/system/system_error.hpp>
@@ -65,10 +65,10 @@ enum class net_error {
 
 boost::system::error_category const& net_category() noexcept;
 boost::system::error_code make_error_code(net_error e) noexcept;
-/// "dunlin.net.wrong_key"; empty for codes of other categories.
+/// The name of the error, such as "dunlin.net.wrong_key". Empty for codes of other categories.
 std::string_view net_error_name(boost::system::error_code const& code) noexcept;
 
-/// Throws. `what` names the address, the file or the step that has failed.
+/// Throws a system_error with the code `e`. `what` names the address, the file or the step that has failed.
 [[noreturn]] void fail(net_error e, std::string const& what);
 /// Call it in `catch (...)`. Returns code and text of a system_error, or of std::bad_alloc. Throws any other exception
 /// again.

@@ -28,14 +28,14 @@ public:
     }
 };
 
-/// 0: codes of this category cannot be explained.
+/// The id of the category, or 0 if its codes cannot be explained.
 std::uint64_t id_of(system::error_category const& c) {
     if (c == system::system_category()) return system::detail::system_category_id; // Boost has no other name for it
     auto own = dynamic_cast<explainable_category const*>(&c);
     return own ? own->id : 0;
 }
 
-/// Errors of dunlin begin with their name: the subject goes after it. Errors of the system have no name.
+/// A message of dunlin begins with the error's name, and the subject goes after it. System errors have no name.
 std::string with_subject(system::error_code const& ec, std::string const& subject) {
     auto text = ec.message();
     if (ec.category() == system::system_category()) {
@@ -77,7 +77,7 @@ system::error_code with_text(system::error_code ec, std::uint64_t id, std::strin
     }
     return {ec.value(), *it->second};
 }
-/// 0: the code cannot be explained, or is explained already.
+/// The id of the code's category. 0 if the code cannot be explained, or is explained already.
 std::uint64_t plain_id(system::error_code const& ec) {
     bool is = dynamic_cast<explained_category const*>(&ec.category());
     return ec && !is ? id_of(ec.category()) : 0;

@@ -26,36 +26,36 @@ protected:
 };
 
 constexpr std::size_t explained_most = 256;
-constexpr std::size_t explained_by_others = 128; // for values that may come from clients: leaves room for others
+constexpr std::size_t explained_by_others = 128; // for values from clients: leaves room for other texts
 
 /// Puts `subject` between the name of the error and its text. A code that is explained already stays as it is.
 boost::system::error_code explained(boost::system::error_code ec, std::string const& subject,
                                     std::size_t most = explained_most);
 
-/// The same code and name with another text, for a call for which the usual text would be wrong.
+/// Returns the same code and name with another text. Use it where the usual text would be wrong.
 boost::system::error_code reworded(boost::system::error_code ec, std::string const& text,
                                    std::size_t most = explained_most);
 
-/// The text that was thrown together with the code; mostly the address or path.
+/// The text that was thrown together with the code, usually an address or a path.
 std::string subject_of(boost::system::error_code const& ec, std::string_view what);
 inline std::string subject_of(boost::system::system_error const& e) { return subject_of(e.code(), e.what()); }
 
 /// What to do about an error of the operating system, such as a port that is taken; empty if that is not known.
 std::string advice_for(boost::system::error_code const& ec);
 
-/// The text on one line. Control characters are written as \n or \x1b. Long text is cut.
+/// Returns the text as one line. Control characters are written as \n or \x1b. Long text is cut.
 std::string printable(std::string_view text);
 
-/// The part of subject_of(e) that follows `value`, such as " (there is no such file)"; mostly empty.
+/// The part of subject_of(e) that follows `value`, such as " (there is no such file)". Usually empty.
 std::string remark_on(std::string const& value, boost::system::system_error const& e);
 
 enum class file_use { read, write };
-/// Why the file at this path cannot be used, if that can be seen: " (there is no folder 'saves')". Call it only after a
-/// failure: where a system has more kinds of rights, it may be wrong about them.
+/// Says why the file at this path cannot be used, such as " (there is no folder 'saves')". Empty if no reason is found.
+/// Call it only after a failure, because it may be wrong on a system with further kinds of permissions.
 std::string path_problem(std::string const& path, file_use use);
 /// True if the path names something other than a file, or its folder is missing. Then no attempt can succeed.
 bool is_no_place_for_a_file(std::string const& path);
-/// The file is on another disk than its folder: for example, one single file was mounted into a container.
+/// True if the file is on another disk than its folder, as when a single file is mounted into a container.
 bool is_mounted_alone(std::string const& path);
 
 } // namespace dunlin

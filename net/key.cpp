@@ -62,8 +62,8 @@ template <std::size_t N> void parse_line(bytes_view text, bytes_view prefix, sec
     if (!from_base64url(letters, out.bytes())) fail(wrong, "a letter after " + std::string(prefix) + " is wrong");
 }
 
-/// Removes the rights of all other users, if possible. Returns whether they still have some. The rights of the group
-/// stay: the next process may need them to read the file.
+/// Removes the permissions of users outside the file's group, if possible. Returns whether they still have some. The
+/// permissions of the group stay, because the next process may need them to read the file.
 bool stays_exposed(int fd, struct stat const& s, bool restrict) {
     constexpr mode_t others = 07;
     if (!(s.st_mode & others)) return false;
@@ -72,7 +72,7 @@ bool stays_exposed(int fd, struct stat const& s, bool restrict) {
     return !ours || ::fstat(fd, &now) != 0 || (now.st_mode & others); // some file systems ignore fchmod()
 }
 
-/// False if there is no such file.
+/// Reads a secret file into `text`. Returns false if there is no such file.
 bool read_private(std::string const& file, std::string& text, net_error unreadable, bool& exposed,
                   bool restrict = true) {
     descriptor d(::open(file.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
@@ -113,7 +113,7 @@ void sync_folder_of(std::string const& file) {
     fail(unwritable, file + (full ? " (the disk is full)" : path_problem(file, file_use::write)));
 }
 
-/// False if the file exists already.
+/// Creates a file that only its owner can read and write. Returns false if the file exists already.
 bool create_private(std::string const& file, bytes_view text, chance& source, net_error unwritable) {
     octets<6> salt;
     source.fill(salt);
@@ -126,7 +126,7 @@ bool create_private(std::string const& file, bytes_view text, chance& source, ne
     auto error = errno ? errno : ENOSPC; // errno is 0 if only a part was written
     bool linked = written && ::link(aside.c_str(), file.c_str()) == 0;
     bool exists = written && !linked && errno == EEXIST;
-    // For file systems without links. A rename is atomic too, but may replace a file that another process just made.
+    // Without hard links, rename the file. That is atomic too, but may replace a file that another process just made.
     bool renamed = written && !linked && !exists && ::rename(aside.c_str(), file.c_str()) == 0;
     if (!renamed) ::unlink(aside.c_str());
     if (!linked && !renamed && !exists) fail_unwritten(unwritable, file, written ? 0 : error);

@@ -10,12 +10,13 @@
 //                 synced, and then linked to its name, so there is never half a file. A copy of it is the same node:
 //                 leave it out of backups.
 //
-// Both files may be UTF-8 or UTF-16, with or without a byte-order mark. Their group may have any rights: Kubernetes
-// gives it some at each start, and the next process may run as another user. The rights of all other users are removed
-// if that is possible. If it is not (another user owns the file, or the disk is read-only), the file is read all the
-// same, and `exposed` is set: secrets in containers are like that.
+// Both files may be UTF-8 or UTF-16, with or without a byte-order mark. Their group may have any permissions, because
+// Kubernetes gives the group some at each start, and the next process may run as another user. The permissions of all
+// other users are removed if possible. That fails if another user owns the file or the disk is read-only, which is
+// common for secrets in containers. The file is still read then, and `exposed` is set.
 //
-// Threads as any value. Errors: net_error::key_* and identity_*, with the name of the file; the text says what to do.
+// Threads  the same rules as for any value type.
+// Errors   net_error::key_* and identity_*, with the name of the file. The text says what to do.
 #pragma once
 #include "../crdt/causal/writer.hpp"
 #include "system/crypto.hpp"

@@ -20,7 +20,7 @@ public:
 /// forked process, which does not have its threads.
 unsigned forks();
 
-/// Whether this thread is outside of the executor now. False for executors that are not Asio's: they cannot tell.
+/// Whether the calling thread is now outside of the executor. False if the type of the executor cannot tell.
 bool runs_elsewhere(any_io_executor const& executor);
 
 } // namespace dunlin

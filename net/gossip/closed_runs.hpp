@@ -1,12 +1,13 @@
 // Closed runs: runs of nodes that have ended, and of which every node has all entries. Vectors no longer name them.
 //
-//   closing 1, 2, 3 ...    each closes some runs, each with the number of its last entry; the same on every node
-//                          (lib/members/closing.hpp has how nodes agree on one)
+//   closing 1, 2, 3 ...    A closing is a list of runs, each with the number of its last entry. It is the same on every
+//                          node. lib/members/closing.hpp describes how the nodes agree on it.
 //
 // The runs of a node have ascending numbers, so one number for each node says which runs are closed. The runs of the
-// latest closing are kept apart, with their last entries: a peer that has not heard of this closing still names them.
-// All earlier ones are `settled`: every node that may still write knows that they are complete.
-// Size  20 bytes a node, 40 a run of the latest closing.   Threads  none.
+// latest closing are kept separately, with their last entries, because a peer that has not heard of this closing still
+// names them. The runs of all earlier closings are `settled`: every node that may still write knows that they are
+// complete.
+// Size  20 bytes for each node, 40 for each run of the latest closing.   Threads  none.
 #pragma once
 #include "../wire/entry.hpp"
 #include <chrono>
@@ -17,10 +18,10 @@ class closed_runs {
 public:
     /// How many closings there were. 0: nothing was ever closed, and everything else here is empty.
     std::uint64_t closing() const { return closing_; }
-    /// A hash of all closings so far: equal on nodes with equal closings. origin() is the one after the first closing.
+    /// A hash of all closings so far. Nodes with equal closings have equal marks. origin() is the first closing's mark.
     std::uint64_t mark() const { return mark_; }
     std::uint64_t origin() const { return origin_; }
-    /// When the latest one was proposed, in milliseconds since 1970.
+    /// When the latest closing was proposed, in milliseconds since 1970.
     std::chrono::milliseconds at() const { return std::chrono::milliseconds(at_ms_); }
 
     bool contains(writer_id const& w) const { return closing_ && (is_settled(w) || is_among(latest_, w)); }

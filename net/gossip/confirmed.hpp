@@ -2,8 +2,8 @@
 // a peer is behind, also after their link has ended.
 //
 // An entry that was only sent to a peer does not count. A peer confirms entries of this node as soon as they are on its
-// disk; all others, and those that it only keeps in memory, about once a second.
-// State   for each node that was linked in this run a version vector; at most `nodes_max` of them.
+// disk. About once a second it confirms all other entries, including those that it keeps only in memory.
+// State   one version vector for each node that was linked in this run, for at most `nodes_max` nodes.
 // Threads the space's executor.
 #pragma once
 #include "heads.hpp"
@@ -17,7 +17,7 @@ public:
     struct peer {
         version_vector has;
         std::uint64_t oldest_missing = 0; // stamp of the first entry that the peer lacks; 0: to be looked up
-        std::uint64_t heard = 0;          // greater than that of all peers that were heard earlier
+        std::uint64_t heard = 0;          // orders the peers: the one heard most recently has the greatest
     };
 
     explicit confirmed(std::size_t nodes_max) : nodes_max_(nodes_max) {}

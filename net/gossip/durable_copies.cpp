@@ -4,8 +4,8 @@
 namespace dunlin {
 namespace {
 
-/// A single unknown run already keeps a node from being a witness, so a few are enough. The node's next complete list
-/// replaces them.
+/// Limits holder::unknown_runs. One unknown run is enough to keep a node from being a witness, so only a few are
+/// stored. The node's next complete durable vector replaces them.
 constexpr std::size_t unknown_runs_max = 64;
 
 std::uint64_t mix(std::uint64_t x) { // splitmix64's finaliser

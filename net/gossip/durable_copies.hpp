@@ -1,7 +1,7 @@
 // Durable copies: which entries of a space the other nodes have reported to be on their disks.
 //
-// A node counts if the roster says so. Only counted nodes are copies and witnesses; this node is neither.
-// State   for each node a version vector. It stays when the node is no longer linked.
+// The roster says which nodes count. Only a counted node can be a copy or a witness. This node itself is neither.
+// State   one version vector for each node. It stays when the node is no longer linked.
 // Threads the space's executor.
 #pragma once
 #include "heads.hpp"
@@ -32,7 +32,7 @@ public:
     bool count(node_id const& node, bool counted);
     bool is_counted(node_id const& node) const;
     /// The node says that it has these entries on disk; with `exactly`, it has no others.
-    /// True: copies() may return more than before.
+    /// Returns true if copies() may now return more than before.
     bool raise(node_id const& node, id_vector const& durable, bool exactly);
 
     /// How many counted nodes have the entry on disk.

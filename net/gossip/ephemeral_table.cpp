@@ -90,7 +90,8 @@ bool ephemeral_table::erase(std::string_view type, std::string_view key, std::ui
     if (it != rows_.end() && when_of(v) <= when_of(it->second.known)) return false;
     drop_older({type, key, 0, {}}, v, dropped);
     auto id = put({std::string(type), std::string(key), erased, {}}, std::move(v), here);
-    // Most peers learn of the erase from its entry, but not those that get it as part of a state: so tell all, later.
+    // Most peers learn of the erase from its entry, but a peer that takes a whole state does not. So the erase is sent
+    // to all peers at the next tick.
     for (auto& l : links_) {
         l.due.erase(id);
         l.later.insert(id);

@@ -1,21 +1,24 @@
-// Ephemeral table: the values of one space that are sent and never stored (crdt/ephemeral.hpp). It has the newest of
-// each field, and what each link still has to get. A state machine: no clock, no coroutines, no I/O.
+// Ephemeral table: the values of one space that are sent and never stored (crdt/ephemeral.hpp). It holds the newest
+// value of each field, and which fields are due (still to be sent) on each link. A state machine: no clock, no
+// coroutines, no I/O.
 //
-//   said here, or heard ──▶ take: newer than what is known? ──▶ due at the other links ──▶ next(link), when idle
+//   written or received ──▶ take: newer than the known value? ──▶ due at the other links ──▶ next(link), when idle
 //                             no: the sender is sent the newer value
 //
 // Each link has a set of fields that are due, not a queue. A newer value replaces one that still waits. So a slow link
-// costs no memory, and gets the newest values. The fields of a link take turns, in a ring. A link gets its next frame
-// when it has nothing else to send: entries go first.
+// costs no memory, and gets the newest values. The due fields of a link are sent round-robin. A link gets its next
+// frame when it has nothing else to send, so entries go first.
 // Only a value that was newer is passed on, so the flooding ends. Where every node is linked to every other, all get a
-// value from its author. Nodes tell each other to whom they are linked. If a node is linked to the sender of a value
-// itself, this one passes the value on to it only at the next tick, so once a second at most: that repairs losses.
-// A link is sent no values before its other end has sent this message. An older program, which does not know it, gets
-// one short message. The field `erased` (0) of an object removes all older values of the object, and keeps them out.
+// value from its author. Nodes tell each other to whom they are linked. If a peer has its own link to the sender of a
+// value, this node passes the value on to that peer only at the next tick, so at most once a second. That repairs
+// losses.
+// A peer gets no values until it has sent an `ephemerals` message itself. So an older program, which does not know this
+// message, gets only one short one. The field `erased` (0) of an object removes all older values of the object, and
+// rejects older values that arrive later.
 // State   bounded in values and bytes: the oldest stamp is dropped first. A value that was taken back or erased counts
 //         as a minute older, which is enough time to send it. A stamp ahead of our clock counts as the time at which
 //         it was heard, so a wrong clock does not fill the table for ever. A link: 50 bytes for each field that is due.
-// Cost    take: O(log n).   Threads the space's executor.   Errors  none: what does not fit is not taken.
+// Cost    take: O(log n).   Threads the space's executor.   Errors  none: a value that does not fit is dropped.
 // Source  conflation; round-robin; flooding with a newest-wins table.
 #pragma once
 #include "../wire/message.hpp"
@@ -49,7 +52,7 @@ public:
         std::string bytes;
         std::int64_t heard_ms = 0;
     };
-    static constexpr std::uint32_t erased = 0; // the field
+    static constexpr std::uint32_t erased = 0; // the field number that marks the erase of a whole object
     static constexpr std::size_t value_bytes = 400,
                                  row_bytes = 200; // memory of a value, without strings; extra for a value below a map
     static constexpr peer_number here = 0;
@@ -65,10 +68,11 @@ public:
 
     /// Notes what a message says about its sender. The caller gives its values to take(), one by one.
     void note_sender(peer_number p, word::ephemerals const& w);
-    /// Keeps the value if it is newer than what is known; it is then due at the other links. `dropped` gets the places
-    /// that were removed for it.
+    /// Keeps the value if it is newer than the known one. It is then due at the other links. The places of values that
+    /// were removed because of it are added to `dropped`.
     bool take(ephemeral_value&& c, peer_number from, std::int64_t now_ms, std::vector<place>& dropped);
-    /// An entry has erased the object; other nodes get that entry too. False: this erase, or a later one, was known.
+    /// Records that an entry has erased the object. Other nodes get that entry too. Returns false if this erase, or a
+    /// later one, was already known.
     bool erase(std::string_view type, std::string_view key, std::uint64_t stamp, writer_id const& by,
                std::int64_t now_ms, std::vector<place>& dropped);
 
@@ -81,13 +85,13 @@ public:
 
     value const* find(std::string_view type, std::string_view key, std::uint32_t field,
                       std::string_view below = {}) const;
-    /// Calls f(place, value) for all that is known of an object. The erase, if there is one, comes first.
+    /// Calls f(place, value) for each known value of an object. The erase, if there is one, comes first.
     template <class F> void each(std::string_view type, std::string_view key, F f) const {
         for (auto it = rows_.lower_bound(view{type, key, 0, {}});
              it != rows_.end() && it->first.type == type && it->first.key == key; ++it)
             f(it->first, it->second.known);
     }
-    /// Calls f(place, value) for all, ordered by place.
+    /// Calls f(place, value) for all values, ordered by place.
     template <class F> void each(F f) const {
         for (auto& [at, its] : rows_) f(at, its.known);
     }
@@ -95,7 +99,7 @@ public:
     std::size_t size() const { return rows_.size(); }
     std::size_t bytes() const { return bytes_; }
     std::vector<peer_number> links() const;
-    /// Nothing is due at a link that takes values.
+    /// True if no value is due at any link whose peer accepts values.
     bool has_sent_all() const;
     /// How many fields wait for the link.
     std::size_t due(peer_number p) const;
@@ -126,7 +130,7 @@ private:
         std::uint64_t told_links = 0; // the last version of our list of links that we sent to this peer
         std::vector<node_id> linked;  // the nodes to which this peer is linked
         std::set<std::uint64_t> due, later;
-        std::uint64_t after = 0; // the ring goes on after this id
+        std::uint64_t after = 0; // the id that was sent last; the round-robin goes on after it
     };
 
     ephemeral_bounds bounds_;

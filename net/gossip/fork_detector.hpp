@@ -1,7 +1,7 @@
 // Fork detector: finds two nodes that run as the same writer, because one is a clone of the other.
 //
-// This is proved when the links to the writer's own node bring two hashes for one entry number. Then the writer is
-// frozen: no more entries of it are applied. What other nodes send proves nothing.
+// A fork is proved when the writer's own node sends two different hashes for one entry number. Then the writer is
+// frozen: no more of its entries are applied. Hashes that other nodes send prove nothing.
 // State  two numbers for each writer whose own node was linked.
 #pragma once
 #include "../../crdt/causal/writer.hpp"

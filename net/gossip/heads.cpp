@@ -18,7 +18,7 @@ void sparse_vector::raise(std::vector<item> more) {
         if (it != end && it->first == m.first)
             it->second = std::max(it->second, m.second);
         else if (std::ptrdiff_t(items_.size()) > known && items_.back().first == m.first)
-            items_.back().second = m.second; // sorted: the later one is not less
+            items_.back().second = m.second; // `more` is sorted, so this number is not smaller
         else
             items_.push_back(m);
     }

@@ -7,11 +7,11 @@
 //
 // The numbers of all heads are the applied vector of the space. An entry connects when its number is the next one, its
 // prior is the first half of the head's hash, its stamp is the head's stamp plus its step, and its dependencies are
-// applied. So the applied entries of each writer are a prefix of all, and causes come before effects. The digest is a
-// sum over the hashes of the heads: one addition keeps it up to date, and equal heads have equal digests, in whatever
-// order the entries came.
-// State   grows with the writers that were seen. A head has 56 bytes and 16 for each writer that it depends on,
-//         whatever their slots are: a few bytes in a message cost only a few bytes here.
+// applied. So the entries of each writer are applied without gaps, and causes come before effects. The digest is a sum
+// over the hashes of the heads, so one addition keeps it up to date. Equal heads have equal digests, in whatever order
+// the entries came.
+// State   grows with the writers that were seen. A head has 56 bytes, plus 16 for each writer that it depends on,
+//         however high their slots are. So a small message cannot cause a large allocation.
 // Threads the space's executor. Errors: verdicts, and false for a malformed list.
 // Source  hash chains as in Secure Scuttlebutt.
 #pragma once
@@ -54,8 +54,8 @@ enum class verdict : std::uint8_t {
     stale,   // at or below the head
     gap,     // its predecessor is missing
     missing, // a dependency is missing
-    forked,  // follows another entry than ours of the same number
-    refused  // no honest writer made this
+    forked,  // it follows an entry that differs from our entry with the same number
+    refused  // no correct writer can have made this entry
 };
 
 class heads {
@@ -86,7 +86,8 @@ public:
     }
     closed_runs const& closed() const { return closed_; }
     bool is_closed(std::uint32_t slot) const { return closed_.closing() && closed_.contains(table_.id(slot)); }
-    /// applied(), with the greatest number for each closed run. For joining states: they name runs that have no head.
+    /// Like applied(), but each closed run has the greatest possible number. Joining a state needs this, because states
+    /// name closed runs, which have no head.
     version_vector seen() const;
 
     /// Whether the entry connects. `prior` comes from its series.
@@ -98,11 +99,12 @@ public:
     std::uint32_t advance(entry const& e, entry_body const& body);
     /// Takes a head from a state, a file or another node's list, if its number is greater than ours.
     void adopt(std::uint32_t slot, head h);
-    /// For an entry that is known to be applied, while the entries before it are not here: takes these as applied too.
+    /// Treats the predecessors and dependencies of an entry as applied. Use it for an entry that is known to be
+    /// applied, when the entries before it are not available.
     void assume(entry const& e, entry_body const& body, std::uint64_t prior);
     /// Writers on whose last entry no other head depends. An entry that depends on all of these depends on every head.
     std::vector<std::uint32_t> latest() const;
-    /// Takes closed runs if they are later than ours, and removes the heads of the runs that they close.
+    /// Adopts `c` if it has more closings than ours, and removes the heads of the runs that it closes.
     void adopt(closed_runs const& c);
 
     /// All heads, sorted by writer: equal heads give equal bytes.

@@ -1,9 +1,10 @@
-// Progress poll: finds the writers that have seen all that this node had at some moment.
+// Progress poll: finds the writers that have seen all entries that this node had when the poll began.
 //
 //   begin() ─▶ own_progress(true) to each peer ─▶ its answer ─▶ receive()
 //
-// A writer counts only when this node has also applied all that the writer wrote before its answer. So the writer made
-// all its further entries with that knowledge. Heads cannot show this: they do not say which run of a node sends them.
+// A writer counts only when this node has also applied all entries that the writer made before its answer. So every
+// further entry of that writer was made with knowledge of the polled entries. The `heads` message cannot show this,
+// because it does not say which run of a node sent it.
 // Threads  the executor of the space.
 #pragma once
 #include "../../crdt/type/ops_context.hpp"
@@ -19,7 +20,7 @@ public:
     void own(writer_id const& w) { own_ = w; }
     void peer_up(peer_number p, node_id const& node) { peers_[p] = {node, std::nullopt}; }
     void peer_down(peer_number p) { peers_.erase(p); }
-    /// Nothing if there are too many writers for a message.
+    /// The progress message of this node. Empty if there are too many writers for one message.
     std::optional<word::progress> own_progress(bool reply) const;
 
     /// Begins a poll about the entries that this node has now.
@@ -27,7 +28,7 @@ public:
     void receive(peer_number from, word::progress const& answer);
     /// The linked peers that do not count yet.
     std::vector<peer_number> missing() const;
-    /// The writers that count: also this run, and closed runs, which write nothing more.
+    /// The writers that count. They include this run, and closed runs, which write nothing more.
     slot_set informed() const;
 
 private:

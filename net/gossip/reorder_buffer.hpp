@@ -1,6 +1,6 @@
-// Reorder buffer: entries that came before others that they follow. They wait here until those have come.
+// Reorder buffer: holds entries that arrived too early. They wait here until the entries that they follow arrive.
 //
-// What does not fit is dropped: a pull brings it again.
+// Entries that do not fit are dropped. A pull brings them again.
 // Threads the space's executor. Time is an argument.
 #pragma once
 #include "heads.hpp"

@@ -7,7 +7,7 @@ replication::replication(replica& space, writer_id const& own, replication_bound
     : space_(space), own_(own), bounds_(bounds), copies_(space.known(), own, bounds.holders),
       waiting_(bounds.buffer_entries, bounds.buffer_bytes), shown_own_(space.known().of(own).number) {}
 
-/// Makes a vector that a message can have.
+/// Prepares a vector for a message: sorts it by writer and cuts it to the maximum length.
 void replication::sort(id_vector& v) {
     std::sort(v.begin(), v.end(), [](auto& a, auto& b) { return a.writer < b.writer; });
     if (v.size() > wire_bounds::vector_max) v.resize(wire_bounds::vector_max);
@@ -37,7 +37,7 @@ bool replication::avoided(peer const& p, writer_id const& w) const {
     return forks_.is_frozen(w) || p.suspects.contains(w) || space_.known().of(w).number >= space_.most_of(w);
 }
 
-/// The applied vector to send with a pull. For writers of which we want no more from this peer, the greatest number.
+/// The applied vector to send with a pull. A writer that we do not want from this peer gets dot::number_max.
 id_vector replication::have(peer const& p) const {
     id_vector v;
     auto& known = space_.known();
@@ -56,7 +56,7 @@ void replication::peer_up(peer_number n, node_id const& node, bool counted, inst
     if (find(n) || peers_.size() >= bounds_.peers) return;
     if (peers_.empty() && first_peer_ == instant{}) {
         first_peer_ = now;
-        // When all nodes start together, ask() finds at this time that no peer knows more. It cannot find that earlier.
+        // If all nodes start together, ask() declares this node synced, but only after pull_every. So run it then.
         if (!synced_) next_pull_ = now + std::chrono::duration_cast<instant>(bounds_.pull_every);
     }
     auto& p = peers_.emplace_back();
@@ -176,8 +176,8 @@ void replication::on(peer& p, word::durable& w, instant, actions& out) {
     if (copies_.raise(p.node, w.vector, false)) out.emplace_back(event::copies_changed{});
 }
 
-/// Of the peers that have entries that we lack, the one with the fewest fruitless pulls in a row. So a peer that claims
-/// entries and never sends them is asked last.
+/// Among the peers that have entries that we lack, returns the one with the fewest empty pulls in a row. So a peer that
+/// claims entries and never sends them is asked last.
 replication::peer& replication::best_to_pull_from(peer& p) {
     auto best = &p;
     for (auto& q : peers_)
@@ -252,7 +252,8 @@ void replication::tick(instant now, chance& random, actions& out) {
 void replication::ask(instant now, chance& random, actions& out) {
     auto every = std::chrono::duration_cast<instant>(bounds_.pull_every);
     next_pull_ = now + every * 4 / 5 + instant(random.below(std::uint64_t(every.count()) * 2 / 5 + 1));
-    // If all nodes start together, no peer says that it is synced. Then it is enough to have all that the peers have.
+    // If all nodes start together, no peer says that it is synced. Then this node is synced once it has all entries of
+    // its peers.
     if (!synced_ && !peers_.empty() && now >= first_peer_ + every &&
         std::all_of(peers_.begin(), peers_.end(), [&](auto& p) { return p.heard && !lacks(p); }))
         become_synced(out);

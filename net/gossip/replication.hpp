@@ -18,9 +18,9 @@
 // An entry whose hash differs from that of ours with the same number is not applied, and there is an alarm. If this
 // proves that two nodes run as the same writer, the writer is frozen (fork_detector.hpp).
 //
-// State   a few numbers for each writer and linked peer; 1 MiB of waiting entries; of a node that is away only its
-//         durable vector, and what it has confirmed.
-// Threads the space's executor. Time and random numbers are arguments. Errors: events among the actions.
+// State   a few numbers for each writer and linked peer, and 1 MiB of waiting entries. For a node that is not linked,
+//         only its durable vector and the entries that it has confirmed.
+// Threads the space's executor. Time and random numbers are arguments. Errors are returned as events in `actions`.
 // Source  Scuttlebutt reconciliation (van Renesse 2008), with pushes; delta dependencies; `docs/wire.md`.
 //
 // Folder net/gossip/: how a space becomes equal on all nodes, as a machine without I/O. Read next: heads.hpp (what a
@@ -41,7 +41,7 @@ using peer_number = std::uint32_t;
 using instant = std::chrono::nanoseconds; // of clock::steady_now()
 
 struct log_range {
-    std::vector<series> list; // above what was asked for, in an order in which they can be applied
+    std::vector<series> list; // entries above the requested vector, in an order in which they can be applied
     bool more = false;
     bool behind = false;        // the log no longer reaches back that far
     bool state_is_less = false; // the state is much smaller than all entries that were asked for
@@ -55,8 +55,8 @@ struct state_piece {
     bool gone = false; // the transfer cannot go on: begin again
 };
 
-/// What the machine needs from a space; lib implements it. The space answers each request once, now or later: it calls
-/// the function of the machine that is named behind the request.
+/// What the replication machine needs from a space; lib implements it. The space answers each request once, now or
+/// later. To answer, it calls the function of `replication` that is named in the comment after the request.
 class replica {
 public:
     virtual ~replica() = default;
@@ -72,7 +72,7 @@ public:
     /// Entries of that writer above this number are not taken: its node was removed from the cluster, or this node has
     /// answered a closing call with this number as the last one of the run (lib/members/closing.hpp).
     virtual std::uint64_t most_of(writer_id const&) const { return dot::number_max; }
-    /// The disk is behind: no more entries may come in. The space calls room() when that has changed.
+    /// True while the disk is behind, so that no more entries may come in. The space calls room() when that ends.
     virtual bool full() const = 0;
 
     virtual void read_log(std::uint64_t request, id_vector const& have, std::size_t budget_bytes) = 0;  // log_read
@@ -104,7 +104,7 @@ struct entry_refused {
     writer_id writer{};
     std::uint64_t number = 0;
 };
-/// A peer sent entries of our own present writer that this node has not made: it lies, or this process was cloned.
+/// A peer sent entries of our present writer that this node has not made. The peer lies, or this process was cloned.
 struct own_forged {
     peer_number from = 0;
     std::uint64_t number = 0;
@@ -133,7 +133,7 @@ struct replication_bounds {
     std::chrono::milliseconds heads_every{100};
     std::chrono::milliseconds pull_deadline{5000};
     std::chrono::milliseconds state_deadline{10000}; // for one chunk
-    std::chrono::milliseconds state_alone{30'000};   // while a state arrives, no entries are pulled for so long
+    std::chrono::milliseconds state_alone{30'000};   // no entries are pulled in this first part of a state transfer
     std::size_t state_bytes_s = 4096;                // below this rate, a state transfer may be given up
     std::size_t range_bytes = 256 << 10;
     std::size_t buffer_entries = 1024;
@@ -141,10 +141,10 @@ struct replication_bounds {
     std::size_t held_bytes = 64 << 10;
     std::size_t peers = 256;
     std::size_t holders = 1024;         // nodes whose durable vectors are kept
-    std::size_t reads = 8;              // of the log at a time, to answer pulls
+    std::size_t reads = 8;              // log reads at a time, to answer pulls
     std::size_t transfers = 3;          // states sent at a time; the last place is for counted members only
     unsigned advices = 3;               // how often a peer is advised to take the state before it gets entries
-    std::uint64_t few_entries = 10'000; // if a log lacks at most so many, another peer's log is tried before a state
+    std::uint64_t few_entries = 10'000; // up to this many dropped entries: try another peer's log before a state
 };
 
 class replication {
@@ -161,17 +161,17 @@ class replication {
         std::uint64_t durable_sent = 0;
         std::vector<std::uint32_t> owed; // slots whose durable numbers we still have to send to the peer
         std::vector<bool> owes;
-        std::set<writer_id> suspects; // writers ignored on this link, because the peer sent a wrong entry of theirs
+        std::set<writer_id> suspects; // writers ignored on this link: the peer sent a wrong entry of theirs
         std::uint64_t reading = 0;    // the log read that answers the peer's pull; 0: none
         word::pull pulled;
         unsigned fruitless = 0;                             // pulls in a row that brought nothing
-        unsigned states_advised = 0;                        // since a pull last gave the peer all entries
+        unsigned states_advised = 0;                        // advices to take the state, since the last complete pull
         std::optional<std::uint64_t> closing, told_closing; // closing numbers: received, sent; empty: not yet
         bool apart = false;     // we take no entries from the peer: it has missed closings, or is `foreign`
         bool foreign = false;   // the peer has closed other runs than we have
         instant silent_since{}; // since when the peer sends messages but no `closed`; max: too_old was reported
         unsigned asked = 0;     // digests that the peer has not answered yet
-        unsigned stale = 0;     // how many of them were sent before has_told() asked
+        unsigned stale = 0;     // unanswered digests that were sent before has_sent_all() asked
         bool asked_last = false, answered_last = false;
         std::uint64_t digest_sent = 0; // the digest of our heads that we sent last
     };
@@ -182,7 +182,7 @@ class replication {
     };
     struct transfer_in {
         bool active = false, asked = false, last = false;
-        unsigned staging = 0, staged = 0; // pieces that are being written to disk, and that are there
+        unsigned staging = 0, staged = 0; // number of pieces: being written to disk, and already on disk
         peer_number from = 0;
         std::uint64_t token = 0;
         std::string next;
@@ -193,7 +193,7 @@ class replication {
         peer_number to = 0;
         std::uint64_t request = 0; // 0: the peer has to ask for the next piece
         std::uint64_t token = 0;   // names the transfer; chosen by the space
-        std::string cursor;        // what the peer asked for
+        std::string cursor;        // the cursor that the peer asked for
         instant deadline{};
     };
     struct absorbed {
@@ -215,7 +215,7 @@ class replication {
     std::size_t held_bytes_ = 0;
     std::uint64_t held_until_ = 0, shown_own_ = 0;
     fork_detector forks_;
-    instant now_{}; // of the latest call
+    instant now_{}; // the time that was passed to the latest call
     instant next_pull_{}, heads_due_{}, first_peer_{};
     bool started_ = false, synced_ = false, wanted_ = false;
     std::uint64_t last_request_ = 0;
@@ -228,7 +228,7 @@ public:
 
     void peer_up(peer_number p, node_id const& node, bool counted, instant now, actions& out);
     void peer_down(peer_number p, instant now, actions& out);
-    /// The roster says whether durable copies on this node count. The node may be linked or not.
+    /// Sets whether the durable copies on `node` count, as the roster says. That node need not be linked.
     void count(node_id const& node, bool counted, actions& out);
     /// Sets whether the link has too many unsent bytes.
     void congested(peer_number p, bool is, instant now, actions& out);
@@ -241,7 +241,7 @@ public:
     /// Sends entries of our own that are already applied. With `hold`, they and later ones
     /// wait until they are durable.
     void sealed(series const& s, bool hold, actions& out);
-    /// The durable vector has grown.
+    /// Call it when the durable vector has grown.
     void committed(actions& out);
     /// The space is no longer full: pulls the entries that it has not taken meanwhile.
     void room(instant now, actions& out);
@@ -253,14 +253,15 @@ public:
 
     /// How many nodes have the entry on disk, and how many of them are witnesses: see durable_copies.hpp.
     std::size_t copies(writer_id const& w, std::uint64_t number) const { return copies_.copies(w, number); }
-    /// A node tells its numbers for all runs of one node as of one moment. So `seen` decides about all of them at once.
+    /// A peer reports its numbers for all runs of one node as one snapshot. So they are all compared with `seen` at
+    /// once.
     std::size_t witnesses(std::uint64_t number, durable_copies::slot_numbers const& seen) const {
         return copies_.witnesses(number, seen);
     }
     dunlin::confirmed& confirmed() { return confirmed_; }
     /// More runs were closed: tells the peers.
     void closed(actions& out);
-    /// Some peer says that it has entries of the writer above this number.
+    /// Whether some peer says that it has entries of the writer above this number.
     bool is_claimed_above(writer_id const& w, std::uint64_t number) const;
     std::vector<node_id> linked() const;
     /// The number of links to counted nodes.
@@ -269,14 +270,14 @@ public:
     /// True if every peer has sent its heads, and this node has all these entries.
     bool is_level() const;
     /// Whether every peer has all entries of this run. Call it when the run writes no more. The first call asks the
-    /// peers; only what they answer to that counts.
+    /// peers, and only their answers to this question count.
     bool has_sent_all(actions& out);
-    /// The node is linked or counted. So rights that are given to it are not lost to a node that is gone.
+    /// Whether the node is linked or counted. Rights are given only to such nodes, so none go to a node that is gone.
     bool is_near(node_id const& node) const;
     bool synced() const { return synced_; }
-    /// For a node that has no peer to ask.
+    /// Marks the space as synced. This is for a node that has no peer to ask.
     void set_synced() { synced_ = true; }
-    /// Something is missing here, for example a damaged row: the next peer is asked for its whole state.
+    /// Asks the next peer for its whole state. Call it when data is missing here, for example after a damaged row.
     void want_state() { wanted_ = true; }
     /// From now on no entries of the writer are applied.
     void freeze(writer_id const& w) { forks_.freeze(w); }
@@ -289,7 +290,7 @@ private:
     std::uint32_t own_slot() const { return space_.known().table().find(own_); }
     bool holding() const { return held_until_ != 0; }
     std::uint64_t shown(std::uint32_t slot) const;
-    bool lacks(peer const& p) const; // do we lack what it has?
+    bool lacks(peer const& p) const; // whether the peer has entries that we lack
     id_vector have(peer const& p) const;
     bool avoided(peer const& p, writer_id const& w) const;
     peer& best_to_pull_from(peer& p);
@@ -313,8 +314,9 @@ private:
     std::uint64_t durable_digest() const { return copies_.digest(space_.durable()); }
     static void sort(id_vector& v);
 
-    // Messages. replication_heads.cpp has digest, same and heads; replication_serve.cpp pull and state_pull;
-    // replication_absorb.cpp behind, state_chunk and busy; replication_closed.cpp closed.
+    // Message handlers. digest, same and heads are in replication_heads.cpp. pull and state_pull are in
+    // replication_serve.cpp. behind, state_chunk and busy are in replication_absorb.cpp. closed is in
+    // replication_closed.cpp.
     void on(peer& p, word::digest& w, instant now, actions& out);
     void on(peer& p, word::same& w, instant now, actions& out);
     void on(peer& p, word::heads& w, instant now, actions& out);

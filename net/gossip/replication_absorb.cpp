@@ -1,12 +1,12 @@
-// What comes in: series, whose entries are applied, wait or are refused; and whole states.
+// Handles incoming series and whole states. Each entry of a series is applied, buffered or refused.
 #include "replication.hpp"
 #include <algorithm>
 
 namespace dunlin {
 
 namespace {
-constexpr std::size_t suspects_max = 64; // of a peer
-constexpr unsigned pieces_max = 4;       // of a state, being written to disk at a time: several share one sync
+constexpr std::size_t suspects_max = 64; // for each peer
+constexpr unsigned pieces_max = 4;       // state pieces being written to disk at a time; they share a sync
 } // namespace
 
 replication::absorbed replication::take(peer* from, series const& s, instant now, actions& out) {
@@ -15,8 +15,8 @@ replication::absorbed replication::take(peer* from, series const& s, instant now
     return done;
 }
 
-/// Applies the entries that connect. If something is missing before an entry, it waits in the buffer with all that
-/// follow. `from` is null for a series that comes out of the buffer.
+/// Applies the entries that connect. An entry whose predecessor or dependency is missing waits in the buffer, with the
+/// rest of its series. `from` is null for a series that comes out of the buffer.
 replication::absorbed replication::walk(peer* from, series const& s, instant now, actions& out) {
     absorbed done;
     auto& known = space_.known();
@@ -131,7 +131,7 @@ void replication::on(peer& p, word::behind& w, instant now, actions& out) {
     if (!pull_.ticket || pull_.from != p.number || pull_.ticket != w.ticket) return;
     pull_.ticket = 0;
     ++p.fruitless;
-    // If only few of the entries that we lack were cut off its log, the log of another peer may still have them.
+    // If this peer has dropped only a few of the entries that we lack, another peer's log may still have them.
     std::uint64_t cut = 0;
     for (auto& x : w.last_dropped)
         if (auto ours = space_.known().of(x.writer).number; ours < x.number) cut += x.number - ours;
@@ -148,7 +148,7 @@ void replication::take_state_from(peer& p, instant now, actions& out) {
     in_.from = p.number;
     in_.deadline = now + bounds_.state_deadline;
     in_.begun = now;
-    // The first piece returns this cursor. So a late first piece of an abandoned transfer is recognized and ignored.
+    // The first piece echoes this unique cursor. So a late first piece of an abandoned transfer is ignored.
     encoder which;
     which.u(++last_request_);
     in_.next = which.take();
@@ -160,7 +160,7 @@ void replication::ask_for_piece(peer& p, actions& out) {
     send(p, word::state_pull{in_.token, in_.next}, out);
 }
 
-/// While a piece is written to disk, the next ones are requested already; but not before the first one is on disk.
+/// Once the first piece is on disk, further pieces are requested while earlier ones are still being written.
 void replication::on(peer& p, word::state_chunk& w, instant now, actions& out) {
     if (!in_.active || !in_.asked || in_.from != p.number || !w.token) return;
     if ((in_.token && in_.token != w.token) || in_.next != w.cursor) return;
@@ -175,7 +175,7 @@ void replication::on(peer& p, word::state_chunk& w, instant now, actions& out) {
     space_.stage_state(std::move(w.bytes));
 }
 
-/// The incoming state is so slow that it may be given up for that of another peer.
+/// Whether the incoming state transfer is so slow that we may give it up and ask another peer.
 bool replication::drags() const {
     auto took = now_ - in_.begun;
     return !in_.last && took > bounds_.state_alone &&

@@ -1,17 +1,19 @@
-// Closed runs between two nodes (closed_runs.hpp): each tells the other of how many closings it has heard.
+// Closed runs between two nodes (closed_runs.hpp). Each node tells the other how many closings it knows. Compared with
+// this node, the peer knows:
 //
-//   as many     neither names closed runs: nothing to do
-//   one less    it still names the runs of the latest closing. It has all their entries, or is given the state
-//   even less   a new node: it takes the state before anything is taken from it. Or an old copy of a node's file: no
-//               node can tell any more which entries of closed runs it lacks. It is told that it is outdated, and stops
-//   no answer   a program from before there were closings: it would refuse our entries
+//   as many     Neither node names closed runs. There is nothing to do.
+//   one fewer   The peer still names the runs of the latest closing. If it lacks entries of them, it gets the state.
+//   even fewer  If the peer is a new node, it must take the state before we take any entries from it. If it runs on an
+//               old copy of a file, no node can tell which entries of closed runs it lacks. It is told that it is
+//               outdated, and stops.
+//   no answer   The peer runs a release from before closings existed. It would refuse our entries.
 #include "replication.hpp"
 #include <algorithm>
 
 namespace dunlin {
 
 namespace {
-constexpr std::chrono::seconds patience{5}; // with a peer that does not answer `closed`
+constexpr std::chrono::seconds patience{5}; // how long to wait for a peer to answer `closed`
 }
 
 void replication::send_closed(peer& p, actions& out, bool outdated) {

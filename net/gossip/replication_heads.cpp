@@ -1,4 +1,4 @@
-// What two nodes tell each other of the entries that they have: digests, and heads where the digests differ.
+// How two nodes compare their entries: they exchange digests, and then heads if the digests differ.
 #include "replication.hpp"
 #include <algorithm>
 
@@ -85,8 +85,8 @@ void replication::ask_for_difference(peer& p, actions& out) {
     send(p, word::digest{p.digest_sent, durable_digest(), synced_}, out);
 }
 
-/// Digests are answered in the order in which they were sent. The answer to a digest from before has_told() does not
-/// count: that digest may be older than our last entry.
+/// Digests are answered in the order in which they were sent. The answer to a digest from before has_sent_all() does
+/// not count, because that digest may be older than our last entry.
 void replication::answered(peer& p) {
     if (p.asked) --p.asked;
     if (p.stale)
@@ -95,8 +95,8 @@ void replication::answered(peer& p) {
         p.answered_last = p.asked_last;
 }
 
-/// Sends all heads (`complete`), or only those that the peer has not been told; and the durable vector, if it has
-/// changed since it was last sent, or if the message is complete or an answer.
+/// Sends all heads if `complete` is set, and otherwise only the heads that are new to the peer. Adds the durable vector
+/// if it has changed since it was last sent, or if the message is complete or an answer.
 void replication::send_heads(peer& p, bool complete, bool reply, actions& out, bool answer) {
     word::heads w;
     w.complete = complete;

@@ -1,4 +1,4 @@
-// What peers ask for: ranges of the log, and states.
+// Answers the requests of peers for ranges of the log and for states.
 #include "replication.hpp"
 #include <algorithm>
 

@@ -116,7 +116,7 @@ struct greeting {
         co_await l.stream_->write(all);
     }
 
-    /// Valid until the next bytes are awaited.
+    /// Takes the next `size` bytes from the input buffer. The view is valid until more bytes are awaited.
     bytes_view take(std::size_t size) {
         bytes_view taken(l.in_.data() + l.from_, size);
         l.from_ += size;
@@ -174,7 +174,7 @@ struct greeting {
         auto message3 = noise_frame(h, introduction_of(o));
         co_await write(message3);
         meet(introduction, &h);
-        // Until now, the answerer need not have known the cluster key. Only a correct `ready` proves that it does.
+        // So far the answerer has not proved that it knows the cluster key. Only a correct `ready` frame proves that.
         std::optional<link::frame> f;
         while (!f) {
             auto wanted = l.frame_size();
@@ -197,8 +197,8 @@ struct greeting {
         if (key_id == view_of(no_key_id)) {
             co_await answer_in_clear();
         } else {
-            // Wait here and not in answer_sealed(), whose coroutine frame is larger. Read all even if the caller will
-            // be refused: if bytes are unread when the connection closes, the reason may be lost.
+            // Wait here and not in answer_sealed(), whose coroutine frame is larger. Read the whole first frame even if
+            // the caller will be refused: closing with unread bytes could lose the reason that we send.
             co_await l.arrive(mac_size + message1_size);
             co_await answer_sealed(header);
         }
@@ -299,7 +299,7 @@ struct greeting {
             ended = caller && hung_up(e.code());
             if (!late && !ended) throw;
         }
-        // If the other side is silent, it may not be a node at all. But the missing key is what the user can correct.
+        // A silent other side may not be a node at all. Still report a missing key, because the user can correct that.
         bool needs_key = caller && !o.key && !is_loopback(made->remote_address());
         if (late) fail(needs_key ? net_error::insecure_not_loopback : net_error::timed_out, made->remote_address());
         if (ended) fail(net_error::refused, made->remote_address());
@@ -319,7 +319,7 @@ awaitable<std::unique_ptr<link>> respond(std::unique_ptr<stream> accepted, std::
 
 namespace {
 
-/// Dials one address. It has handshake_time to accept the connection, and again as much for the handshake.
+/// Dials one address. Connecting may take handshake_time, and the handshake may take the same time again.
 awaitable<std::unique_ptr<link>> dial_one(transport& by, std::string address, link_options const& options) {
     auto executor = co_await asio::this_coro::executor;
     auto cancellation = co_await asio::this_coro::cancellation_state;
@@ -349,7 +349,7 @@ awaitable<std::unique_ptr<link>> dial_one(transport& by, std::string address, li
     co_return made;
 }
 
-/// An answer that refuses us tells more than no answer.
+/// Whether `e` is a more useful error to report than `than`. A refusal is more useful than no answer.
 bool tells_more(boost::system::error_code const& e, boost::system::error_code const& than) {
     auto is_refusal = [](auto& c) { return c.category() == net_category() && c != net_error::timed_out; };
     return !than || (is_refusal(e) && !is_refusal(than));

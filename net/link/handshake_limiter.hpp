@@ -5,20 +5,23 @@
 //       not yet                   nothing: close it                                      false: close it, before any
 //                                                                                        key is agreed on
 //
-// Two limits on places: half-open connections in all, and those from one host. When one is reached, the limiter puts
-// out the stranger that has been there longest without showing the key, and lets the new one in. A node that has the
-// key shows it within one round trip, so silent sockets cannot keep it out, however many there are. If all have shown
-// the key, the newcomer is refused.
-// Two limits on work, as buckets that fill at a rate and hold a burst. One is for handshakes: they cost 150 us each,
-// and only a stranger that shows the key takes one. A completed handshake gives its token back, so a script can call
-// the program `dunlin` in a loop. The other bucket is for all connections that are looked at, 40 us each.
-// Callers above that rate wait in the short queue of the operating system, and then on their own machines. So a flood
-// slows no link. A flood does keep new nodes out, but members that know of a new node dial it themselves.
-// A node that has completed a handshake is no stranger when it comes back. For each such node, its host may have one
-// more place, and one more handshake a second. So many nodes on one host link quickly. This counts by host, because no
-// node is known before its handshake ends. It needs a completed handshake, because anybody can record a first frame and
-// send it again. Pure: time is an argument. State: 64 strangers, and more from hosts with known nodes; 1,024 known
-// nodes. Threads: one executor; a pass must be destroyed before its limiter.
+// There are two limits on half-open connections: one for all hosts together, and one for each host. When a limit is
+// reached, the limiter disconnects the oldest stranger that has not shown the key, and lets the new one in. A node that
+// has the key shows it within one round trip, so silent sockets cannot keep it out, however many there are. If all
+// strangers have shown the key, the new one is refused.
+//
+// Two token buckets limit the work. The first is for handshakes, which cost 150 us each. Only a stranger that shows the
+// key takes a token. A completed handshake gives its token back, so a script can call the program `dunlin` in a loop.
+// The second bucket is for all accepted connections, which cost 40 us each. Callers above that rate wait in the short
+// queue of the operating system, and then on their own machines. So a flood slows no link. A flood does keep new nodes
+// out, but members that know of a new node dial it themselves.
+//
+// Each node that has completed a handshake raises the limits of its host by one connection and by one handshake a
+// second. So many nodes on one host link quickly. The limiter counts by host, because the node is not known before the
+// handshake ends. It requires a completed handshake, because anybody can record a first frame and send it again.
+//
+// State   64 strangers, and more from hosts with known nodes; 1,024 known nodes.
+// Threads one executor. A pass must be destroyed before its limiter. No clock: time is an argument.
 #pragma once
 #include "../../crdt/causal/writer.hpp"
 #include <algorithm>
@@ -104,7 +107,7 @@ public:
         ~pass() {
             if (limiter_) limiter_->inside_.remove(at_);
         }
-        /// The stranger has shown the key: it keeps its place from now on. False: too many have shown it lately.
+        /// The stranger has shown the key and cannot be evicted any more. Returns false if no handshake token is left.
         [[nodiscard]] bool shows_key(std::chrono::nanoseconds now) {
             auto known = limiter_->known_.find(at_->host);
             bool returns = known != limiter_->known_.end() && known->second.handshakes.take(now).count() == 0;
@@ -112,11 +115,11 @@ public:
             at_->took_token = !returns;
             return at_->showed_key = true;
         }
-        /// The handshake has ended well. So the caller has the key, and did not just repeat a recorded first frame.
+        /// The handshake has succeeded. So the caller has the key, and did not just repeat a recorded first frame.
         void completed() {
             if (std::exchange(at_->took_token, false)) limiter_->handshakes_.give_back();
         }
-        /// True if the stranger was put out to make room for another stranger.
+        /// True if the stranger was disconnected to make room for another stranger.
         bool put_out() const { return at_->put_out; }
     };
 
@@ -126,7 +129,8 @@ public:
     /// Returns zero if a connection may be accepted now. Otherwise returns how long to wait before asking again.
     std::chrono::nanoseconds comes_after(std::chrono::nanoseconds now) { return looked_at_.take(now); }
 
-    /// `host` has no port (host_of). `out` closes the connection; a stranger without it is never put out.
+    /// Admits a new connection, if there is room. `host` has no port (see host_of). `out` closes the connection.
+    /// Without `out`, the stranger is never disconnected to make room.
     std::optional<pass> enter(std::string_view host, std::function<void()> out = {}) {
         auto of_host =
             std::size_t(std::count_if(inside_.begin(), inside_.end(), [&](auto& s) { return s->host == host; }));
@@ -146,7 +150,7 @@ public:
         if (known_nodes_ >= known_most) {
             known_.clear();
             known_nodes_ = 0;
-        } // they are added again when they come back
+        } // nodes are added again when they reconnect
         auto it = known_.find(host);
         if (it == known_.end()) it = known_.try_emplace(std::string(host)).first;
         auto& nodes = it->second.nodes;

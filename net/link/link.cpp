@@ -63,7 +63,7 @@ awaitable<void> link::arrive(std::size_t least) {
     }
 }
 
-// The size of the first frame in the buffer, or as many bytes as are needed to know it.
+// The size of the first frame in the buffer. If its length field is incomplete, the size of that field.
 std::size_t link::frame_size() const {
     if (arrived() < length_size) return length_size;
     return length_size + (std::size_t(std::uint8_t(in_[from_])) << 8 | std::uint8_t(in_[from_ + 1]));
@@ -177,8 +177,8 @@ awaitable<void> link::send(bytes_view message) {
     co_await flush();
 }
 
-/// If a socket is closed while it has unread bytes, it loses what it has not delivered yet. So we wait until the other
-/// end closes.
+/// Closing a socket that has unread bytes loses the written bytes that are not delivered yet. So we wait until the
+/// other end closes.
 awaitable<void> link::close() {
     auto executor = co_await asio::this_coro::executor;
     if (failed_) co_return drop();
@@ -193,7 +193,7 @@ awaitable<void> link::close() {
         if (reading_) co_return;
         std::string nothing;
         co_await receive(nothing);
-    } catch (system_error const&) {} // a waiting receive() gets it too; the link is closed
+    } catch (system_error const&) {} // a waiting receive() gets the error too; the link is closed
     drop();
     goodbye_->cancel();
 }

@@ -1,4 +1,4 @@
-// Link: whole messages between two nodes that know who the other is, over any stream of bytes.
+// Link: carries whole messages between two nodes that know each other's identity, over any stream of bytes.
 //
 //   caller                                                        answerer
 //   magic 4 | version 1 | key id 4 | mac1 16 | noise message 1    ->       mac1 is checked before any costly step
@@ -27,7 +27,7 @@
 // Source  the first-frame check is WireGuard's mac1; the rest is the Noise specification, sections 11 and 13.
 //
 // Folder net/link/: an encrypted connection between two nodes. Read next: noise.hpp (the handshake), tcp.hpp (the
-// stream below) and handshake_limiter.hpp (callers that nobody knows).
+// stream below) and handshake_limiter.hpp (limits for unknown callers).
 #pragma once
 #include "../error.hpp"
 #include "../key.hpp"
@@ -65,9 +65,10 @@ public:
     ~link() { drop(); }
     link(link const&) = delete;
 
-    /// The next whole message. Throws net_error::closed if the other node has closed the link properly, else truncated.
+    /// Returns the next whole message. Throws net_error::closed if the other node has closed the link properly, and
+    /// net_error::truncated if the connection ended in another way.
     awaitable<std::string> receive();
-    /// The same, into a string whose capacity is reused.
+    /// Like receive() above, but writes into a string whose capacity is reused.
     awaitable<void> receive(std::string& into);
     /// Takes a message that has arrived already, without waiting. False: there is no whole message yet.
     bool try_receive(std::string& into);
@@ -81,8 +82,8 @@ public:
     std::size_t queued_bytes() const { return out_.size() + writing_.size(); }
 
     /// Sends a goodbye, and closes when the other node has read everything and closed too, or after close_time.
-    /// Messages that still arrive are ignored. If a coroutine is in receive(), it reads on until then, and close()
-    /// returns before.
+    /// Messages that still arrive are ignored. If a coroutine is in receive(), that coroutine waits for the end of the
+    /// link, and close() returns earlier.
     awaitable<void> close();
     /// Closes at once; coroutines that wait for the link get an error. Idempotent.
     void drop();
@@ -91,7 +92,7 @@ public:
     node_id const& remote_node() const { return remote_node_; }
     std::string const& remote_hello() const { return remote_hello_; }
     std::string remote_address() const { return stream_->remote_address(); }
-    /// The greatest protocol version that both know.
+    /// The greatest protocol version that both nodes support.
     std::uint32_t version() const { return version_; }
     /// The hash of the whole handshake: the same on both sides, different for every link; zero if not secure.
     octets<32> const& handshake_hash() const { return handshake_hash_; }
@@ -140,8 +141,8 @@ awaitable<std::unique_ptr<link>> initiate(std::unique_ptr<stream> connected, lin
 /// that a stranger costs at most 4 KiB.
 awaitable<std::unique_ptr<link>> respond(std::unique_ptr<stream> accepted, std::shared_ptr<link_options const> options,
                                          std::function<bool()> admit = {});
-/// Connects, then calls initiate(); each may take handshake_time. The addresses of a name are tried one after the
-/// other, each with its own time. The lookup of the name does not count.
+/// Connects, then calls initiate(). Each of the two steps may take handshake_time. The addresses of a name are tried
+/// one after the other, each with its own time limit. The lookup of the name does not count towards the limit.
 awaitable<std::unique_ptr<link>> dial(transport& by, std::string address, link_options options);
 
 } // namespace dunlin

@@ -4,9 +4,9 @@
 //             <-  e, ee, s, es      the answerer sends a fresh key and, already encrypted, its identity
 //             ->  s, se, psk        the caller sends its identity, and both mix in the secret of the cluster
 //
-// A pattern is the rows above as text. Each token is one step of the machine, so the code has no case for a pattern.
-// Pure values: no random numbers, no clock, no I/O; the ephemeral key is passed in with the other keys. Keys are wiped
-// when they are destroyed.
+// A pattern holds the rows above as text. Each token is one step of the state machine, so no pattern needs code of its
+// own. The classes are pure values without random numbers, clock or I/O. The ephemeral key is passed in with the other
+// keys. Keys are wiped when they are destroyed.
 //
 // State   handshake about 600 bytes, cipher 48. Threads: as any value.
 // Errors  read() or write() returns false: the message is forged, damaged or truncated, or a key is weak. The handshake
@@ -24,13 +24,13 @@ struct pattern {
     std::string_view name;
     bool caller_known = false, answerer_known = false; // static keys that the other side knows in advance
     std::array<std::string_view, 3> messages;          // tokens; the caller sends the first and the third
-    int psk = -1;                                      // place of the psk token; 0: first of all; n: end of message n
+    int psk = -1;                                      // place of the psk token; 0: at the start; n: end of message n
 
     std::size_t size() const { return messages[2].empty() ? 2 : 3; }
     /// "Noise_XXpsk3_25519_ChaChaPoly_SHA256"
     std::string full_name() const;
 };
-/// For names like "XX" and "KKpsk2": patterns NN, KK, IK and XX, with at most one psk.
+/// Finds a pattern by a name like "XX" or "KKpsk2". Supports NN, KK, IK and XX, with at most one psk.
 std::optional<pattern> pattern_named(std::string_view name);
 
 enum class role { caller, answerer };
@@ -49,14 +49,14 @@ public:
     std::uint64_t next_number() const { return next_; }
     /// Encrypts in place. The last tag_size bytes of `buffer` are for the tag. False: all numbers are used up.
     [[nodiscard]] bool seal(bytes_view associated, std::span<char> buffer);
-    /// Decrypts in place. False: this is not the next message that the other side sealed. Only the buffer has changed
-    /// then.
+    /// Decrypts in place. Returns false if this is not the next message that the other side sealed. In that case the
+    /// buffer has changed, but the cipher state has not.
     [[nodiscard]] bool open(bytes_view associated, std::span<char> buffer);
-    /// Makes a new key from the old one. The old one cannot be computed from it. Numbers go on.
+    /// Makes a new key from the old one. The old key cannot be computed from it. Message numbers are not reset.
     void rekey();
 };
 
-/// All messages so far, as a hash and a chain of keys.
+/// Summarizes all handshake messages so far, as a hash and a chaining key.
 class symmetric_state {
     cipher_state cipher_;
     secret32 chain_;
@@ -77,7 +77,7 @@ public:
 
 struct keys {
     key_pair ephemeral;               // newly generated, for this handshake alone
-    std::optional<key_pair> own;      // static
+    std::optional<key_pair> own;      // the static key pair of this node
     std::optional<octets<32>> remote; // the peer's static key, if the Noise pattern requires it in advance
     std::optional<secret32> psk;
 
@@ -98,7 +98,7 @@ class handshake {
     bool dead_ = false;
 
 public:
-    /// `k` must have all keys that the pattern needs: this is an assertion.
+    /// `k` must have all keys that the pattern needs. A missing key fails an assertion.
     handshake(pattern const& p, role r, bytes_view prologue, keys const& k);
 
     bool finished() const { return done_ == pattern_.size(); }
@@ -112,7 +112,7 @@ public:
     std::optional<octets<32>> const& remote_key() const { return keys_.remote; }
     /// The hash of all messages: the same on both sides, different in every handshake.
     octets<32> const& hash() const { return symmetric_.hash(); }
-    /// Only when finished().
+    /// The ciphers for sending and receiving. Call it only when finished() is true.
     ciphers split() const;
 
 private:

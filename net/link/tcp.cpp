@@ -35,7 +35,7 @@ void keep_from_programs(int socket) { ::fcntl(socket, F_SETFD, FD_CLOEXEC); }
 class tcp_stream final : public stream {
     tcp::socket socket_;
     std::string remote_;
-    unsigned const forks_ = forks(); // when it was made
+    unsigned const forks_ = forks(); // forks() when this stream was made
 
 public:
     explicit tcp_stream(tcp::socket socket) : socket_(std::move(socket)) {
@@ -60,7 +60,7 @@ public:
     void close() override {
         error_code ignored;
         if (forks() == forks_)
-            socket_.shutdown(tcp::socket::shutdown_both, ignored); // else a forked process would end its parent's link
+            socket_.shutdown(tcp::socket::shutdown_both, ignored); // a forked process must not end its parent's link
         socket_.close(ignored);
     }
     std::string remote_address() const override { return remote_; }
@@ -76,7 +76,7 @@ public:
         keep_from_programs(acceptor_.native_handle());
         acceptor_.set_option(tcp::acceptor::reuse_address(true));
         acceptor_.bind(at);
-        acceptor_.listen(backlog); // short: further callers wait on their own machines
+        acceptor_.listen(backlog); // the queue is short: further callers wait on their own machines
         local_ = text_of(acceptor_.local_endpoint());
     }
 

@@ -11,7 +11,7 @@ namespace dunlin {
 
 class tcp_transport final : public transport {
 public:
-    static constexpr std::size_t addresses_max = 64; // of a name; more are left out
+    static constexpr std::size_t addresses_max = 64; // for one host name; further addresses are left out
 
     awaitable<std::unique_ptr<stream>> connect(any_io_executor executor, std::string address) override;
     std::unique_ptr<acceptor> listen(any_io_executor executor, std::string const& address) override;

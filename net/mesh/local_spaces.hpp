@@ -13,7 +13,7 @@ public:
         space_access access_;
         any_io_executor executor_;
         std::shared_ptr<space_side> side_;
-        std::shared_ptr<std::size_t> posted_; // calls that have not run; null: not on the mesh's executor
+        std::shared_ptr<std::size_t> posted_; // posted calls that have not run; null if on another executor
 
     public:
         space(any_io_executor executor, std::shared_ptr<space_side> side, bool here,
@@ -44,13 +44,13 @@ public:
         for (auto& [name, s] : open_)
             if (s.access() == which) f(name);
     }
-    /// Whether a node may use the space, if it is open.
+    /// True if the space is open and a peer may use it. `registered`: the peer is a registered node.
     bool may_use(std::string_view name, bool registered) const {
         auto it = open_.find(name);
         return it != open_.end() && (registered || it->second.access() == space_access::everybody);
     }
 
-    /// As space::call(). False: the space is not open, or no longer.
+    /// Like space::call(), for the space with this name. Returns false if the space is not open.
     template <class F> bool call(std::string_view name, F&& f, bool later = false) {
         auto it = open_.find(name);
         if (it == open_.end()) return false;

@@ -3,18 +3,18 @@
 //
 //   space ── space_line::send ──▶ session, link ──▶ ... ──▶ link, session ── space_side::receive ──▶ space
 //
-// If a link is idle, a message is encoded, encrypted and written at once: one system call. A link with more than 256
-// KiB of unsent bytes is congested, and its spaces are told. Above 4 MiB, messages of spaces are dropped; pulls repair
-// that. A space hears of a peer when the peer says that it has the space too. A link that was silent for 30 s gets a
-// ping, after 90 s it is closed; then it is dialled again, with a growing pause. Tools have links too, but are no
-// peers: they ask and are answered.
+// If a link is idle, a message is encoded, encrypted and written at once, with one system call. A link with more than
+// 256 KiB of unsent bytes is congested, and its spaces are told. Above 4 MiB, messages of spaces are dropped; pulls
+// repair that. A space is told of a peer when the peer says that it has the space too. A link that was silent for 30 s
+// gets a ping. After 90 s it is closed, and then dialled again with a growing pause. Tools have links too, but are not
+// peers: they only ask questions and get answers.
 //
-// State   a link: its buffers and two tables of names; an address: 200 bytes.
-// Threads all but space_line on the mesh's executor. A space may have another one: calls between the two are posted.
-//         After stop() nothing of the mesh runs any more. If it is destroyed without stop(), its coroutines end at
-//         their next step.
-// Errors  start() throws those of listening. Errors of the network go to on_fault, for people to read: nothing depends
-//         on it.
+// State   for each link its buffers and two tables of names; for each address 200 bytes.
+// Threads everything except space_line is used on the mesh's executor. If a space has another executor, calls between
+//         the two are posted. After stop() no code of the mesh runs any more. If the mesh is destroyed without stop(),
+//         its coroutines end at their next step.
+// Errors  start() throws if it cannot listen. Network errors go to on_fault. They are only for people to read, and no
+//         logic depends on them.
 //
 // Folder net/mesh/: which nodes are linked, and what goes over these links. Read next: peers.hpp (whom to call),
 // mesh_links.hpp (the life of a link) and tool.hpp (questions of the program dunlin).
@@ -76,7 +76,7 @@ struct tool_question {
     std::string text;
 };
 
-/// A space sends through this, from its own executor. It may outlive the mesh; then it does nothing.
+/// A space sends its messages through this object, from its own executor. After the mesh is destroyed, it does nothing.
 class space_line {
     struct inside;
     std::unique_ptr<inside> in_;
@@ -100,9 +100,9 @@ class mesh {
 
 public:
     mesh(seams const& world, any_io_executor executor, mesh_options options);
-    /// Without stop() before, this is like a crash: the links break off, and no callback is called any more.
+    /// If stop() was not called, this is like a crash: the links break off, and no more callbacks are called.
     ~mesh();
-    /// Keeps the object alive as long as anything of the mesh runs.
+    /// Keeps `what` alive as long as any code of the mesh runs.
     void keep(std::shared_ptr<void const> what);
     mesh(mesh const&) = delete;
     mesh& operator=(mesh const&) = delete;
@@ -110,14 +110,15 @@ public:
     /// Listens and begins to dial.
     void start();
     awaitable<void> stop();
-    /// Where it listens, with the real port; empty if it does not listen.
+    /// The address on which the mesh listens, with the real port. Empty if it does not listen.
     std::string local_address() const;
 
-    /// The space hears of peers that are already linked after this has returned.
+    /// Opens a space. Peers that are already linked are reported to `side` only after this call has returned.
     std::unique_ptr<space_line> open_space(std::string name, any_io_executor executor, std::shared_ptr<space_side> side,
                                            space_access access = space_access::everybody);
     void close_space(std::string const& name);
-    /// All nodes that may use spaces for registered nodes. A node that is no longer among them keeps its present link.
+    /// Sets all nodes that may use spaces with space_access::registered. A node that is no longer in the set keeps its
+    /// present link.
     void register_nodes(std::set<node_id> all);
 
     /// From now on, a node for which `is` returns true gets no link, and is told that it was removed.
@@ -137,11 +138,11 @@ public:
 
     void on_tool(std::function<void(tool_question)> handler);
     void answer(link_number to, std::uint64_t id, std::string json);
-    /// To be called in on_peer, when a link has ended: when it last received something, as a time of steady_now().
+    /// When the link that has just ended last received something, as a time of steady_now(). Call it in on_peer.
     std::chrono::nanoseconds last_heard() const;
-    /// A node has been linked (`up`), or no longer is.
+    /// The handler is called when a node becomes linked (`up` is true), and when its last link ends.
     void on_peer(std::function<void(known_peer const&, bool up)> handler);
-    /// Reports an error at an address. With an empty error code: what was wrong at that address is over.
+    /// The handler is called for an error at an address. An empty error code means that the address works again.
     void on_fault(
         std::function<void(std::string const& address, boost::system::error_code, std::string const& text)> handler);
 };

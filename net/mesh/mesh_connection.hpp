@@ -18,14 +18,14 @@ struct mesh::connection {
     std::unique_ptr<timer> watch;
     std::chrono::nanoseconds heard{}, since{};
     std::uint64_t messages_in = 0, messages_out = 0;
-    std::size_t questions = 0; // of a tool, not yet answered
+    std::size_t questions = 0; // a tool's questions that are not answered yet
 
     connection(link_number n, std::unique_ptr<link> made, local_spaces& open, std::set<node_id> const& registered)
         : number(n), over(std::move(made)),
           spaces(open, n, over->remote_node(), registered.contains(over->remote_node())) {}
 
-    /// Adds a message to the queue of the link: names.write(content..., frame). False: it has no room, and the link
-    /// ends.
+    /// Encodes a message and adds it to the queue of the link. If the queue has no room, ends the link and returns
+    /// false.
     template <class... M> bool write(M const&... said_now) {
         frame.clear();
         names.write(said_now..., frame);

@@ -32,10 +32,10 @@ public:
     local_spaces spaces;
     std::set<node_id> registered;
     std::shared_ptr<void const> owner_of_world;    // owns what the seams refer to
-    std::shared_ptr<link_options const> answering; // for all who connect to us; made when start() listens
+    std::shared_ptr<link_options const> answering; // options for incoming connections; set by start()
     link_number last_link = 0;
     nanoseconds strange_again{};
-    nanoseconds last_heard{}; // when the link that ended last has last received something
+    nanoseconds last_heard{}; // when the most recently ended link last received something
     twin_watch copies;
     bool stopping = false;
     std::function<void(tool_question)> on_tool;
@@ -98,7 +98,7 @@ public:
         } else {
             whom.failed(address, now(), world.chance,
                         failed == net_error::not_dunlin || failed == net_error::wrong_key);
-            // One of several addresses of a name may be this node, or out of use: that is no fault.
+            // One of several addresses of a name may be this node, or unused. That is not reported as a fault.
             auto name = whom.name_of(address);
             if (own)
                 met_own(*own, address);
@@ -271,7 +271,7 @@ public:
     awaitable<void> farewell(connected c) {
         try {
             co_await c->over->close();
-        } catch (...) { // it is closed, as it should be
+        } catch (...) { // the link was to be closed anyway
             caught_error();
             c->over->drop();
         }
@@ -349,7 +349,7 @@ public:
         auto it = links.find(to);
         if (it == links.end()) return;
         auto& c = *it->second;
-        // `ephemerals` and `closed` are not dropped: no pull would repair that. A space has one such message at a time.
+        // `ephemerals` and `closed` are not dropped, as no pull repairs their loss. A space queues only one at a time.
         bool pulled =
             !std::holds_alternative<word::ephemerals>(content) && !std::holds_alternative<word::closed>(content);
         if (pulled && c.over->queued_bytes() > options.queue_bytes) return; // dropped: the peer will pull

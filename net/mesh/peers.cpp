@@ -37,8 +37,8 @@ bool peers::learn(known_peer const& k, source from) {
         if (!known && of_node >= wire_bounds::addresses_max) continue;
         auto p = at(address, from);
         if (!p) continue;
-        // Others may still tell of a node that was here before. If we dialled it, the new link would replace the
-        // present one, and we would pass the old name on: without end.
+        // Other nodes may still report a node that had this address before. If we dialled it, the new link would
+        // replace the present one, and we would pass the old report on. That would repeat forever.
         bool is_taken = p->is_its_own && p->node && links_.contains(*p->node);
         if (is_taken && !links_.contains(k.node)) continue;
         fresh |= !known || p->node != k.node;
@@ -142,7 +142,7 @@ void peers::leads_to(std::string const& name, std::vector<std::string> const& ad
     ended(from);
     if (!std::exchange(from.leads_on, true) && from.from == source::seed) from.node.reset();
     rest(from, now, random);
-    from.failures += from.failures < bounds_.failures; // at first again soon: more nodes may be starting
+    from.failures += from.failures < bounds_.failures; // the first lookups repeat soon: nodes may be starting
     for (auto& [address, p] : places_)
         if (p.found_by == name && std::ranges::find(addresses, address) == addresses.end()) p.found_by.clear();
     auto turn = now;

@@ -4,21 +4,21 @@
 //   roster               until the roster forgets it            ^                |
 //   learned (gossip)     forgotten after ten failures in a row  +--- back-off ---+ failed
 //
-// If a name leads to other addresses, these are dialled and not the name: each a little after the one before. There may
-// be different nodes behind them, or this one, and later others. So a joined name is looked up again and again, at
-// least every 30 s, even while nodes that it led to are linked.
+// If a host name resolves to other addresses, these are dialled instead of the name, each shortly after the one before.
+// They may belong to different nodes, or to this node, and that may change later. So a name in `join` is looked up
+// again at least every 30 s, even while its nodes are linked.
 //
-// The address of a load balancer leads to one node now and to another one later. So a joined address that no node names
-// as its own is dialled again even while the node that answered is linked, but more and more seldom.
+// The address of a load balancer leads to one node now and to another one later. So if no node announces an address in
+// `join` as its own, the address is dialled again, at growing intervals, even while the node that answered is linked.
 //
-// Every node is linked to every other, with one link for each pair, if there are at most twice `links` of them. If more
-// are known, it dials until it has `links`. When two nodes dial each other at the same time, both keep the link that
-// the node with the lower id has dialled. If a second link comes long after the first, the other node has lost the
-// first: the newer one stays. Back-off doubles from 0.1 s to 30 s. It is drawn from its upper half, so that nodes that
-// have lost the same peer do not come back together.
+// With at most twice `links` nodes, each pair of nodes has one link. If a node knows more nodes than that, it dials
+// until it has `links` links. When two nodes dial each other at the same time, both keep the link that the node with
+// the lower id has dialled. If a second link comes long after the first, the other node has lost the first, so the
+// newer link stays. The back-off doubles from 0.1 s to 30 s. The actual wait is random, between half of the back-off
+// and all of it, so that nodes that have lost the same peer do not dial it together.
 // State   at most `addresses` entries of some 200 bytes.
 // Threads one executor. Time and random numbers are arguments.
-// Errors  none; what is refused is ignored.
+// Errors  none; input that cannot be accepted is ignored.
 #pragma once
 #include "../system/seams.hpp"
 #include "../wire/message.hpp"
@@ -33,11 +33,11 @@ struct peers_bounds {
     std::chrono::milliseconds back_off_most{30'000};
     std::chrono::seconds race{10};       // two links of a pair count as dialled at the same time if they are this close
     std::size_t links = 32;              // in a large cluster a node dials up to this many, and accepts twice as many
-    std::size_t dials = 8;               // at a time; and as many more whose names take long to look up
+    std::size_t dials = 8;               // dials at a time; as many again may wait for slow name lookups
     std::chrono::milliseconds turn{250}; // between the first dials of two addresses of one name
-    std::chrono::seconds behind_least{15}, behind_most{3600}; // between two dials to see who else is behind an address
+    std::chrono::seconds behind_least{15}, behind_most{3600}; // pause between dials of a possibly shared address
     std::size_t addresses = 1024;
-    unsigned failures = 10; // in a row; then a learned address is forgotten
+    unsigned failures = 10; // a learned address is forgotten after this many failures in a row
 };
 
 class peers {
@@ -70,11 +70,12 @@ public:
     std::string const& name_of(std::string const& address) const;
     /// Whether the name or address leads to a node that is linked.
     bool is_reached(std::string const& name) const;
-    /// Whether a node was at this address that is no longer linked.
+    /// Whether this address belongs to another known node that is not linked now.
     bool has_lost(std::string const& address) const;
 
-    /// A link has been made: by us to `dialled`, or by the other node if that is empty. Says whether to keep it. If so,
-    /// `replaced` may name an older link to the same node, which the caller has to close.
+    /// Reports a new link. `dialled` is the address that we dialled, or empty if the other node dialled. Returns
+    /// whether to keep the link. If it is kept, `replaced` may name an older link to the same node, which the caller
+    /// must close.
     verdict linked(link_number link, node_id const& node, std::string const& dialled, std::chrono::nanoseconds now,
                    std::optional<link_number>& replaced);
     /// The link has ended: the addresses of its node will be dialled again.
@@ -91,9 +92,9 @@ private:
         std::optional<node_id> node;
         bool dialling = false, slow = false, own = false;
         bool leads_on = false;   // this is a host name; the addresses that it resolves to are dialled
-        std::string found_by{};  // the name that leads here
+        std::string found_by{};  // the host name that resolved to this address
         bool is_its_own = false; // `node` announces this address itself; otherwise several nodes may share it
-        unsigned tries = 0;      // dials while that node was linked
+        unsigned tries = 0;      // dials of this address while `node` was linked
         unsigned failures = 0;
         std::chrono::nanoseconds due{};
     };

@@ -1,5 +1,5 @@
-// Remote spaces: the spaces that the node at the other end of a link has. If this node has them open too, they hear of
-// the link and of what comes in over it.
+// Remote spaces: the spaces that the node at the other end of a link has. If this node has such a space open too, the
+// space is told about the link and gets the messages that arrive over it.
 // Threads the mesh's executor.
 #pragma once
 #include "local_spaces.hpp"
@@ -12,9 +12,9 @@ class remote_spaces {
     local_spaces& local_;
     peer_number peer_;
     node_id node_;
-    bool registered_; // else only spaces for everybody hear of this link
+    bool registered_; // if false, only spaces with space_access::everybody are told about this link
     std::set<std::string, std::less<>> names_;
-    std::vector<std::string> wait_for_idle_; // in the order in which they asked
+    std::vector<std::string> wait_for_idle_; // names of the waiting spaces, in the order in which they asked
     bool one_goes_on_ = false;               // idle() of a waiting space was called, and went_on() not yet
 
 public:
@@ -37,7 +37,7 @@ public:
     void remove(std::string const& name) {
         if (names_.erase(name) && may_use(name)) link_down(name);
     }
-    /// Ignored if the space was closed meanwhile, on either node.
+    /// Passes a message to the local space. The message is ignored if either node has closed the space meanwhile.
     void receive(std::string_view name, space_message&& content) {
         if (!names_.contains(name) || !may_use(name)) return;
         local_.call(name, [p = peer_, s = std::move(content)](space_side& x) mutable { x.receive(p, std::move(s)); });

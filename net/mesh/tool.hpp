@@ -6,9 +6,9 @@
 //                           error 26\nthere is no such type
 //
 // The node keeps the text while the tool gets it page by page, so all pages belong to one state. Nodes of older
-// releases know fewer questions. The first one answers in another format (old_question): there an error is an
-// object with the single field `error`. Threads: one executor. Errors: those of a link; an error of the node comes as
-// an answer.
+// releases know fewer questions. The first release uses another format (old_question), in which an error is an object
+// with the single field `error`.
+// Threads one executor. Errors: those of a link. An error of the node comes as an answer.
 #pragma once
 #include "../key.hpp"
 #include "../system/seams.hpp"
@@ -19,10 +19,10 @@ namespace dunlin {
 
 struct tool_reply {
     bool failed = false;
-    std::string text; // JSON; or what went wrong, for people
+    std::string text; // JSON, or an error message for people if `failed` is set
 };
 
-/// The error of a node that does not know a question, as it is of an older release.
+/// The error text from a node whose release is too old to know the question.
 constexpr char unknown_question[] = "this node does not know that question";
 
 namespace tool_bounds {
@@ -33,13 +33,13 @@ constexpr std::size_t page_bytes = 1u << 20;
 awaitable<tool_reply> ask_node(seams const& world, std::string address, identity own, std::optional<cluster_key> key,
                                std::vector<std::string> words);
 
-/// Asks one question after the other. `next` gets each answer, and returns the next question; an empty one ends it.
+/// Asks one question after the other. `next` gets each answer and returns the next question, or an empty one to stop.
 awaitable<void> ask_on(seams const& world, std::string address, identity own, std::optional<cluster_key> key,
                        std::vector<std::string> words, std::function<std::vector<std::string>(tool_reply const&)> next);
 
 /// One page of an answer, as a node sends it. It begins at the byte `from` of the text.
 std::string write_page(tool_reply const& whole, std::size_t from);
-/// False if `answer` is no page: then an older node has answered.
+/// Parses one page. Returns false if `answer` is not a page, which means that an older node has answered.
 bool read_page(bytes_view answer, tool_reply& page, std::size_t& whole_bytes);
 
 } // namespace dunlin

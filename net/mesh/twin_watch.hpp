@@ -1,5 +1,5 @@
-// Twin watch: notices that an identity is used at two places, and where. twins.hpp says how; this class knows where
-// nodes listen, and waits for the other end of a handshake.
+// Twin watch: notices that two nodes use one identity, and reports where they run. twins.hpp has the method. This class
+// adds the addresses where nodes listen, and a timer that waits for the other end of a handshake.
 // Threads the mesh's executor.
 #pragma once
 #include "../system/seams.hpp"
@@ -11,7 +11,7 @@ namespace dunlin {
 class twin_watch {
     dunlin::clock& clock_;
     std::unique_ptr<timer> other_end_;
-    bool waits_ = false; // for other_end_
+    bool waits_ = false; // the timer other_end_ is running
     twins twins_;
     std::function<void(std::string const&)> on_own_twin_;
 

@@ -18,7 +18,7 @@ namespace dunlin {
 
 /// Thrown as net_error::self by both ends of a handshake.
 struct met_itself : boost::system::system_error {
-    std::string hash;  // of the handshake; without a key there is none
+    std::string hash;  // hash of the handshake; empty without a cluster key
     std::string hello; // the hello of the other end
 
     met_itself(std::string const& address, std::string of, std::string received)

@@ -20,7 +20,7 @@ unsigned char const* octet(bytes_view b) { return reinterpret_cast<unsigned char
     return r;
 }();
 
-/// An assertion, also in release builds: otherwise the program would go on with bytes that were never written.
+/// An assertion that also works in release builds. Without it the program would use bytes that were never written.
 void must_be(bool so) {
     if (!so) std::abort();
 }
@@ -101,7 +101,7 @@ void hkdf_sha256(bytes_view salt, bytes_view input, bytes_view info, std::span<s
     must_be(out.size() <= 255 * 32);
     secret32 extracted(hmac_sha256(salt, input));
     secret32 block;
-    std::size_t previous = 0; // the first block has none before it
+    std::size_t previous = 0; // size of the previous block; 0 for the first block
     for (std::uint8_t n = 1; !out.empty(); ++n) {
         crypto_auth_hmacsha256_state s;
         crypto_auth_hmacsha256_init(&s, extracted.bytes().data(), 32);

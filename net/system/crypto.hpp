@@ -27,7 +27,7 @@ template <std::size_t N> bytes_view view_of(octets<N> const& b) { return {reinte
 
 /// Sets the bytes to zero. The compiler cannot remove it, unlike memset.
 void wipe(void* bytes, std::size_t size) noexcept;
-/// Takes constant time for equal sizes.
+/// Compares two byte strings. If their sizes are equal, the time does not depend on their contents.
 bool same_bytes(bytes_view a, bytes_view b) noexcept;
 
 template <std::size_t N> class secret {
@@ -56,7 +56,7 @@ octets<16> hash128(bytes_view bytes, bytes_view key);
 octets<32> hash256(bytes_view bytes, bytes_view key);
 
 /// BLAKE2b of input that comes in pieces; the result is that of the functions above for all pieces together.
-/// A copy goes on from the state of its original. Call finish() once; then assign a new hasher.
+/// A copy of a hasher continues from the same state. Call finish() only once; after that, assign a new hasher.
 template <std::size_t N> class hasher {
     static_assert(N == 8 || N == 16 || N == 32, "hash sizes are 64, 128 and 256 bits");
     struct alignas(64) {
@@ -73,7 +73,7 @@ extern template class hasher<16>;
 extern template class hasher<32>;
 
 octets<32> sha256(bytes_view bytes);
-/// The hash of both together, without a copy that joins them.
+/// The hash of `first` followed by `second`. It does not copy them into one buffer.
 octets<32> sha256(bytes_view first, bytes_view second);
 octets<32> hmac_sha256(bytes_view key, bytes_view bytes);
 /// Extract and expand; `out` has at most 255 * 32 bytes. The HKDF of Noise is this with an empty `info`.

@@ -71,7 +71,7 @@ class searches {
     std::map<std::string, lookups> waiting_; // by name
     std::deque<std::string> line_;           // names that no thread looks up yet
     int threads_ = 0;
-    unsigned const forks_ = forks(); // when it was made
+    unsigned const forks_ = forks(); // forks() when this object was made
 
 public:
     /// Never destroyed: its threads may go on while the program ends. A forked process does not have these threads, so

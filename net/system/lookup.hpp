@@ -1,7 +1,7 @@
 // Lookup: finds the addresses of a host name, with the resolver of the system.
 //
-// Asio uses one thread of a context for that. If a name server does not answer, this thread delays all other names, and
-// the end of the program. Here each name has its own thread, and only those who asked for the name wait for it.
+// Asio does all lookups of a context on one thread. If a name server does not answer, that thread delays all other
+// names, and the end of the program. Here each name has its own thread, and only callers that asked for the name wait.
 //
 // Limits   `threads_max` names at a time in a program; more wait in a queue. Lookups of the same name at the same time
 //          share one answer.
@@ -36,7 +36,7 @@ public:
 
 private:
     struct waiting {
-        boost::asio::any_io_executor executor; // tracks outstanding work
+        boost::asio::any_io_executor executor; // counts as outstanding work, so the context keeps running
         handler done;
     };
     std::mutex mutex_;

@@ -11,8 +11,8 @@
 // Threads  an object of a seam is used on one executor; `seams` itself may be shared by several.
 // Errors   operations throw boost::system::system_error.
 //
-// Folder net/system/: clock, random numbers, coroutines, addresses and ciphers. Read next: task_group.hpp: who owns
-// coroutines.
+// Folder net/system/: clock, random numbers, coroutines, addresses and ciphers. Read next: task_group.hpp (the owner of
+// coroutines).
 #pragma once
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>
@@ -61,7 +61,7 @@ public:
         for (auto x : b) n = n << 8 | x;
         return n;
     }
-    /// Uniform below n (n > 0) as far as a bias of n / 2^64 allows.
+    /// A random number below n (n > 0). It is uniform, except for a bias of at most n / 2^64.
     std::uint64_t below(std::uint64_t n) { return next() % n; }
 };
 
@@ -73,8 +73,8 @@ public:
     virtual awaitable<std::size_t> read_some(boost::asio::mutable_buffer into) = 0;
     /// Writes all bytes.
     virtual awaitable<void> write(boost::asio::const_buffer bytes) = 0;
-    /// Ends writing, while reading goes on. The other end reads all that was written, and then the end. False: this
-    /// stream cannot do that.
+    /// Ends writing, while reading goes on. The other side reads all that was written, and then gets end of file.
+    /// Returns false if this stream does not support that.
     virtual bool end_writing() { return false; }
     /// Closes at once; waiting reads and writes end with an error. Idempotent. If bytes that came in were not read yet,
     /// TCP may lose bytes that were written and have not arrived.
@@ -87,7 +87,7 @@ public:
     virtual ~acceptor() = default;
     virtual awaitable<std::unique_ptr<stream>> accept() = 0;
     virtual void close() = 0;
-    /// With the real port: "127.0.0.1:41234".
+    /// The address on which this acceptor listens, with the real port: "127.0.0.1:41234".
     virtual std::string local_address() const = 0;
 };
 
@@ -97,8 +97,8 @@ public:
     virtual ~transport() = default;
     virtual awaitable<std::unique_ptr<stream>> connect(any_io_executor executor, std::string address) = 0;
     virtual std::unique_ptr<acceptor> listen(any_io_executor executor, std::string const& address) = 0;
-    /// The addresses of a name, to connect to, in any order. They may change later. An address that is no name is
-    /// returned as it is. Takes as long as the system's lookup, or until it is cancelled.
+    /// Resolves a host name to the addresses to connect to, in any order. They may change later. An IP address is
+    /// returned as it is. The call takes as long as the system's lookup, unless it is cancelled.
     virtual awaitable<std::vector<std::string>> lookup(any_io_executor, std::string address) {
         std::vector<std::string> itself(1, std::move(address));
         co_return itself;

@@ -1,8 +1,8 @@
 // Task group: the owner of coroutines. When join() returns, all coroutines that were spawned here have ended.
 //
-// cancel() asks the running ones to end at their next wait. An exception from a coroutine leaves through its executor,
-// except operation_aborted.
-// State   one allocation a coroutine. Threads: one executor. Errors: none of its own.
+// cancel() asks the running coroutines to end at their next wait. If a coroutine throws, the exception comes out of the
+// executor's run(). Only operation_aborted is ignored.
+// State   one allocation for each coroutine. Threads: one executor. Errors: none of its own.
 #pragma once
 #include "seams.hpp"
 #include "stop_signal.hpp"
@@ -28,7 +28,7 @@ class task_group {
     any_io_executor executor_;
     std::shared_ptr<inside> inside_ = std::make_shared<inside>();
 
-    /// Is destroyed together with the coroutine, however that ends.
+    /// Keeps a coroutine in the list `running`. It is destroyed together with the coroutine, however that ends.
     class place {
         any_io_executor executor_;
         std::shared_ptr<inside> in_;
@@ -94,7 +94,7 @@ public:
                 boost::asio::use_awaitable);
     }
 
-    /// Waits for at most `most`, with the timer `limit`. Coroutines that still run then are not stopped.
+    /// Like join(), but gives up after the time `most`, measured with `limit`. Remaining coroutines keep running.
     awaitable<void> join(timer& limit, std::chrono::nanoseconds most) {
         auto keep = inside_;
         if (keep->running.empty()) co_return;

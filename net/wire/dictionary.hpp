@@ -1,7 +1,7 @@
 // Dictionary: short numbers for values that the messages of a link name again and again.
 //
 // The sender gives each value a number and defines it before its first use. When all numbers are in use, the oldest one
-// gets a new value. The receiver keeps what was defined last. Each direction of a link has dictionaries of its own.
+// gets a new value. The receiver keeps the latest definition. Each direction of a link has dictionaries of its own.
 #pragma once
 #include <cstdint>
 #include <utility>
@@ -13,7 +13,7 @@ namespace dunlin {
 template <class map, std::uint32_t size_max> class sender_dictionary {
     map numbers_;
     std::vector<typename map::key_type> values_; // by number
-    std::uint32_t defined_ = 0;                  // so many times
+    std::uint32_t defined_ = 0;                  // how many definitions were made so far
 
 public:
     struct place {

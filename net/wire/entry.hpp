@@ -6,7 +6,7 @@
 //   hash   := BLAKE2b-128(prior 8 | writer 24 | number 8 | stamp 8 | body); prior := first 8 bytes of the hash before
 //
 //   flag 1  the table of writers that the rest of the body names by index: 0 is the author, 1.. is this table
-//   flag 2  dependencies: what changed of the author's vector since its previous entry, indices ascending
+//   flag 2  dependencies: the changes in the author's vector since its previous entry, indices ascending
 //   flag 4  the first entry of a run names the last entry of the node's previous run in this space
 //
 // A body has no writer and no number: these come from its series, in a log row and in a message alike. The stamp step
@@ -18,7 +18,7 @@
 // Size    an entry needs at most 40 bytes around its delta if it is alone, 3 to 7 in a series. Threads none.
 //         Errors: read() returns false for everything that is not exactly this grammar or is above a bound.
 //
-// Folder net/wire/: the bytes that nodes send each other. Read next: message.hpp: all that goes over a link.
+// Folder net/wire/: the bytes that nodes send each other. Read next: message.hpp (all messages of a link).
 #pragma once
 #include "../../crdt/causal/writer.hpp"
 #include "../system/crypto.hpp"
@@ -89,7 +89,7 @@ public:
     encoder& delta() { return delta_; }
     /// The writer's index in this body; writers::none when the table is full.
     std::uint32_t index(std::uint32_t slot, writers const& table);
-    /// At most once for each writer. False when the table is full.
+    /// Adds a dependency. Call it at most once for each writer. Returns false when the table is full.
     [[nodiscard]] bool depend(std::uint32_t slot, std::uint64_t number, writers const& table);
     void follow(predecessor const& p) { pred_ = p; }
     std::size_t size() const { return delta_.size() + table_.size() + 8 * depends_.size() + 64; }
@@ -134,7 +134,7 @@ struct series {
     /// Checks everything: bounds, every body, every stamp. More may follow in the decoder.
     [[nodiscard]] bool read(decoder& in);
     [[nodiscard]] bool read_after_writer(decoder& in);
-    /// The same checks, for a series that was put together here.
+    /// Makes the same checks as read(), for a series that was built on this node.
     [[nodiscard]] bool check(entry_body& scratch) const;
 };
 
@@ -155,7 +155,7 @@ public:
     [[nodiscard]] bool next();
     dunlin::entry const& entry() const { return entry_; }
     bytes_view rest() const { return {in_.position(), in_.left()}; }
-    /// A series of this entry and all after it; `prior` is the one of this entry.
+    /// Returns a series of the current entry and all after it. `prior` comes from the hash of the entry before it.
     series remainder(std::uint64_t prior) const;
 };
 

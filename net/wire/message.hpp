@@ -1,8 +1,8 @@
 // Messages: all messages that two nodes can send each other over a link, and their codec.
 //
 //   frame   := message*                            what a link carries at a time, at most frame_max bytes
-//   message := u length | kind u8 | payload        kind with bit 0x80: a program that does not know it skips it
-//   payload of a word about a space := u space | the word's own fields
+//   message := u length | kind u8 | payload        a program skips an unknown kind if its bit 0x80 is set
+//   payload of a message about a space := u space | the message's own fields
 //
 // docs/wire.md has the fields. Each link has its own numbers for spaces and writers (dictionary.hpp). Before the first
 // message that needs a number, `name_space` or `name_writer` defines it. A vector in a message is sorted by writer, has
@@ -43,12 +43,12 @@ constexpr std::uint32_t writers_max = 1u << 16;
 constexpr std::uint32_t spaces_max = 1u << 12;
 } // namespace wire_bounds
 
-/// What a node says about itself in the handshake (link.hpp: `hello`), before any message.
-/// 0: those of the first release. 1: texts and lists too.
+/// Which kinds of fields this release can read. 0: the kinds of the first release. 1: also texts and lists.
 constexpr std::uint64_t kinds_known = 1;
 
+/// What a node says about itself in the handshake (link.hpp: `hello`), before any message.
 struct hello {
-    bool tool = false; // a tool asks questions and is no node
+    bool tool = false; // the sender is a tool: it only asks questions, and is not a node
     std::string name;
     std::vector<std::string> addresses; // where the sender listens
     std::uint64_t kinds = kinds_known;  // which kinds of fields the sender can read
@@ -57,7 +57,7 @@ struct hello {
     [[nodiscard]] bool read(bytes_view bytes);
 };
 
-/// A node, as other nodes are told about it.
+/// The description of a node that is passed on to other nodes.
 struct known_peer {
     node_id node{};
     std::string name;
@@ -91,7 +91,7 @@ struct pong {
     std::uint64_t token = 0;
     bool operator==(pong const&) const = default;
 };
-/// `removed`: the receiver was removed from the cluster for good. Programs that do not know it read it as `refused`.
+/// `removed`: the receiver was removed from the cluster permanently. Older programs read this reason as `refused`.
 enum class reason : std::uint8_t { stopping, duplicate, refused, too_many, silent, removed };
 struct close {
     word::reason reason = reason::stopping;
@@ -102,7 +102,7 @@ struct peers {
     std::vector<known_peer> list;
     bool operator==(peers const&) const = default;
 };
-/// "I have this space", or no longer. Messages about a space are sent only while the receiver has it.
+/// Says that the sender has this space, or no longer has it. Messages about a space go only to nodes that have it.
 struct holds {
     std::string space;
     bool here = true;
@@ -120,13 +120,13 @@ struct tool_answer {
 };
 
 // About a space.
-/// "My heads and durable vector have these digests: yours?"
+/// "These are the digests of my heads and of my durable vector. Compare them with yours."
 struct digest {
     std::uint64_t heads = 0, durable = 0;
     bool synced = false; // the sender has caught up with the cluster
     bool operator==(digest const&) const = default;
 };
-/// "My heads are the same. This is the digest of my durable vector."
+/// The answer to `digest`: "My heads are the same. This is the digest of my durable vector."
 struct same {
     std::uint64_t durable = 0;
     bool synced = false;
@@ -168,7 +168,7 @@ struct durable {
     id_vector vector;
     bool operator==(durable const&) const = default;
 };
-/// "The log no longer has what you lack: ask for the state."
+/// "My log no longer has the entries that you lack. Ask for the state."
 struct behind {
     std::uint64_t ticket = 0;
     id_vector last_dropped;
@@ -195,8 +195,8 @@ struct busy {
     std::chrono::milliseconds retry_after{0};
     bool operator==(busy const&) const = default;
 };
-/// The newest values that are never stored; and, when that has changed, to which nodes the sender is linked in this
-/// space. May be ignored.
+/// Carries the newest ephemeral values. It also lists the nodes to which the sender is linked in this space, if that
+/// list has changed. The receiver may ignore this message.
 struct ephemerals {
     bool has_links = false;
     std::vector<node_id> links; // ascending
@@ -204,19 +204,19 @@ struct ephemerals {
     bool operator==(ephemerals const&) const = default;
 };
 
-/// "I have heard of so many closings" (closed_runs.hpp). Once there is a closing, this is the first message about a
-/// space, and the other node answers it. A node that does not answer cannot take part in the space any more.
+/// Says how many closings the sender knows (closed_runs.hpp). Once there is a closing, this is the first message about
+/// a space, and the other node answers it. A node that does not answer cannot take part in the space any more.
 struct closed {
     std::uint64_t closing = 0, mark = 0, origin = 0; // number and mark of the latest closing; mark of the first closing
     bool outdated = false;                           // the receiver is an old copy, and has missed closings
     bool operator==(closed const&) const = default;
 };
-/// The present run of the sender, and how far it is (progress_poll.hpp). May be ignored.
+/// Names the sender's present run and the entries that it has (progress_poll.hpp). The receiver may ignore it.
 struct progress {
-    bool reply = false; // the sender asks for the same
+    bool reply = false; // the sender asks for the receiver's progress
     writer_id writer;
     std::uint64_t last = 0;    // the last entry that this run has made
-    std::uint64_t closing = 0; // the runs of so many closings are not in `saved`
+    std::uint64_t closing = 0; // how many closings the sender knows; `saved` leaves out their runs
     id_vector saved;           // the entries on the sender's disk; all its entries if it has no file
     bool operator==(progress const&) const = default;
 };
@@ -242,7 +242,7 @@ struct refusal {
     std::string text() const;
 };
 
-/// What a node sends over a link.
+/// Encodes the messages that a node sends over one link.
 class message_writer {
     using space_numbers = std::map<std::string, std::uint32_t, std::less<>>;
     using writer_numbers = boost::unordered_flat_map<writer_id, std::uint32_t>;
@@ -257,7 +257,7 @@ public:
     void write(message const& content, encoder& frame);
 };
 
-/// What a node receives over a link.
+/// Decodes the messages that a node receives over one link.
 class message_reader {
     receiver_dictionary<std::string, wire_bounds::spaces_max> spaces_;
     receiver_dictionary<writer_id, wire_bounds::writers_max> writers_;

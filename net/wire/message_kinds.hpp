@@ -15,10 +15,10 @@ enum : std::uint8_t {
     tool_request = 7,
     tool_answer = 8,
     holds = 9,
-    space_first = 16, // from here to space_last in the order of space_message
+    space_first = 16, // the kinds from here to space_last have the order of space_message
     space_last = 26,
     may_ignore = 0x80,
-    ephemerals = may_ignore | 27, // the last ones of space_message
+    ephemerals = may_ignore | 27, // this kind and the next two are the last alternatives of space_message
     closed = may_ignore | 28,
     progress = may_ignore | 29
 };
@@ -31,7 +31,7 @@ inline std::uint8_t of(space_message const& content) {
 inline bool is_in_space(std::uint8_t k) {
     return (k >= space_first && k <= space_last) || (k >= ephemerals && k <= progress);
 }
-/// Which alternative of space_message it is.
+/// The index of the alternative of space_message that has the kind `k`.
 inline std::size_t index_of(std::uint8_t k) { return std::size_t((k & ~may_ignore) - space_first); }
 
 } // namespace dunlin::message_kind

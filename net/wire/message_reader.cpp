@@ -135,7 +135,7 @@ struct message_reader::fields {
         }
         auto n = in.count(11);
         if (n > wire_bounds::ephemerals_max) return in.fail();
-        std::vector<std::size_t> types; // for each type, the value that named it
+        std::vector<std::size_t> types; // for each type, the index of the value that first named it
         for (; n-- && in.ok();) {
             auto& c = w.list.emplace_back();
             auto t = in.u();
