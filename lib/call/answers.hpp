@@ -1,5 +1,5 @@
-// Answers: lets the store answer on the executor of its caller. Once the caller has stopped or is gone, an answer does
-// nothing.
+// Answers: runs the callbacks of the store on the executor of the caller. If the caller has stopped or was destroyed,
+// the callbacks are not called.
 #pragma once
 #include <functional>
 #include <memory>
@@ -8,11 +8,11 @@
 
 namespace dunlin {
 
-/// Who gets the answers.
+/// The interface of the caller that receives the answers of the store.
 class answer_host {
 public:
     virtual bool stopped() const = 0;
-    /// For functions that may be called when the host is gone (while_alive.hpp).
+    /// Returns a pointer that expires with the host, for callbacks that may run later (while_alive.hpp).
     virtual std::weak_ptr<void const> life() const = 0;
 
 protected:
@@ -26,7 +26,7 @@ public:
     /// `on_executor` runs a function on the host's executor. Empty: the store has the same executor.
     answers(answer_host const& host, run_there on_executor) : host_(host), on_executor_(std::move(on_executor)) {}
 
-    /// Wraps `f`, which takes the answer.
+    /// Returns a callback for the store, which passes the answer to `f` on the host's executor.
     template <class F> auto to(F f) const {
         return [this, life = host_.life(), f = std::move(f)](auto... answer) mutable {
             auto alive = life.lock();

@@ -1,7 +1,8 @@
 // Thread check: stops the program when two threads are inside one node at the same time.
 //
 // A node runs on one executor. Its handlers may move between threads, as on a strand, but only one may run at a time.
-// Calls into a node or space, and events in it, hold a `scope`. A node and the spaces on its executor share one check.
+// Each call into a node or space, and each of their event handlers, holds a `scope`. A node and the spaces on its
+// executor share one thread_check.
 // Cost    6 ns for the first scope, 0.6 ns for one inside it (benchmarks/lib/thread_check_bench.cpp). Only the first
 //         change of a struct in a turn is checked.
 #pragma once
@@ -31,8 +32,9 @@ public:
             report();
     }
 
-    /// A thread may hold several scopes at a time; only the first one enters. All atomics are relaxed: otherwise
-    /// ThreadSanitizer would take this for a lock, and miss data races.
+    /// Marks the current thread as inside the node while this object lives. Scopes may be nested; only the outermost
+    /// one sets the mark. All atomic operations are relaxed. Otherwise ThreadSanitizer would treat the check as a lock,
+    /// and miss data races.
     class scope {
         thread_check* entered_ = nullptr; // null: this thread was inside already
 

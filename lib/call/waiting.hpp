@@ -27,7 +27,7 @@ using default_token = boost::asio::deferred_t;
 
 struct answered_waiter;
 
-/// Waits for the answer of a call: hides the type of the handler.
+/// A handler that waits for the answer of a call. This base class hides the type of the handler.
 class waiter {
 public:
     boost::system::error_code error; // part of the answer
@@ -46,7 +46,8 @@ struct answered_waiter {
     void operator()() { who->call(); }
 };
 
-/// The answer has a value too. If the handler takes another type, that type is constructed from it.
+/// A waiter whose answer has a value besides the error. If the handler takes another type, that type is constructed
+/// from the value.
 template <class Value> class waiter_for : public waiter {
 public:
     Value value{};
@@ -59,7 +60,7 @@ template <class Executor> void run_on(Executor const& executor, answered_waiter 
     else
         boost::asio::post(executor, std::move(who));
 }
-void run_on(boost::asio::any_io_executor const& executor, answered_waiter who, bool now); // most coroutines use this
+void run_on(boost::asio::any_io_executor const& executor, answered_waiter who, bool now); // the common case
 
 template <class Handler, class Value, class... Result> class waiter_with final : public waiter_for<Value> {
     boost::asio::associated_executor_t<Handler> executor_;
@@ -71,12 +72,12 @@ public:
     }
     void call() override { std::move(handler_)(std::move(this->error), Result(std::move(this->value))...); }
     void finish(answered_waiter who, bool now) override {
-        auto executor = executor_; // `who` is this
+        auto executor = executor_; // a copy, because `who` owns this object and may destroy it
         run_on(executor, std::move(who), now);
     }
 };
 
-/// Starts a call. The argument receives the answer.
+/// A function that starts a call. The waiter that is passed to it receives the answer.
 template <class Value> using call_start = std::function<void(std::unique_ptr<waiter_for<Value>>)>;
 
 /// A call that has not started. All calls with the same signature have the same type, so they are compiled once.
@@ -88,7 +89,7 @@ template <class... Result, class Value> struct waiting_call<void(boost::system::
     }
 };
 
-/// Starts the call, and passes its answer to the token. Signature is what the token's handler takes.
+/// Starts the call, and passes its answer to the token. `Signature` is the signature of the token's handler.
 template <class Signature, class Value, class Token> auto wait_for(Token&& token, call_start<Value> start) {
     return boost::asio::async_initiate<Token, Signature>(waiting_call<Signature, Value>{std::move(start)}, token);
 }

@@ -15,12 +15,13 @@
 //
 // Laws        These are always checked. The join of states is idempotent, commutative and associative. Entries and
 //             whole states lead to the same bytes. Replicas with equal version vectors have equal bytes. Decoding gives
-//             back what was encoded. An atomic that was undone leaves no trace. An erase removes all that it has seen
-//             and nothing else. For a lattice also: its join, its bottom, its encoding, and damaged bytes.
+//             back what was encoded. An atomic that was undone leaves no trace. An erase removes exactly the changes
+//             that its author has seen. For a lattice, its join, its bottom, its encoding, and the decoding of damaged
+//             bytes are checked too.
 // You can add rules, in any order. A rule returns a bool, or a text that says what is wrong (empty: nothing is wrong):
 //   rule(T const&)                      an invariant: must hold after every step
-//   rule(T const&, done<Op> const&)     a specification: the value must be what these operations mean. A lattice needs
-//                                       none: its value must be the join of all values that were joined
+//   rule(T const&, done<Op> const&)     a specification: the value must be the result of these operations. A lattice
+//                                       needs none: its value must be the join of all values that were joined
 //   checks                              not a rule: sets the number of seeds and steps, and limits of bytes
 // `change` returns an Op, a std::optional<Op> (empty if it changed nothing), or void. It must take all random numbers
 // from its `chance`, and must keep nothing from one call to the next.
@@ -60,7 +61,8 @@ public:
         most_state_bytes = n;
         return *this;
     }
-    /// Limits the size of the delta of one turn, which has up to four changes; counted likewise. Erases have no limit.
+    /// Limits the size of the delta of one turn, which has up to four changes. The bytes are counted as for
+    /// state_bytes(). Erases have no limit.
     checks& delta_bytes(std::size_t n) {
         most_delta_bytes = n;
         return *this;
@@ -106,14 +108,15 @@ public:
     struct record {
         std::optional<Op> what; // empty: an erase of everything
         sim::rig::moment past;    // the operations that its author had seen
-        sim::rig::moment carried; // this operation, plus `carried` of each standing operation that its author saw
+        sim::rig::moment carried; // this operation, plus `carried` of each unerased operation that its author saw
     };
 
     done(std::vector<record> const& all, sim::rig::moment const& seen) : all_(all), seen_(seen) {}
 
     /// The operations that were not erased, as far as this replica has seen.
     std::vector<operation> standing() const { return listed(standing_numbers()); }
-    /// The standing operations, and those that their authors saw: a join in a lattice writes all that its author saw.
+    /// The operations of standing(), and those that their authors saw. These count too, because a join in a lattice
+    /// writes the whole value that its author saw.
     std::vector<operation> carried() const {
         sim::rig::moment all;
         for (auto n : standing_numbers()) all.add(all_[n].carried);
@@ -277,7 +280,8 @@ template <> struct operation_of<void> {
     using type = std::monostate;
 };
 
-/// The answer of a rule: true if the law holds, or a text that says what is wrong. A string literal is a text.
+/// Throws `broken` if the answer of a rule reports a failure. The answer is a bool (true: the law holds), or a text
+/// that says what is wrong (empty: the law holds). A string literal counts as a text.
 template <class Answer> void hold(Answer const& answer, char const* law) {
     if constexpr (std::same_as<Answer, bool>)
         must(answer, law);

@@ -12,7 +12,7 @@ struct cluster::member {
     sim::disk disk;
     identity own;
     std::uint64_t runs = 0;
-    std::string chance_of;      // its next run gets the random numbers of this node; empty: its own
+    std::string chance_of;      // the node whose random numbers the next run uses; empty: this node
     std::uint32_t same_run = 0; // the number of its next run; 0: the clock decides
     process* run = nullptr;
     std::unique_ptr<generator> chance; // the random numbers of the present run
@@ -41,7 +41,8 @@ cluster::cluster(std::size_t nodes, std::uint64_t seed, adjuster const& adjust, 
             if (m.settings.join().empty() && !before.empty()) m.settings.join(before);
         }
     }
-    // SQLite seeds its own random generator from the default VFS, which must depend on the seed.
+    // SQLite seeds its own random generator from the default VFS. So make a simulated disk the default VFS: then these
+    // random numbers depend on the seed too.
     if (nodes) registration_ = std::make_unique<disk_registration>(members_.front()->disk);
     for (std::size_t i = 0; started && i < nodes; ++i) restart(i);
 }
@@ -117,7 +118,7 @@ void cluster::down(std::size_t i, death how, cut_style style) {
     if (!m.node) throw std::logic_error("the node does not run");
     network_.crash(m.name, how);
     world_.kill(*m.run);
-    // First the file handles die, then the node. So nothing that its destructor writes reaches the disk.
+    // Invalidate the file handles before destroying the node, so that no write of its destructor reaches the disk.
     if (how == death::power)
         m.disk.lose_power(style);
     else

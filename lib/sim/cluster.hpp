@@ -1,4 +1,4 @@
-// A simulated cluster: whole nodes in one world, on a network that fails and on disks that lose power.
+// A simulated cluster: complete nodes in one sim::world, on a network that fails and on disks that lose power.
 //
 //   sim::cluster c(3, sim::world::seed_from_env(1));             three nodes, each with a file, linked
 //   c.run(0, [](node& n) -> awaitable<void> {
@@ -94,8 +94,8 @@ public:
     /// Starts a node that does not run. Returns false if it has not started within `limit`; the node goes on trying.
     void restart(std::size_t i) { restart(i, run_limit); }
     bool restart(std::size_t i, nanoseconds limit);
-    /// Makes nodes that are started from now on close ended runs (closing.hpp) much sooner than usual: when there are
-    /// `over` of them, or when one is older than `every`.
+    /// Makes nodes close ended runs (closing.hpp) much sooner than usual: when `over` runs have ended, or when one of
+    /// them is older than `every`. It affects only nodes that are started after this call.
     void close_runs(std::size_t over, std::chrono::milliseconds every) {
         closes_runs_ = over;
         closes_every_ = every;
@@ -110,8 +110,9 @@ public:
         clock(i).sleep();
     }
     void wake(std::size_t i) { release(i); }
-    /// Returns the number of the new host, which is not started yet. With `same_run` its next run gets the same random
-    /// numbers as the present run of node i. So it becomes the same writer, like a copy of a running machine.
+    /// Adds a host with this file and the identity of node i, and returns its number. The host is not started yet. With
+    /// `same_run` its next run gets the same random numbers as the present run of node i. So it becomes the same
+    /// writer, like a copy of a running machine.
     std::size_t twin(std::size_t i, image const& file, bool same_run = false);
     /// Stops the node properly with node::stop(): it saves everything and says goodbye to its peers.
     void stop(std::size_t i);

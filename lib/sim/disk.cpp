@@ -48,7 +48,8 @@ std::atomic<std::uint64_t> disks_made{0};
 struct disk_vfs {
     static disk& of(sqlite3_vfs* v) { return *static_cast<disk*>(v->pAppData); }
     static bool gone(handle const& h) { return h.generation != h.of->generation_ || h.of->dead(); }
-    /// Counts the change before it is made, so the n-th change is the first that fails.
+    /// Like gone(), for a call that changes the disk. It counts the change first, so that after cut_power_after(n) the
+    /// n-th change is the first that fails.
     static bool gone_for_change(handle const& h) {
         if (h.generation != h.of->generation_) return true;
         ++h.of->counts.changes;
@@ -182,7 +183,7 @@ struct disk_vfs {
                 inode = d.model_.next_file();
                 d.change({disk_op::create, false, inode, 0, name});
             }
-            // As on unix: the first sync of a journal or WAL that this handle may have created syncs the folder too.
+            // As on Unix: if this handle may have created a journal or WAL, its first sync syncs the folder too.
             int const journals = SQLITE_OPEN_MAIN_JOURNAL | SQLITE_OPEN_SUPER_JOURNAL | SQLITE_OPEN_WAL;
             bool const folder = (flags & SQLITE_OPEN_CREATE) && (flags & journals);
             ::new (static_cast<void*>(f)) handle{{methods()}, &d, inode, d.generation_, folder, !path};
@@ -207,7 +208,7 @@ struct disk_vfs {
         disk& d = of(v);
         if (d.dead()) return SQLITE_IOERR_ACCESS;
         auto const inode = d.model_.find(path);
-        // An empty journal counts as none, as on unix.
+        // As on Unix, an empty file is reported as not existing.
         *answer = inode != disk_model::none && (what != SQLITE_ACCESS_EXISTS || !d.model_.read(inode).empty());
         return SQLITE_OK;
     }

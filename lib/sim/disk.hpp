@@ -6,14 +6,15 @@
 //   add(fault)       the n-th write, sync, truncate or read fails, once or from then on; see disk_fault
 //   set_room         limits the bytes on the disk: a write beyond them returns SQLITE_FULL and writes nothing
 //   flip_...         one bit changes on the disk, or only in what a read returns
-//   cut_power_after  from the n-th change on every call fails and changes nothing: power fails while the node works
-//   lose_power       the files become what disk_model::cut leaves of them; open handles are dead
-//   leave            the process was killed: its handles are dead, but the kernel keeps every byte
-//   record           stores every change as an event, so that a test can cut the power after each without a new run
+//   cut_power_after  power fails while the node works: from the n-th change on, every call fails and changes nothing
+//   lose_power       unsynced changes may be lost or torn (disk_model::cut); open handles become invalid
+//   leave            the process was killed: its handles become invalid, but the kernel keeps every byte
+//   record           stores every change as an event, so that one run can test a power cut after each change
 //
-// The disk does not sleep, it counts time: take_time() returns how long the calls took since it was last called. The
-// caller completes the job that made them later by this time. The seed decides everything if disk_registration makes
-// one disk the default VFS. Otherwise SQLite seeds its own generator from the real default VFS, once a process.
+// The disk does not sleep. It only adds up time: take_time() returns how long the calls of SQLite took since the last
+// take_time(). The caller delays the completion of its job by this time. The seed decides everything if
+// disk_registration makes one disk the default VFS. Otherwise SQLite seeds its own generator from the real default VFS,
+// once in each process.
 //
 // A file can have only one connection. In WAL mode this needs locking_mode=EXCLUSIVE, otherwise SQLite returns
 // SQLITE_CANTOPEN: the VFS has no shared memory. The disk must outlive its connections.
@@ -38,8 +39,8 @@ struct disk_fault {
     std::uint64_t every = 0;    ///< each n-th later call fails too; 0: none
     bool full = false;          ///< return SQLITE_FULL, not the call's own I/O error
     bool quota = false;         ///< set errno to "quota exceeded"; SQLite only returns that a write failed
-    std::size_t part_bytes = 0; ///< a failing write still writes its first bytes, so many
-    bool drops = false;         ///< a failing sync drops the dirty pages: reads still return them, the disk never will
+    std::size_t part_bytes = 0; ///< a failing write still writes this many of its first bytes
+    bool drops = false;         ///< a failing sync drops the dirty pages: reads see them, but they are never stored
     bool lies = false;          ///< the call reports success, but does nothing
 
     disk_fault() {}
@@ -115,7 +116,7 @@ public:
     disk_timing timing;
     disk_counts counts;
 
-    /// SQLite reads the time from `time`, if there is one. It must outlive the disk.
+    /// If `time` is not null, SQLite reads the time from that clock. The clock must outlive the disk.
     disk(std::string name, std::uint64_t seed, clock const* time = nullptr);
     ~disk();
     disk(disk const&) = delete;
@@ -140,7 +141,7 @@ public:
     /// Copies of the files: as a process reads them now, and as a power cut would leave them.
     image contents() const { return model_.contents(); }
     image cut(generator& chance, cut_style style = {}) const { return model_.cut(chance, style); }
-    /// Replaces all files. Open handles are dead. Faults stay.
+    /// Replaces all files. Open handles become invalid. Faults that were added stay active.
     void load(image const& files);
 
     /// Records the present files and every later change, until record(nullptr) or load().
@@ -151,8 +152,8 @@ public:
     std::chrono::nanoseconds take_time() { return std::exchange(spent_, std::chrono::nanoseconds(0)); }
 };
 
-/// Makes a disk SQLite's default VFS while it lives, and seeds SQLite's own random generator from it. So equal seeds
-/// give equal runs.
+/// While this object lives, the disk is SQLite's default VFS. SQLite's own random generator is seeded from the disk, so
+/// equal seeds give equal runs.
 class disk_registration {
     void* before_;
 

@@ -1,17 +1,18 @@
-// Disk model: the files of a simulated disk, which of their bytes are synced, and what a power cut may leave of them.
+// Disk model: holds the files of a simulated disk, knows which bytes are synced, and simulates a power cut.
 //
 //   write, truncate   reads see the change at once; it stays pending until the file is synced
 //   sync              makes the pending changes of a file durable; with `folder` also all names
 //   create, remove    add or remove a name; durable after a sync of the folder
 //   lose              a failed sync dropped the dirty pages: reads still see them, but they never become durable
 //
-// After a power cut each 512-byte sector has any content that it had since the last sync of the file, as with a real
-// page cache. So writes are lost, reordered and torn in every combination. The file has any size that it had since
-// then. A name leads to any file that it led to since the last sync of the folder. With `noise`, sectors that were
-// being written may contain random bytes.
+// After a power cut, each 512-byte sector may have any content that it had since the last sync of the file, as with a
+// real page cache. So writes are lost, reordered and torn in every combination. The file may have any size that it had
+// since that sync. A name may refer to any file that it referred to since the last sync of the folder. With `noise`,
+// sectors that were being written may contain random bytes.
 //
-// A recording tests every power cut with one run: apply its events one by one to a copy of its start, cut after each.
-// State    two copies of every file, and its pending changes: at most pending_max, then they count as written.
+// With a `recording`, one run is enough to test every possible moment of a power cut. Apply its events one by one to a
+// copy of its `start`, and call cut() after each event.
+// State    two copies of every file, and its pending changes. At pending_max changes, they all become durable.
 #pragma once
 #include "random.hpp"
 
@@ -21,7 +22,7 @@
 
 namespace dunlin::sim {
 
-/// The files of a disk, all durable: a backup, or what a power cut has left.
+/// The files of a disk, all durable: a backup, or the result of a power cut.
 struct image {
     std::map<std::string, std::string> files;
     bool operator==(image const&) const = default;
@@ -40,7 +41,7 @@ struct disk_event {
 struct cut_style {
     enum class keep : std::uint8_t { any, only_sure, everything } what = keep::any;
     double noise = 0;        ///< probability that the bytes being written to a sector become random
-    bool wide_noise = false; ///< then all bytes of the sector become random
+    bool wide_noise = false; ///< the noise affects the whole sector, not only the bytes being written
 };
 
 class disk_model {
@@ -80,7 +81,7 @@ public:
     void apply(disk_event const& e);
     void flip(std::size_t file, std::uint64_t bit);
 
-    /// The files as reads see them now: what is left when a process was killed.
+    /// The files as reads see them now. They stay like this if the process is killed.
     image contents() const;
     image cut(generator& chance, cut_style style = {}) const;
 };

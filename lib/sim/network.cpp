@@ -12,8 +12,8 @@ namespace {
 namespace asio_error = boost::asio::error;
 using boost::system::system_error;
 
-// The functions that wait are not members of a stream, and they own the connection. So a stream may be destroyed while
-// they wait: that closes the connection, and they end.
+// The coroutines that wait are not members of a stream, and they share ownership of the connection. So a stream may be
+// destroyed while they wait. Its destructor closes the connection, and the coroutines end.
 
 awaitable<std::size_t> read_end(std::shared_ptr<connection> c, int side, boost::asio::mutable_buffer into) {
     end& e = c->ends[side];
@@ -83,7 +83,8 @@ awaitable<void> time_out(std::shared_ptr<wire> w, nanoseconds deadline) {
     throw system_error(asio_error::timed_out);
 }
 
-/// One way of the handshake. If the path is blocked at the time of arrival, it waits until the deadline and times out.
+/// Simulates one message of the TCP handshake. If the path is blocked when the message should arrive, this waits until
+/// the deadline and throws timed_out.
 awaitable<void> travel(std::shared_ptr<wire> w, host& from, host& to, nanoseconds deadline) {
     nanoseconds const arrives = w->in.now() + w->delay(from, to);
     if (arrives < deadline) co_await w->in.sleep(arrives - w->in.now());

@@ -37,7 +37,7 @@ struct faults {
     nanoseconds clog_mean = std::chrono::seconds(2);
     double reset = 0;        ///< the connection breaks
     double half_open = 0;    ///< if a connection breaks: only one side notices
-    double heal_break = 0.5; ///< a connection that a partition had stopped breaks when the network heals
+    double heal_break = 0.5; ///< probability that a connection breaks when its partition heals
     nanoseconds stall_limit = std::chrono::seconds(20);
     nanoseconds connect_limit = std::chrono::seconds(5);
     std::uint64_t bandwidth_bytes_per_s = 0; ///< 0: no limit
@@ -61,7 +61,8 @@ public:
     ~network();
     network(network const&) = delete;
 
-    /// The transport of the host with that name. The first call creates the host. It lives as long as the network.
+    /// Returns the transport of the host with that name. The first call creates the host. The transport lives as long
+    /// as the network.
     transport& attach(std::string const& name);
 
     /// Makes `name` resolve to these hosts from now on. With an empty list the name does not exist.
@@ -73,7 +74,7 @@ public:
     void set_lookup_time(nanoseconds duration);
 
     void set_faults(faults f);
-    /// For one direction only, until the other set_faults() is called.
+    /// Sets the faults of one direction only. They apply until set_faults(faults) is called.
     void set_faults(std::string const& from, std::string const& to, faults f);
 
     void block(std::string const& from, std::string const& to);

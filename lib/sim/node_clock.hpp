@@ -2,11 +2,11 @@
 //
 //   wall = 2026-01-01 + virtual time * (1 + drift) + offset,  or the value it was frozen at
 //
-// The steady clock of every node starts at another value, which depends on the seed and the name. So code that compares
-// the steady times of two nodes fails here too. A timer calls its handler in the process of its executor, and dies with
-// that process. The clock must outlive its timers.
+// The steady clock of each node starts at a different value, which depends on the seed and the name. So code that
+// compares the steady times of two nodes fails here, as it would on real machines. A timer calls its handler in the
+// process of its executor. If that process is killed, the handler never runs. The clock must outlive its timers.
 // Threads  one.
-// Errors   make_timer throws std::logic_error if the executor is not one of the world itself, for example a strand.
+// Errors   make_timer throws std::logic_error if the executor is not a plain sim::executor, for example a strand.
 #pragma once
 #include "world.hpp"
 

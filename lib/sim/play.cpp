@@ -8,7 +8,7 @@ namespace {
 struct plan {
     std::uint64_t seed;
     std::vector<std::uint64_t> steps;           // the seed of each step
-    std::uint64_t replicas = 5, operations = 4; // the most replicas, and operations in a turn
+    std::uint64_t replicas = 5, operations = 4; // upper limits: replicas, and operations in one turn
 };
 
 template <class T> void shuffle(std::vector<T>& v, chance& c) {
@@ -53,7 +53,8 @@ class run {
         x.self->clock = any_clock(c);
         return {x.seen, count_, step_, x.self->clock, history_};
     }
-    /// The shadow absorbs the new entry at once. The entry goes into the log, from which others may absorb it later.
+    /// Passes a new entry of x to its shadow replica (rig.hpp) at once. Also adds the entry to log_, from which the
+    /// other replicas may absorb it later.
     void publish(one& x, std::optional<entry> const& e, std::size_t first) {
         if (!e) return;
         sealed s{*e, {}, x.name + std::to_string(e->number)};
@@ -75,7 +76,7 @@ class run {
         for (auto n = 1 + c.below(plan_.operations); n; --n) p_.act(*x.self, now, c);
     }
     void atomic(one& x, chance& c) {
-        auto how = c.below(3); // 0: throws, 1: answers false, 2: stays
+        auto how = c.below(3); // 0: the atomic throws, 1: it returns false, 2: it succeeds
         history_.push_back(x.name +
                            (how == 2 ? " changes it in an atomic" : " changes it in an atomic that is undone"));
         auto before = x.seen;
@@ -171,7 +172,7 @@ class run {
         laws(c);
         if (p_.erase) unseen(c);
     }
-    /// Every replica absorbs all entries, each in another order.
+    /// Every replica absorbs all entries, each replica in a different order.
     void settle() {
         chance c(plan_.seed, "settle");
         history_.push_back("then everything reaches everybody");

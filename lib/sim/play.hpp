@@ -3,10 +3,14 @@
 //
 //   step := a turn of 1 to 4 operations | an atomic, undone or not | an entry absorbed | a whole-state join | an erase
 //
-// Checked after every step: the value, by subject::compare; that the replica and its shadow (rig.hpp) are equal; that
-// equal version vectors mean equal bytes, compared with all states so far; the limits of bytes. Checked now and then:
-// the laws of join with three states; that an erase keeps changes which it has not seen. At the end every replica
-// receives everything. Replicas intern writers in different orders, and their clocks show random times.
+// After every step, play checks that:
+//   - the value is correct (subject::compare);
+//   - the replica and its shadow (rig.hpp) are equal;
+//   - the state has the same bytes as every earlier state with the same version vector;
+//   - the limits of bytes hold.
+// After some steps, it also checks the laws of join with three states, and that an erase keeps concurrent changes. At
+// the end every replica receives everything. Replicas intern writers in different orders, and their clocks show random
+// times.
 //
 // Each step has a seed of its own. So a step can be left out without changing the others, to make the history shorter.
 // Bounds  60 steps and 300 attempts to find a shorter history, unless the subject sets other numbers.
@@ -35,8 +39,8 @@ public:
     }
 };
 
-/// The situation in which `act` makes an operation. `act` gives each operation that others can see a number:
-/// seen.add(count++).
+/// The context in which subject::act makes an operation. If other replicas can see the operation, `act` gives it a
+/// number with seen.add(count++).
 struct doing {
     moment& seen;
     std::size_t& count;
@@ -49,7 +53,7 @@ struct subject {
     std::vector<struct_ops const*> types;
     /// Makes one random operation.
     std::function<void(replica&, doing&, chance&)> act;
-    /// Throws `broken` if the replica does not show what it must show after these operations.
+    /// Throws `broken` if the value of the replica is not the correct result of these operations.
     std::function<void(replica&, moment const&)> compare;
     /// Called at the beginning of each history.
     std::function<void()> begin = [] {};

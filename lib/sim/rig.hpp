@@ -1,5 +1,5 @@
-// Rig: a replica without a node, to test types: a few objects, a table of writers and a version vector. Entries and
-// states are bytes.
+// Rig: a replica without a node, for testing types. It has a few objects, a table of writers and a version vector. Its
+// entries and states are encoded as bytes.
 //
 //   turn, atomic  -> entry     an entry as a space would make it: a delta for each object, writers, dependencies
 //   absorb(entry)              check, then join_delta; only if all entries that it depends on were absorbed
@@ -152,7 +152,7 @@ class replica {
 public:
     std::uint64_t clock = 1; // the stamp of the next entry; tests may set any value
 
-    /// `mixed`: how many other writers are interned first, so that each replica uses other slots.
+    /// `mixed` is the number of other writers that are interned first, so that replicas give a writer different slots.
     replica(writer_id self, std::vector<struct_ops const*> types, unsigned mixed = 0,
             kind_registry const* kinds = nullptr)
         : kinds_(kinds) {
@@ -214,10 +214,11 @@ public:
     std::vector<entry> seal_in_parts(std::size_t full_at_bytes, std::size_t full_at_writers = ~std::size_t(0));
     absorbed absorb(entry const& e);
     void join(state const& other);
-    /// Closes runs that have ended and whose entries every replica has. Objects forget which of these runs did what.
+    /// Closes `runs`. These runs must have ended, and every replica must have all their entries. The objects forget
+    /// which of these runs made which change.
     void fold(std::vector<writer_id> const& runs);
     state save() const;
-    /// The encoded state of one object. It names writers by their place in `table`.
+    /// Returns the encoded state of object `n`. The state refers to writers by their index in `table`.
     std::string encode(std::size_t n, std::vector<writer_id> const& table, bool live_only) const;
 
 private:

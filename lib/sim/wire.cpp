@@ -241,7 +241,8 @@ std::size_t wire::take(connection& c, int side, void* into, std::size_t n) {
     return n;
 }
 
-/// The simulation breaks an end. What it had sent and what has not arrived yet is lost. Its peer is not notified.
+/// Breaks one end of the connection. Data that this end has sent and that is still in flight is lost. The peer is not
+/// notified.
 void wire::fail(connection& c, int side, error_code error, char const* why) {
     end& e = c.ends[side];
     e.stall.cancel();
@@ -259,7 +260,8 @@ void wire::end_writing(connection& c, int side) {
     if (e.open() && !std::exchange(e.wrote_end, true)) send(c, side, 0, segment_kind::end);
 }
 
-// As in TCP, what was sent still arrives, and then the end. But if this side has unread input, the peer gets a reset.
+// As in TCP, the sent data still arrives, followed by the end of the stream. But if this side has unread input, the
+// peer gets a reset.
 void wire::close(connection& c, int side) {
     end& e = c.ends[side];
     if (e.closed) return;
@@ -269,7 +271,7 @@ void wire::close(connection& c, int side) {
     e.reading.resume(asio_error::operation_aborted);
     e.writing.resume(asio_error::operation_aborted);
     e.reset.cancel();
-    if (c.index >= connections_.size() || connections_[c.index].get() != &c) return; // cut off
+    if (c.index >= connections_.size() || connections_[c.index].get() != &c) return; // cut_off() has removed `c`
     auto keep = connections_[c.index];
     pipe& input = c.pipes[1 - side];
     if (was_open) {

@@ -145,7 +145,7 @@ public:
     std::size_t push(connection& c, int side, void const* from, std::size_t n);
     /// Reads up to `n` of the bytes that have arrived.
     std::size_t take(connection& c, int side, void* into, std::size_t n);
-    /// The peer reads everything that was sent, and then the end.
+    /// Half-closes the connection: the peer reads everything that was sent, and then the end of the stream.
     void end_writing(connection& c, int side);
     void close(connection& c, int side);
     void close(listener& l);

@@ -25,7 +25,8 @@ void executor::push(job j) const {
 
 namespace {
 
-// Finds the process of an execution_context. asio's contexts have no virtual functions, so this is a service.
+// Finds the process of an execution_context. It is an asio service because asio's contexts have no virtual functions,
+// so dynamic_cast does not work.
 struct nameplate : boost::asio::execution_context::service {
     static inline boost::asio::execution_context::id id;
     process* of = nullptr;
@@ -61,7 +62,7 @@ void alarm::cancel() {
     if (!is_linked()) return;
     auto& among = std::exchange(parked_, false) ? owner_->held_alarms_ : world_.alarms_;
     among.erase(among.iterator_to(*this));
-    // ring_ may own this alarm, so it is destroyed last.
+    // The handler may own this alarm, so the handler is destroyed last.
     auto dropped = std::exchange(handler_, nullptr);
 }
 
@@ -120,8 +121,9 @@ void process::spawn(awaitable<void> work) {
     });
 }
 
-// Destroys a job of a dead process. A coroutine that is just being suspended must not be destroyed yet, so this waits
-// while a handler of this process is on the stack. A destroyed job may post more jobs, so drain() works in a loop.
+// Destroys a job of a killed process. While a handler of this process is on the stack, the job is only queued, because
+// a coroutine that is being suspended must not be destroyed yet. Destroying a job may post more jobs, so drain() works
+// in a loop.
 void process::bury(job j) {
     graves_.push_back(std::move(j));
     if (world_.running_ != this) drain();
@@ -163,7 +165,7 @@ void world::kill(process& p) {
     p.alive_ = false;
     note(p.name_, "killed", p.number_);
     bool const inside = running_ == &p;
-    p.burying_ = true; // so that nothing is destroyed before everything was moved to the graves
+    p.burying_ = true; // so that no job is destroyed before all jobs are in graves_
     p.held_ = false;
     p.held_tickets_.clear();
     while (!p.held_alarms_.empty()) {
@@ -188,7 +190,7 @@ void world::kill(process& p) {
         p.graves_.push_back(unrun(std::move(*w.handler_)));
         w.handler_.reset();
     }
-    p.shutdown(); // destroys what asio's own services keep: waiting channel operations
+    p.shutdown(); // destroys the waiting channel operations, which asio's own services hold
     p.burying_ = false;
     if (!inside) p.drain();
 }
@@ -246,8 +248,8 @@ template <class F> void world::run_as(process* p, F&& f) {
     f();
 }
 
-// A ticket names a lane, not a handler: the first handler of that lane runs. So shuffling the tickets never reorders
-// the handlers of one lane.
+// An element of tickets_ names a lane (the queue of one executor), not a handler. The first handler of that lane runs.
+// So shuffling the tickets never reorders the handlers of one lane.
 bool world::run_ready() {
     while (!tickets_.empty()) {
         if (shuffle_ && tickets_.size() > 1) std::swap(tickets_.front(), tickets_[order_() % tickets_.size()]);

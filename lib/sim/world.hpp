@@ -13,8 +13,8 @@
 // kill(process) is a crash. It destroys the queued handlers, alarms and suspended operations of the process, and runs
 // none of them. Whatever is posted to the process later is destroyed too. First kill the process, then destroy the
 // objects that its coroutines use. If a process kills itself, all this happens when the running handler returns.
-// hold(process) is a pause, as by SIGSTOP: its handlers and alarms wait for release(). If the machine slept, its timers
-// stood still, so its alarms are due later by the time that it slept.
+// hold(process) is a pause, as by SIGSTOP: its handlers and alarms wait for release(). To simulate a suspended machine,
+// whose timers stand still, release() can delay the alarms by the length of the sleep.
 //
 // The world must outlive everything that runs in it. It keeps dead processes until its end, because channels and timers
 // may still point to them.
@@ -82,8 +82,8 @@ public:
     bool operator==(executor const&) const noexcept = default;
 };
 
-/// Calls a function at a point in virtual time. The function runs in the process of the alarm, which owns it. Without a
-/// process it runs in the world itself.
+/// Calls a function at a point in virtual time. The function runs in the process `owner`, and is destroyed if that
+/// process is killed. Without an owner, it runs outside all processes.
 class alarm : public boost::intrusive::set_base_hook<> {
     friend class world;
     world& world_;
@@ -91,7 +91,7 @@ class alarm : public boost::intrusive::set_base_hook<> {
     std::function<void()> handler_;
     nanoseconds at_{};
     std::uint64_t sequence_ = 0;
-    bool parked_ = false; // the time of this timer came while its process was held
+    bool parked_ = false; // the alarm became due while its process was held (world::hold)
 
 public:
     explicit alarm(world& w, process* owner = nullptr) : world_(w), owner_(owner) {}
@@ -223,19 +223,20 @@ public:
     process& make_process(std::string name);
     void kill(process& p);
     void hold(process& p);
-    /// Ends hold(). All alarms of the process are due later by `late`.
+    /// Ends hold(). Delays all alarms of the process by `late`.
     void release(process& p, nanoseconds late = {});
 
     nanoseconds now() const { return now_; }
     std::uint64_t steps() const { return steps_; }
 
-    /// Runs one handler. If there is none, moves the clock to the next timer and runs that. False: there is neither.
+    /// Runs one handler. If none is ready, moves the clock to the next alarm and runs it. Returns false if there is no
+    /// handler and no alarm.
     bool step();
     /// Runs everything that is ready now. Time stands still. Returns the number of steps, as the next two functions do.
     std::uint64_t run_until_idle();
     /// Moves time forward by exactly `duration`, and runs everything that becomes due.
     std::uint64_t advance(nanoseconds duration);
-    /// The same, but if nothing is left to run, time stays at the last event.
+    /// Like advance(), but if nothing is left to run, time stays at the last event.
     std::uint64_t run_for(nanoseconds duration);
     /// Steps until `yes` returns true. Returns false if time has moved by the limit, or if nothing is left to run.
     template <class F> bool run_until(F&& yes, nanoseconds limit);
@@ -245,7 +246,7 @@ public:
     /// Lets a coroutine wait for `duration`. It continues on its own executor.
     awaitable<void> sleep(nanoseconds duration);
 
-    /// Remembers the last few events; `what` is a literal.
+    /// Records an event for trace(). Only the last few events are kept. `what` must be a string literal.
     void note(std::string_view who, char const* what, std::uint64_t a = 0, std::uint64_t b = 0);
     /// One line for each remembered event, oldest first: "1.250000000 n1 killed 3 0".
     std::string trace() const;

@@ -1,13 +1,14 @@
-// Name collector: finds the writers that the objects in a file still name. The store erases the names of all others,
-// so that the file does not grow with each start of a node.
+// Name collector: finds the writers that the objects in a file still refer to. The store erases the names of all other
+// writers, so that the file does not grow with each start of a node.
 //
 //   idle ── begin() ─▶ reading: a page of objects in each step ─┬─▶ complete
 //                                                               └─▶ idle, if a row cannot be read
 //
-// Writes go on meanwhile. A new row names only writers that this process has interned, and these stay anyway
-// (store_names.hpp). So do the writers of the log.
-// Cost     reads all objects, but only when the names have grown by a quarter, and by 1,024, since the last time.
-// Threads  that of the file.
+// The store goes on writing during a collection. A new row refers only to writers that this process has interned, and
+// their names are never erased (store_names.hpp). The names of the writers in the log are kept too.
+// Cost     A collection reads all objects. It runs only when the number of writers has grown by a quarter, and by at
+//          least 1,024, since the last collection.
+// Threads  the thread that uses the file.
 #pragma once
 #include "store_file.hpp"
 #include <boost/unordered/unordered_flat_set.hpp>
@@ -23,11 +24,11 @@ public:
     static bool is_due(std::uint64_t writers, std::uint64_t kept) {
         return writers >= kept + std::max<std::uint64_t>(1024, kept / 4);
     }
-    /// Begins to read the spaces from this one down to 1.
+    /// Begins a collection, which reads the spaces from `last_space` down to 1.
     void begin(std::uint32_t last_space);
     void give_up() { *this = {}; }
     bool is_reading() const { return next_.space != 0; }
-    /// Reads a page. After the last one, returns the writers that objects name.
+    /// Reads one page of objects. After the last page, returns the writers that the objects refer to.
     std::optional<writer_numbers> step(store_file& file);
 
 private:

@@ -10,11 +10,12 @@ void may_be_packed(std::string& state) {
     if (state.size() >= packed_bytes_min) state.insert(state.begin(), first_byte);
 }
 
-/// Each block has a code of its own for its bytes. Small ones suit the columns of a state, which all look different.
+/// zstd gives each block its own entropy code. Small blocks compress a state well, because the columns of a state
+/// contain very different data.
 static constexpr std::size_t block_bytes = std::size_t(16) << 10;
 static constexpr int level = 5; // 7 ms for a megabyte
 
-/// False if zstd has no memory.
+/// Returns false if zstd runs out of memory.
 static bool compress(bytes_view from, std::string& to) {
     std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context(ZSTD_createCCtx(), ZSTD_freeCCtx);
     if (!context) return false;
@@ -47,7 +48,8 @@ bool unpack(std::string& in_row) {
     if (!is_packed(in_row)) return true;
     auto frame = bytes_view(in_row).substr(1);
     auto size = ZSTD_getFrameContentSize(frame.data(), frame.size());
-    // A block takes at least 4 bytes and holds at most 128 KiB. So a damaged size does not fill the memory.
+    // A block takes at least 4 bytes and holds at most 128 KiB. With this check, a damaged size field cannot cause a
+    // huge allocation.
     if (size > state_bytes_max || size > frame.size() * (ZSTD_BLOCKSIZE_MAX / 4)) return false;
     std::string state(size, '\0');
     if (ZSTD_decompress(state.data(), state.size(), frame.data(), frame.size()) != size) return false;

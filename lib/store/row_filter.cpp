@@ -3,7 +3,7 @@
 namespace dunlin {
 
 namespace {
-/// Calls f(word, bit) for eight bits of the block, until it answers false.
+/// Calls f(word, bit) for eight bits of the block, until f returns false.
 template <class F> bool each_bit(std::uint64_t mixed, F f) {
     for (std::size_t word = 0; word < 8; ++word, mixed >>= 6)
         if (!f(word, std::uint64_t(1) << (mixed & 63))) return false;

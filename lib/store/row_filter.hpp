@@ -1,8 +1,9 @@
 // Row filter: tells which objects certainly have no row in the file. So a new object is opened without reading the
 // disk.
 //
-// It is a Bloom filter of all objects that have a row, or may soon have one. "No" is always true. For one in a hundred
-// objects without a row it says "maybe". Erased rows stay in the filter until the file is opened again.
+// It is a Bloom filter of all objects that have a row, or may soon have one. The answer "no" is always correct. For one
+// in a hundred objects without a row, the answer is "maybe". Erased rows stay in the filter until the file is opened
+// again.
 // Size    2 to 4 bytes an object, up to bytes_max. With more objects, the file is read each time.
 #pragma once
 #include <array>
@@ -18,7 +19,7 @@ class row_filter {
         std::vector<block> blocks; // the size is a power of two
         std::size_t objects = 0;
     };
-    std::vector<level> levels_; // each has twice as many blocks as the one before it
+    std::vector<level> levels_; // each level has twice as many blocks as the previous level
     enum class state : std::uint8_t { learning, whole, given_up } state_ = state::learning;
 
 public:

@@ -15,8 +15,8 @@ store::store(any_io_executor executor, clock& clock, std::unique_ptr<store_runne
 }
 
 store::~store() {
-    // This is a child process after fork(). The storage thread is not here, its locks may stay locked for ever, and the
-    // file belongs to the parent. So the parts are kept, not destroyed.
+    // This is a child process after fork(). The storage thread does not exist here, its locks may stay locked for ever,
+    // and the file belongs to the parent. So core_ and runner_ are leaked on purpose, not destroyed.
     if (forks() != forks_) {
         static auto const kept = new std::vector<std::pair<std::shared_ptr<core>, store_runner*>>;
         kept->emplace_back(std::move(core_), runner_.release());

@@ -1,4 +1,4 @@
-// Store aside: moves a damaged file aside, and makes sure of the damage before. The file is never deleted.
+// Store aside: confirms that a file is damaged, and moves it aside to another name. The file is never deleted.
 #include "store_connection.hpp"
 #include "store_file.hpp"
 #include <algorithm>
@@ -9,7 +9,7 @@
 namespace dunlin {
 namespace {
 
-/// A file on a simulated disk. Its VFS cannot rename files, so they are copied.
+/// A file on a simulated disk. The VFS of that disk cannot rename files, so move() copies them.
 class vfs_file {
     struct released {
         void operator()(sqlite3_file* f) const { ::operator delete(f); }
@@ -50,7 +50,7 @@ bool exists(sqlite3_vfs* vfs, std::string const& path) {
     return vfs->xAccess(vfs, path.c_str(), SQLITE_ACCESS_READWRITE, &is) || is;
 }
 
-/// True also if `from` does not exist.
+/// Returns true on success, and also if `from` does not exist.
 bool move(sqlite3_vfs* vfs, std::string const& from, std::string const& to) {
     if (!exists(vfs, from)) return true;
     if (!vfs) return ::rename(from.c_str(), to.c_str()) == 0;
@@ -75,9 +75,9 @@ std::string on_its_way(std::string const& to) { return to + "-wal.moving"; }
 
 } // namespace
 
-/// Moves the WAL first: otherwise it could be replayed into a new database. A database without its WAL lacks the last
-/// commits, but looks sound. So if this is interrupted, put_back() finds the WAL under its temporary name, and moves
-/// both files back.
+/// Moves the WAL first, because otherwise SQLite could replay it into a new database. A database without its WAL lacks
+/// the last commits, but looks undamaged. So if the move is interrupted, put_back() finds the WAL under its temporary
+/// name, and moves both files back.
 boost::system::error_code store_file::move_aside(store_options const& options, std::string& moved_to, char const* why) {
     auto vfs = vfs_of(options);
     for (int n = 1; n < 1000; ++n) {
@@ -92,7 +92,7 @@ boost::system::error_code store_file::move_aside(store_options const& options, s
 }
 
 boost::system::error_code store_file::put_back(store_options const& options) {
-    constexpr int looked_at_least = 16; // there may be gaps: a person may have deleted some of these files
+    constexpr int looked_at_least = 16; // the numbers may have gaps: a person may have deleted some files
     auto vfs = vfs_of(options);
     for (auto why : {"damaged", "removed", "outdated"})
         for (int n = 1; n < 1000; ++n) {
@@ -101,7 +101,8 @@ boost::system::error_code store_file::put_back(store_options const& options) {
                 if (n >= looked_at_least && !exists(vfs, to)) break;
                 continue;
             }
-            // There is another WAL: so this one is an unfinished copy, or an older release has started a new one.
+            // The data file has a WAL already. So `wal` is an unfinished copy, or an older release has started a new
+            // WAL.
             if (exists(vfs, options.path + "-wal")) {
                 if (!move(vfs, wal, to + "-wal")) return store_errc::unwritable;
                 continue;

@@ -1,8 +1,8 @@
 // Store connection: SQLite's handle and prepared statements. Private to store_file*.cpp.
 //
-// A statement that stays open blocks every checkpoint, and the WAL grows. So each execution is a `use`, whose
-// destructor resets the statement. If a bind fails (a blob is too large), step() fails too: otherwise an empty value
-// would be written.
+// A statement that stays open blocks every checkpoint, and the WAL grows. So each execution goes through a `use`
+// object, whose destructor resets the statement. If a bind fails (a blob is too large), step() fails too. Otherwise it
+// would write an empty value.
 #pragma once
 #include "../../crdt/bytes/codec.hpp"
 #include "sqlite.hpp"
@@ -76,7 +76,7 @@ struct store_handle {
 
 struct store_connection : store_handle {
     int wal_frames = 0; // WAL frames that a checkpoint still has to copy
-    int log_frames = 0; // all frames in the WAL after the last commit; 0 if that wrote nothing
+    int log_frames = 0; // number of frames in the WAL after the last commit; 0 if that commit wrote nothing
 
     store_statement begin, commit, rollback;
     store_statement log_insert, log_read, log_range, log_oldest, log_delete, log_cut;
@@ -85,7 +85,7 @@ struct store_connection : store_handle {
     store_statement list_all, list_type, next_type, count_type, list_due, object_at, object_ids;
     store_statement space_put, name_put, name_erase, meta_put;
     store_statement quarantine_put, quarantine_erase;
-    store_statement pages; // how many are in use
+    store_statement pages; // counts the database pages that are in use
 
     int prepare_all();
     /// Runs a statement and ignores its rows. Returns SQLite's extended result code.

@@ -68,7 +68,8 @@ void store::core::take_arrived() {
     waiting_.swap(arrived_);
 }
 
-/// Does one thing: a commit, a retry, a checkpoint, or the end. Returns for how long nothing needs to be done.
+/// Does one piece of work: a commit, a retry, a checkpoint, or the stop. Returns how long the runner may wait before
+/// the next step.
 store::core::nanoseconds store::core::run_writes() {
     take_arrived();
     if (!file_.is_open()) {
@@ -97,13 +98,13 @@ store::core::nanoseconds store::core::run_writes() {
             make_room();
             if (!file_.is_open()) return nanoseconds(0);
         }
-        read_in_background(); // also between commits: a busy node needs the filter most
+        read_in_background(); // also between commits, because a busy node needs the row filter most
         if (!file_.is_open()) return nanoseconds(0);
         bool full = !commit_some();
         gives_up_ = full && stopping;
         return nanoseconds(0);
     }
-    if (stopping) { // else a node that only runs for moments would never erase a name
+    if (stopping) { // let the name collector go on first, or a node with only short runs would never erase a name
         collector_.is_reading() && last_pages_-- > 0 ? collect_names() : finish_stop();
         return nanoseconds(0);
     }
@@ -116,8 +117,8 @@ store::core::nanoseconds store::core::run_writes() {
     return file_.is_open() && !file_.wal_frames() ? rest(now) : idle_before_checkpoint;
 }
 
-/// Commits one transaction from the head of the queue. Answers it only if the file is still at its path, where the next
-/// start will look for it. False: the disk is full.
+/// Commits one transaction from the head of the queue. Answers its writes only if the file is still at its path, where
+/// the next start will look for it. Returns false if the disk is full.
 bool store::core::commit_some() {
     if (!unanswered_ && !commit_from_queue()) return false;
     if (!file_.is_open() || !keep_place()) return !file_.is_open();
@@ -126,7 +127,8 @@ bool store::core::commit_some() {
     return true;
 }
 
-/// Makes sure that the file is at its path. False: it is not, try again later. If it was replaced, it is closed.
+/// Makes sure that the file is at its path. Returns false if it is not; then the caller tries again later. If another
+/// file has replaced ours, ours is closed.
 bool store::core::keep_place() {
     bool wrote_anew = false;
     auto error = file_.keep_place(wrote_anew);
@@ -141,8 +143,8 @@ bool store::core::keep_place() {
     return false;
 }
 
-/// Called when there is nothing to do. The storage thread still calls step() every few seconds: then this checks
-/// whether the file was deleted.
+/// Called when there is nothing to do. The idle storage thread still calls step() every few seconds, so that this
+/// function can check whether the file was deleted.
 store::core::nanoseconds store::core::rest(nanoseconds now) {
     if (!file_.has_place() || now < look_at_) return store_runner::until_woken;
     look_at_ = now + look_every;
@@ -151,8 +153,9 @@ store::core::nanoseconds store::core::rest(nanoseconds now) {
     return file_.is_open() ? store_runner::until_woken : nanoseconds(0);
 }
 
-/// Reads, and callers that need room, wait for the running transaction. So a transaction ends early if a read waits.
-/// But on a slow disk the transaction must first do enough work to be worth its sync.
+/// Returns true if the running transaction should be committed now. Reads, and callers that need room in the queue,
+/// wait for the transaction. So it ends early if a read waits. But on a slow disk it must first do enough work to be
+/// worth its sync.
 bool store::core::is_long_enough(nanoseconds transaction) const {
     using std::chrono::milliseconds;
     if (transaction > milliseconds(20)) return true;

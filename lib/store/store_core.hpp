@@ -1,6 +1,7 @@
 // Store core: the queue behind lib/store/store.hpp, and the steps that empty it. Private to lib/store/store*.cpp.
 //
-// The mutex protects what several threads use. All else is used by the steps only, of which one runs at a time.
+// The mutex protects the members that several threads use. Only the steps use the other members, and only one step runs
+// at a time.
 #pragma once
 #include "name_collector.hpp"
 #include "row_filter.hpp"
@@ -40,7 +41,7 @@ public:
     void open(store_options options, std::shared_ptr<store_sink> sink,
               std::function<void(error_code, store_summary)> done);
     void stop(std::function<void()> done);
-    /// No longer keeps the executor running, even if answers are still due.
+    /// Releases the work guard of the executor, even if some answers have not been delivered yet.
     void let_go() {
         std::lock_guard lock(mutex_);
         work_.reset();
@@ -52,7 +53,7 @@ public:
     std::uint64_t file_bytes() const { return file_bytes_; }
     std::uint64_t log_bytes() const { return log_bytes_; }
 
-    /// Does one piece of work. Returns for how long nothing needs to be done.
+    /// Does one piece of work. Returns how long the runner may wait before the next step.
     nanoseconds step();
 
     store_runner* runner = nullptr;
@@ -114,14 +115,14 @@ private:
     std::atomic<std::uint64_t> first_row_ = 0, checkpoint_row_ = 0;
     std::atomic<std::uint64_t> file_bytes_ = 0, log_bytes_ = 0;
 
-    store_file file_; // from here on: used by steps only
+    store_file file_; // this member and those below are used by steps only
     store_opener opener_{file_};
     name_collector collector_;
-    int last_pages_ = 64; // that the collector may still read when the store stops
+    int last_pages_ = 64; // how many more pages the name collector may read while the store stops
     std::deque<queued> waiting_;
     std::vector<write_result> results_;
-    commit_result committed_;    // of the first `unanswered_` writes in waiting_
-    std::size_t unanswered_ = 0; // committed writes; answered when keep_place() has found the file at its path
+    commit_result committed_;    // the result of committing the first `unanswered_` writes in waiting_
+    std::size_t unanswered_ = 0; // number of committed writes that are not answered until keep_place() succeeds
     bool writes_next_ = false;   // the last step ran loads
     bool gives_up_ = false;      // a write hit a full disk during the stop. Later writes may depend on it and fail too
     nanoseconds last_commit_{}, commit_took_{}, retry_at_{}, checkpoint_at_{}, look_at_{}, read_until_{};

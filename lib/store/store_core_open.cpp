@@ -1,4 +1,4 @@
-// The steps of the storage thread that learn what a file holds: it is opened, and then read in the background.
+// The steps of the storage thread that open the file, and then read its contents in the background.
 #include "store_core.hpp"
 #include "store_format.hpp"
 
@@ -74,7 +74,7 @@ bool store::core::run_control() {
     } else {
         std::lock_guard lock(mutex_);
         for (auto& row : names_.rows_missing_in(sink.of_file)) waiting_.push_back({std::move(row), {}, 0});
-        bool is_sound = !named_ && !summary.damaged_rows; // a file that has failed waits for the next start
+        bool is_sound = !named_ && !summary.damaged_rows; // after a failure, no collection until the next start
         if (is_sound && name_collector::is_due(names_.count(name_kind::writer), sink.writers_kept))
             collector_.begin(names_.last(name_kind::space));
         first_row_ = file_.first_row();
@@ -89,7 +89,8 @@ bool store::core::run_control() {
     return true;
 }
 
-/// Does a little of what has to read the whole file. False: all of that is done.
+/// Does a small piece of the work that reads the whole file: filling the row filter, then collecting names. Returns
+/// false if no such work is left.
 bool store::core::read_in_background() {
     if (learnt_ != all_learnt)
         learn_rows();
@@ -120,7 +121,8 @@ void store::core::learn_rows() {
     if (file_.broken()) give_up(file_.broken_reason());
 }
 
-/// Names are erased through the queue, under the lock of intern(). So a name that is used again is written again later.
+/// Does one step of the name collection, and at its end erases the unused names. The erases are queued under the same
+/// lock that intern() takes. So if a name is used again, its row is written again after the erase.
 void store::core::collect_names() {
     auto named = collector_.step(file_);
     if (file_.broken()) return give_up(file_.broken_reason());

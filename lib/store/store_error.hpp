@@ -4,9 +4,10 @@
 //   saving   disk_full (nothing was saved; everything is kept and tried again),
 //            unknown_outcome (it may have been saved: reopen the file and look),
 //            busy (the write queue is full), too_large, object_damaged, no_slot
-//   life     reopen_needed (after unknown_outcome), stopped, deleted_file (all was written to a new one), replaced_file
+//   running  reopen_needed (after unknown_outcome), stopped, replaced_file,
+//            deleted_file (everything was written to a new file)
 //
-// docs/errors.md has a row for each. Threads: any.
+// docs/errors.md has a row for each error. Threads: any.
 #pragma once
 #include <boost/system/error_category.hpp>
 #include <boost/system/error_code.hpp>
@@ -35,7 +36,7 @@ enum class store_errc {
 };
 
 boost::system::error_category const& store_category();
-/// "dunlin.store.disk_full": a name for logs and alarms that never changes.
+/// Returns a name such as "dunlin.store.disk_full", for logs and alarms. These names never change.
 char const* stable_name(store_errc code);
 
 inline boost::system::error_code make_error_code(store_errc code) { return {int(code), store_category()}; }

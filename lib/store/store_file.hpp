@@ -1,4 +1,5 @@
-// Store file: the file of a node, one SQLite database with the log of entries, the states of objects, and all else.
+// Store file: the file of a node. It is one SQLite database with the log of entries, the states of objects, and all
+// other stored data.
 //
 //   table        columns                                              holds
 //   log          id, at, heads, sum, bytes                            all entries of a commit; at most 256 KiB a row,
@@ -12,20 +13,23 @@
 //   meta         k, sum, v                                            1: the checkpoint row
 //   quarantine   id, h, at, type, key, bytes                          rows that failed their checksum
 //
+// A window is the four object ids (slots) that have the same space and hash. `h` of an object lies in its window.
+//
 // Rules, each with its reason:
-//   - `upto` of a state is the last log row that was queued before it. A log row never holds entries from both sides of
-//     a state, so `upto` is exact.
+//   - `upto` of a state is the last log row that was queued before the state. A log row never mixes entries that were
+//     queued before a state with entries that were queued after it, so `upto` is exact.
 //   - Log ids go on from max(last id, checkpoint row) + 1. If they started again after the whole log was cut, `upto`
 //     would be wrong.
 //   - The log is never cut above the checkpoint row.
 //   - A failed COMMIT closes the connection without writing (no checkpoint), because its outcome is unknown. After a
 //     full disk the transaction is rolled back, and the file stays open.
-//   - Damaged rows stop nothing else: object rows go to quarantine, log rows at or below the checkpoint row are
-//     dropped, and log rows above it are reported.
-//   - There is one connection, and locking_mode=EXCLUSIVE: SQLite 3.40.1 has a WAL-reset bug that needs two, and no
-//     second process may open the file.
-//   - Listings by type use an index on `type` alone. SQLite appends the rowid h, so (type, h > x) is one descent. It
-//     costs about 12 bytes and one more leaf for each *created* object, and nothing for later writes.
+//   - A damaged row does not affect other rows. Object rows go to quarantine. Log rows at or below the checkpoint row
+//     are dropped, and log rows above it are reported.
+//   - There is one connection, with locking_mode=EXCLUSIVE. SQLite 3.40.1 has a WAL-reset bug that occurs only with two
+//     connections. Also, no second process may open the file.
+//   - Listings by type use an index on `type` alone. SQLite appends the rowid h to the index, so finding (type, h > x)
+//     takes one B-tree search. The index costs about 12 bytes and one more leaf for each *created* object, and nothing
+//     for later writes.
 //
 // Use      begin, add ..., commit. Do not read between begin and commit. If broken(), only close or destroy it.
 // Threads  one at a time.
@@ -53,8 +57,8 @@ public:
     static constexpr std::size_t tail_bytes_max = 2 << 10;
     static constexpr std::size_t part_bytes_max = 1 << 20;
     static constexpr std::size_t cut_rows_max = 100;
-    static constexpr std::size_t log_bytes_least = 2 << 20; // kept even if the objects are small
-    static constexpr std::size_t log_writers_max = 1024;    // a start reads the names of them all
+    static constexpr std::size_t log_bytes_least = 2 << 20; // the log may be this long even if the objects are small
+    static constexpr std::size_t log_writers_max = 1024;    // limited, because a start reads the name of each one
     static constexpr std::size_t page_bytes = 4096;
     static constexpr std::size_t quarantine_rows_max = 1024;
     static constexpr std::size_t quarantine_bytes_max = 1 << 20;
@@ -64,7 +68,7 @@ public:
     store_file(store_file const&) = delete;
     store_file& operator=(store_file const&) = delete;
 
-    /// Opens the file, or creates it. After an error it is closed; a file of another program stays unchanged.
+    /// Opens the file, or creates it. After an error the file is closed. A file of another program stays unchanged.
     boost::system::error_code open(store_options const& options);
     /// Checkpoints the WAL and closes the file. If broken(), it writes nothing.
     void close();
@@ -97,8 +101,8 @@ public:
     /// checkpoint() for a file that will not be written for a while. It also starts the WAL anew, so that the next
     /// opening does not replay old frames.
     bool check_in();
-    /// checkpoint() for a file that was opened again after a failure. It also truncates the WAL, without a commit: that
-    /// could fail again.
+    /// checkpoint() for a file that was opened again after a failure. It also truncates the WAL. It makes no commit,
+    /// because a commit could fail again.
     bool empty_wal();
 
     // ---- reading
@@ -107,11 +111,13 @@ public:
     std::vector<due_item> due(due_query const& query);
     /// The result has row == 0 if there is no such row.
     log_row read_row(std::uint64_t row);
-    /// Rows from `row` on, at least one if there is one, together at most bytes_max unless the first is larger.
+    /// Returns the log rows from `row` on: at least one, if there is one. Together they have at most bytes_max, unless
+    /// the first row alone is larger.
     std::vector<log_row> read_rows(std::uint64_t row, std::size_t bytes_max);
     /// Reads the next ids of object rows after `after`, and adds their windows (the ids without the slot) to `windows`.
-    /// Sets `after` to the last id that was read; at the end of the table, to the greatest int64. `types` is the
-    /// greatest number of a type. False: the ids cannot be trusted, so nobody can say which objects are absent.
+    /// Sets `after` to the last id that was read, or to the greatest int64 at the end of the table. `types` is the
+    /// greatest number of a type. Returns false if the ids cannot be trusted; then it is unknown which objects are
+    /// absent.
     bool next_windows(std::int64_t& after, std::uint32_t types, std::vector<std::int64_t>& windows);
 
     std::uint64_t checkpoint_row() const { return now_.checkpoint_row; }
@@ -120,13 +126,14 @@ public:
     std::uint64_t log_bytes() const { return now_.log_bytes; }
     /// The size of the database and its WAL.
     std::uint64_t bytes() const;
-    /// SQLite's integrity_check, for tools and tests. Reads the whole file. "ok" or what is wrong.
+    /// Runs SQLite's integrity_check, for tools and tests. Reads the whole file. Returns "ok", or the problems found.
     std::string integrity_check();
 
-    // ---- its path (store_place.cpp)
+    // ---- the path of the file (store_place.cpp)
     /// Checks that the path still leads to this file. Call it before a commit is reported as saved. If the file was
-    /// deleted, everything is written to a new file at the path, and `wrote_anew` is set. replaced_file: another file
-    /// lies there, and this one is broken(). After other errors nothing is lost: try again later.
+    /// deleted, everything is written to a new file at the path, and `wrote_anew` is set. If another file is at the
+    /// path, the result is replaced_file, and this file is broken(). After other errors nothing is lost: try again
+    /// later.
     boost::system::error_code keep_place(bool& wrote_anew);
     bool has_place() const { return !name_.empty(); }
 
@@ -151,7 +158,7 @@ private:
         std::uint64_t next_row = 1;
         std::uint64_t next_part = 1;
         std::uint64_t checkpoint_row = 0;
-        std::vector<space_checkpoint> spaces; // few
+        std::vector<space_checkpoint> spaces; // a vector, because there are only a few spaces
         std::uint64_t first_row = 1;
         std::int64_t first_at_ms = 0;
         std::uint64_t log_bytes = 0;
@@ -169,7 +176,7 @@ private:
     boost::system::error_code connect_again();
     std::string name_; // absolute path; empty: the path is not checked
     file_id file_id_, wal_id_;
-    struct content { // the database without its WAL, after our last write to it
+    struct content { // describes the database file (not the WAL) after our last write to it
         std::int64_t changed_ns = 0, size = 0;
         std::uint64_t first_page = 0;
     } content_;
@@ -247,14 +254,15 @@ private:
     store_options options_;
     position now_, before_;
     std::map<std::int64_t, std::vector<mark>> quarantined_; // by window: (space, hash) without slot
-    std::map<std::uint32_t, std::uint64_t> heads_at_;       // while scanning: up to which log row a space's heads go
+    std::map<std::uint32_t, std::uint64_t> heads_at_;       // in a scan: the last log row that a space's heads cover
     bool quarantine_changed_ = false;
     bool index_is_wrong_ = false; // the SQLite index object_type has rows that the table lacks
-    std::uint64_t first_row_wanted_ = 0; // earlier rows are from before the last `log_writers_max` writers
+    std::uint64_t first_row_wanted_ = 0; // earlier rows are cut, to keep only the last `log_writers_max` writers
     std::int64_t next_mark_ = 1;
     std::int64_t now_ms_ = 0;
     bool in_batch_ = false, scanned_ = false, fresh_ = false;
-    // Kept when the file is opened again: how many WAL frames hold confirmed commits, and whether fewer were found.
+    // These two keep their values when the file is opened again. sure_frames_ counts the WAL frames that hold confirmed
+    // commits. is_short_ is set if a checkpoint has found fewer frames.
     int sure_frames_ = 0;
     bool is_short_ = false;
     int failed_ = 0; // first error inside the batch

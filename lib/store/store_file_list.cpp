@@ -21,7 +21,7 @@ std::vector<due_item> store_file::due(due_query const& query) {
     int rc;
     while ((rc = q.step()) == SQLITE_ROW) all.push_back({{q.integer(0), q.integer(1)}, 0, {}});
     if (rc != SQLITE_DONE) return break_with(rc), all;
-    for (auto& item : all) { // a row that only the index knows gets no name here: list() and load() report it
+    for (auto& item : all) { // a row that is only in the index gets no type and key; list() and load() report it
         use at(connection_->object_at);
         rc = at.bind(1, item.at.h).step();
         if (rc == SQLITE_ROW) {
@@ -64,7 +64,8 @@ list_page store_file::list(list_query const& query) {
     auto page = read();
     if (!damaged.empty() && forget_pages()) page = read();
     if (broken_) return {};
-    if (!damaged.empty() && !quarantine(damaged)) { // the disk is full: mark them in memory, or they would seem absent
+    // If the disk is too full for the quarantine, mark the damaged rows in memory. Otherwise they would seem absent.
+    if (!damaged.empty() && !quarantine(damaged)) {
         for (auto& row : damaged) quarantined_[row.h & ~std::int64_t(3)].push_back({0, row.type, row.key});
     }
     if (!quarantined_.empty())
@@ -117,8 +118,8 @@ list_page store_file::list_all(list_query const& query, std::vector<object_copy>
     return alike || broken_ ? page : list_both(query, types, std::move(page), damaged);
 }
 
-/// Reads a page from the table. Sets `types` to all types in the file, and `alike` if the index has as many rows in the
-/// same range.
+/// Reads one page of the listing from the table. Sets `types` to all types in the file. Sets `alike` to true if the
+/// index has the same number of rows in this range as the table.
 list_page store_file::list_table(list_query const& query, std::vector<object_copy>& damaged,
                                  std::vector<std::uint32_t>& types, bool& alike) {
     list_page page;
@@ -154,7 +155,7 @@ bool store_file::count_index(std::int64_t first, std::int64_t last, std::vector<
             break_with(rc);
             return false;
         }
-        if (rc == SQLITE_DONE || next.integer(0) <= type) return true; // not in order: damaged
+        if (rc == SQLITE_DONE || next.integer(0) <= type) return true; // types out of order mean a damaged index
         types.push_back(std::uint32_t(type = next.integer(0)));
         use count(connection_->count_type);
         rc = count.bind(1, first).bind(2, last).bind(3, type).step();
@@ -166,7 +167,7 @@ bool store_file::count_index(std::int64_t first, std::int64_t last, std::vector<
     }
 }
 
-/// Adds the objects that only the index shows to those that the table shows.
+/// Extends `all`, a page that was read from the table, with the objects that only the index contains.
 list_page store_file::list_both(list_query query, std::vector<std::uint32_t> const& types, list_page all,
                                 std::vector<object_copy>& damaged) {
     auto until = all.end ? hash_max : all.items.back().hash;
@@ -189,8 +190,9 @@ list_page store_file::list_both(list_query query, std::vector<std::uint32_t> con
     return all;
 }
 
-/// Adds the objects in quarantine to the page, as damaged: they are not absent. Like load(), it prefers a sound row of
-/// the object: the row may have been read wrongly once, when the disk was too full to move it.
+/// Adds the objects in quarantine to the page as damaged, so that they do not seem absent. If an object also has an
+/// undamaged row, that row is used, as in load(). This happens if the row was once read wrongly while the disk was too
+/// full to move it to quarantine.
 void store_file::add_marks(list_query const& query, std::uint64_t last_hash, list_page& page) const {
     auto from = query.after < 0 ? window_of(query.space, 0) : window_of(query.space, std::uint64_t(query.after)) + 4;
     auto before = page.items.size();

@@ -1,4 +1,5 @@
-// Store file log: fills the rows of the log, cuts old rows, and keeps the checkpoint row, up to which they may be cut.
+// Store file log: fills the rows of the log, cuts old rows, and maintains the checkpoint row. Rows above the checkpoint
+// row are never cut.
 #include "store_connection.hpp"
 #include "store_file.hpp"
 #include "store_format.hpp"
@@ -8,8 +9,9 @@ namespace dunlin {
 
 using use = store_statement::use;
 
-/// Estimates what rows take in the file. The larger they are, the more of a page stays empty, up to a half. If this
-/// counted as objects, a long log would allow itself to become longer.
+/// Estimates how many bytes of the file these log rows occupy. The larger the rows are, the more of each page stays
+/// empty, up to a half. This empty room must not count as object data: the limit of the log grows with the object data,
+/// so a long log would raise its own limit.
 static std::uint64_t room_for_rows(std::uint64_t rows, std::uint64_t bytes) {
     constexpr std::uint64_t half_page = store_file::page_bytes / 2, other_columns = 32;
     auto size = std::min(bytes / rows, half_page);
@@ -55,8 +57,8 @@ write_result store_file::apply(log_write const& w) {
     return result;
 }
 
-/// To how many bytes the log is cut. A peer that lacks more than twice the size of all objects gets the objects
-/// instead, so nobody needs a longer log.
+/// Returns the size in bytes to which the log is cut. If a peer lacks entries of more than twice the size of all
+/// objects, it gets the objects instead. So no peer needs a longer log.
 std::uint64_t store_file::log_bytes_kept() {
     auto budget = options_.log_budget_bytes;
     if (now_.log_bytes <= std::min<std::uint64_t>(log_bytes_least, budget)) return budget;
@@ -126,7 +128,7 @@ write_result store_file::apply(checkpoint_write const& w) {
         result.row = of.checkpoint_row = std::max(of.checkpoint_row, checkpoint_row);
     }
     for (auto& s : now_.spaces)
-        if (!w.space) s.checkpoint_row = std::max(s.checkpoint_row, checkpoint_row); // a higher one stays
+        if (!w.space) s.checkpoint_row = std::max(s.checkpoint_row, checkpoint_row); // a checkpoint row never goes down
     for (auto& s : now_.spaces) checkpoint_row = std::max(checkpoint_row, s.checkpoint_row);
     for (auto& s : now_.spaces)
         if (s.last > s.checkpoint_row) checkpoint_row = std::min(checkpoint_row, s.checkpoint_row);

@@ -32,7 +32,7 @@ PRAGMA user_version = 1;
 COMMIT;
 )";
 
-/// Updates a file from before there were deadlines. Then `object` has this many columns.
+/// A file from before deadlines existed has this many columns in `object`. `with_deadlines` upgrades such a file.
 constexpr std::int64_t columns_without_deadlines = 8;
 char const with_deadlines[] = R"(
 BEGIN IMMEDIATE;
@@ -41,10 +41,11 @@ CREATE INDEX object_ends ON object(ends) WHERE ends IS NOT NULL;
 COMMIT;
 )";
 
-/// SQLite keeps the definitions of the tables as text, without a checksum. If a bit there has changed, these fail.
+/// SQLite keeps the definitions of the tables as text, without a checksum. If a bit in that text has changed, these
+/// queries fail.
 constexpr char const* all_columns[] = {
     "SELECT id, at, heads, sum, bytes FROM log",
-    "SELECT h, type, key, upto, sum, parts, tail, state FROM object", // `ends` came later
+    "SELECT h, type, key, upto, sum, parts, tail, state FROM object", // older files have no `ends`
     "SELECT id, h, sum, bytes FROM part",
     "SELECT n, at, sum, vector, heads FROM space",
     "SELECT k, sum, bytes FROM name",
@@ -73,8 +74,8 @@ store_errc meaning(int rc) {
     }
 }
 
-/// Creates an empty file that only its owner can read; SQLite gives the WAL the same mode. A file that exists is not
-/// opened here: closing it would drop the locks of another connection in this process.
+/// Creates an empty file that only its owner can read. SQLite gives the WAL the same mode. An existing file is not
+/// opened here, because closing it would drop the locks of another connection in this process.
 store_errc make_private_file(std::string const& path) {
     int fd = ::open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd >= 0) {
@@ -106,8 +107,8 @@ void store_file::close() {
 
 int store_file::checked(int rc) {
     if (rc == SQLITE_OK || rc == SQLITE_ROW || rc == SQLITE_DONE) return rc;
-    // SQLite reports a used-up quota, or a file of the greatest possible size, as a broken disk. It reports a missing
-    // lock service as a lock that somebody else holds.
+    // SQLite reports an exceeded quota, or a file that has reached the maximum size, as an I/O error. It reports a
+    // missing lock service as a lock that somebody else holds. Use errno to correct both.
     if (rc == SQLITE_IOERR_WRITE && (errno == EDQUOT || errno == EFBIG)) rc = SQLITE_FULL;
     if (rc == SQLITE_BUSY && errno == ENOLCK) rc = SQLITE_IOERR_LOCK;
     if (connection_ && connection_->db) message_ = sqlite3_errmsg(connection_->db);
@@ -151,14 +152,15 @@ boost::system::error_code store_file::open(store_options const& options) {
     bool read_only = connection_->db && sqlite3_db_readonly(connection_->db, "main") == 1;
     if (read_only && (error == store_errc::no_locks || error == store_errc::reopen_needed))
         error = store_errc::unwritable;
-    // A file that is not ours, or not sound, stays exactly as it was.
+    // A file that belongs to another program, or is damaged, must stay exactly as it was.
     if (connection_->db) sqlite3_db_config(connection_->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
     connection_.reset();
     return error;
 }
 
-/// Only reads. EXCLUSIVE must be set before the file is read. Otherwise SQLite makes a -shm file when the file is
-/// opened again, and a second process can open it too.
+/// Checks that the file is a dunlin file that this release can use. Writes nothing. EXCLUSIVE must be set before the
+/// file is read. Otherwise SQLite makes a -shm file when the file is opened again, and a second process can open it
+/// too.
 boost::system::error_code store_file::check_file() {
     auto& c = *connection_;
     std::int64_t id = 0, version = 0, tables = 0;
@@ -227,7 +229,7 @@ boost::system::error_code store_file::set_up() {
     return {};
 }
 
-/// Finds the next free ids. If the checkpoint row is damaged, new log rows still come after every `upto`.
+/// Finds the next free ids. Even if the stored checkpoint row is damaged, new log rows get ids above every `upto`.
 boost::system::error_code store_file::read_positions() {
     auto& c = *connection_;
     now_ = {};

@@ -22,8 +22,8 @@ object_state store_file::load(std::uint32_t space, std::uint32_t type, std::uint
     return found;
 }
 
-/// Empties SQLite's cache, where a page that was read wrongly would stay. So before a row counts as damaged, it is read
-/// from the disk again. False: the file is broken.
+/// Empties SQLite's page cache, which may hold a page that was read wrongly. Callers use this to read a row from the
+/// disk again before they treat it as damaged. Returns false if the file is broken.
 bool store_file::forget_pages() {
     if (broken_) return false;
     sqlite3_db_release_memory(connection_->db);
@@ -68,8 +68,8 @@ object_state store_file::read_object(std::int64_t window, std::uint32_t type, by
     return found;
 }
 
-/// Finds rows that only the index on type shows. A flipped bit in a rowid, or in a page above it, can hide a row of the
-/// table; the index is a second tree with the same ids.
+/// Finds rows that are in the index on type, but were not found in the table. A flipped bit in a rowid, or in an inner
+/// page of the B-tree, can hide a row of the table. The index is a second B-tree with the same ids.
 void store_file::find_lost(std::int64_t window, std::uint32_t type, unsigned seen, std::vector<object_copy>& damaged,
                            bytes_view key) {
     use q(connection_->list_type);
@@ -80,9 +80,9 @@ void store_file::find_lost(std::int64_t window, std::uint32_t type, unsigned see
     if (rc != SQLITE_DONE && !in_batch_) break_with(rc);
 }
 
-/// Called if a window has rows, but none with the name of the object. A damaged row there may be the object's row, with
-/// a flipped bit in its name. The caller moves such rows to quarantine: otherwise the object would get a second row,
-/// and a load could find the older one.
+/// Called if a window (the four ids for one hash) has rows, but none with the type and key of the object. A damaged row
+/// there may be the object's row, with a flipped bit in its type or key. The caller moves such rows to quarantine.
+/// Otherwise the object would get a second row, and a load could find the older one.
 void store_file::find_unsound(std::int64_t window, std::vector<object_copy>& damaged) {
     use q(connection_->object_read);
     q.bind(1, window);
@@ -90,8 +90,8 @@ void store_file::find_unsound(std::int64_t window, std::vector<object_copy>& dam
         if (auto row = object_of(q); !is_whole(row, q)) damaged.push_back(row.copy());
 }
 
-/// Reads the base and the deltas from their parts, and unpacks the base. False if a part is missing or damaged, or if
-/// the file is broken.
+/// Reads the base state and the deltas from the table `part`, and unpacks the base state. Returns false if a part is
+/// missing or damaged, or if the file is broken.
 bool store_file::read_parts(object_row const& row, object_state& into) {
     if (row.parts.empty()) return unpack(into.state);
     part_directory directory;
@@ -195,7 +195,7 @@ bool store_file::quarantine(std::vector<object_copy> const& rows) {
         step(q);
         marks.push_back({next_mark_++, row.type, row.key});
         erase_parts(row.h, row.parts);
-        if (is_ghost && !row.key.empty()) // with a row in the table, the erase removes the index entry too
+        if (is_ghost && !row.key.empty()) // add a temporary row, so that the erase removes the index entry too
             put_object({row.h, row.type, row.key, 0, {}, {}, {}}, false, 0);
         step(use(connection_->object_erase).bind(1, row.h));
         quarantine_changed_ = true;
@@ -204,7 +204,8 @@ bool store_file::quarantine(std::vector<object_copy> const& rows) {
 }
 
 /// Called when an object gets a whole new state, or is erased. Deletes the object's rows from quarantine. If the object
-/// had no row in the table, deletes all quarantined rows of its window: the names in them may be damaged.
+/// had no row in the table, deletes all quarantined rows with its space and hash, because their types and keys may be
+/// damaged.
 void store_file::lift_quarantine(object_name const& object, bool existed) {
     if (quarantined_.empty()) return;
     auto it = quarantined_.find(window_of(object.space, object.hash));
@@ -257,9 +258,9 @@ bool store_file::checks_in_whole() {
 }
 
 /// After a checkpoint the frames are still in the WAL, and the next start replays them over the database. If a bit of
-/// the WAL flips meanwhile, only the frames before it are replayed: then the database has old pages beside new ones,
-/// all with correct checksums. A commit after a checkpoint starts the WAL anew. So this makes a commit that changes
-/// nothing.
+/// the WAL flips meanwhile, only the frames before that bit are replayed. Then the database has old pages beside new
+/// ones, all with correct checksums. The first commit after a checkpoint restarts the WAL. So this function makes a
+/// commit that changes nothing.
 bool store_file::check_in() {
     if (!checkpoint()) return false;
     if (connection_->wal_frames) return true;
@@ -270,9 +271,9 @@ bool store_file::check_in() {
     return true;
 }
 
-/// Truncates the WAL. A commit, as in check_in(), could fail: then the old frames would stay in the WAL, while
-/// sure_frames_ is 0 after the checkpoint. If a bit of them flipped, the file would go back to an older state, and
-/// nobody would notice.
+/// Truncates the WAL. It does not use a commit as check_in() does, because the commit could fail. Then the old frames
+/// would stay in the WAL, although the checkpoint has set sure_frames_ to 0. If a bit in these frames flipped, the file
+/// would go back to an older state unnoticed.
 bool store_file::empty_wal() {
     auto sure = sure_frames_;
     if (!checkpoint()) return false;

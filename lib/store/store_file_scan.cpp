@@ -1,4 +1,4 @@
-// Store file scan: tells the owner what the file holds, except objects. Finds damaged rows.
+// Store file scan: passes the contents of the file, except the objects, to a store_sink. Finds damaged rows.
 #include "store_connection.hpp"
 #include "store_file.hpp"
 #include "store_format.hpp"
@@ -59,9 +59,9 @@ bool store_file::scan_small_tables(store_sink& sink, store_summary& summary) {
            });
 }
 
-/// For rows at or below the checkpoint row. Normally the stored heads of a space include all these rows. But the
-/// release d2e9398 raised the checkpoint row even if the heads were too long to be written: then only these rows have
-/// the latest entries.
+/// Returns true if a log row at or below the checkpoint row is newer than the stored heads of one of its spaces.
+/// Normally the stored heads include all these rows. But the release d2e9398 raised the checkpoint row even if the
+/// heads were too long to be written. In such a file, only the log rows record the latest entries.
 bool store_file::is_newer_than_its_heads(std::uint64_t row, std::vector<entry_span> const& spans) const {
     return std::any_of(spans.begin(), spans.end(), [&](entry_span const& r) {
         auto it = heads_at_.find(r.space);
@@ -85,12 +85,13 @@ template <class F> bool store_file::each_log_row(char const* sql, F f) {
     return rc == SQLITE_DONE;
 }
 
-/// Reads the heads of the rows up to the checkpoint row, and the bytes of those that are newer than the heads of their
-/// spaces. Damaged rows are `dropped`: only peers could need them, and they can get the state instead.
+/// Reads the column `heads` of the log rows up to the checkpoint row. If a row is newer than the stored heads of its
+/// spaces, reads its bytes too. Damaged rows are added to `dropped`: only peers could need them, and peers can get the
+/// state instead.
 bool store_file::scan_old_log(store_sink& sink, store_summary& summary, std::vector<std::uint64_t>& dropped) {
     std::vector<entry_span> spans;
     std::uint32_t last_writer = 0;
-    std::vector<std::uint64_t> first_rows; // of each new writer
+    std::vector<std::uint64_t> first_rows; // the first log row of each new writer
     bool mends_heads = false;
     auto read = [&](store_statement::use& q, std::uint64_t id) {
         summary.log_bytes += q.blob(2).size() + std::uint64_t(q.integer(3));

@@ -34,7 +34,7 @@ void store_file::begin(std::int64_t now_ms) {
 
 write_result store_file::add(store_write const& write) {
     BOOST_ASSERT(in_batch_);
-    if (failed_) return {}; // commit() reports it
+    if (failed_) return {}; // commit() reports the failure
     auto result = std::visit([&](auto& w) { return apply(w); }, write);
     if (auto space = space_of(write); result.error && space) ++checkpoint_of(space).refused;
     return result;
@@ -45,7 +45,7 @@ commit_result store_file::commit() {
     end_row();
     std::int64_t oldest_ms = options_.log_budget_age_ms ? now_ms_ - options_.log_budget_age_ms : INT64_MIN;
     if (scanned_) cut(log_bytes_kept(), oldest_ms, cut_rows_max);
-    connection_->log_frames = 0; // a commit without changes does not set it
+    connection_->log_frames = 0; // a commit without changes does not update log_frames
     step(use(connection_->commit));
     in_batch_ = false;
     if (!failed_) {
@@ -53,8 +53,8 @@ commit_result store_file::commit() {
         return {commit_outcome::ok, {}, last_row(), now_.first_row};
     }
 
-    // SQLite may have rolled back by itself. (So step() runs nothing after a failure: each statement would commit on
-    // its own.) The outcome is disk_full only if no transaction is open any more; else it is unknown.
+    // SQLite may have rolled back by itself. That is why step() runs nothing after a failure: each statement would be
+    // committed separately. The outcome is disk_full only if no transaction is open any more. Otherwise it is unknown.
     now_ = before_;
     if (!sqlite3_get_autocommit(connection_->db)) use(connection_->rollback).step();
     bool clean = (failed_ & 0xFF) == SQLITE_FULL && sqlite3_get_autocommit(connection_->db);
@@ -75,7 +75,8 @@ commit_result store_file::write_batch(std::int64_t now_ms, std::span<store_write
 
 // ---- objects
 
-/// Finds the slot of the object, or the first free one in its window. False: five objects have one hash, or an error.
+/// Finds the slot of the object, or else the first free one of the four slots for its hash. Returns false if other
+/// objects use all four slots, or after an error.
 bool store_file::find_slot(object_name const& object, std::int64_t& h, bool& exists) {
     auto window = window_of(object.space, object.hash);
     taken_ = 0;
@@ -124,7 +125,7 @@ std::uint64_t store_file::insert_part(std::int64_t h, bytes_view bytes) {
     return id;
 }
 
-/// The checksum does not cover `ends`: a wrong value only costs a load.
+/// The checksum does not cover `ends`, because a wrong value there only causes an unnecessary load.
 void store_file::put_object(object_row const& row, bool exists, std::int64_t ends_ms) {
     auto sum = row.sum();
     use q(exists ? connection_->object_update : connection_->object_insert);
@@ -144,9 +145,9 @@ void store_file::must_have_changed() {
     if (!failed_ && sqlite3_changes(connection_->db) == 0) checked(SQLITE_CORRUPT);
 }
 
-/// Called before an object is written or erased that seems to have no row. A damaged row in its window may be the
-/// object's: it is moved to quarantine. If only the index shows a row there, a page of the table is damaged or was read
-/// wrongly: then the commit fails, as above.
+/// Called before writing or erasing an object that seems to have no row. A damaged row with the same hash may belong to
+/// the object, so it is moved to quarantine. If such a row is only in the index, a page of the table is damaged or was
+/// read wrongly. Then the commit fails, as in must_have_changed().
 void store_file::make_sure_of_none(object_name const& object) {
     if (object.is_new) return;
     auto window = window_of(object.space, object.hash);
@@ -194,8 +195,9 @@ write_result store_file::apply(state_write const& w) {
     return result;
 }
 
-/// Small deltas go into the row itself. When it has too many, they move to a new part, together with the last parts as
-/// long as these are less than twice as large. So each byte is written O(log) times, and a load reads O(log) parts.
+/// Small deltas are appended to the `tail` of the row. When the tail is too long, it moves to a new part. The last
+/// delta parts are merged into the new part, as long as each is less than twice as large as the new part. So each byte
+/// is written O(log n) times, and a load reads O(log n) parts.
 bool store_file::append_deltas(object_row& row, part_directory& directory, bytes_view deltas, std::string& tail) {
     tail.assign(row.tail).append(deltas);
     bool fits = directory.parts.empty() ? row.state.size() + tail.size() <= inline_state_bytes_max
@@ -279,7 +281,8 @@ write_result store_file::apply(erase_write const& w) {
     } else if (known)
         make_sure_of_none(w.object);
     lift_quarantine(w.object, exists);
-    // Until now the index was needed too: it may know objects that a damaged page of the table hides.
+    // An erase without a type means that all objects of the space are known again, so a wrong index can be rebuilt.
+    // Until now the old index was needed: it may list objects that a damaged page of the table hides.
     bool all_are_there = !w.object.type;
     if (all_are_there && std::exchange(index_is_wrong_, false)) checked(connection_->run("REINDEX object_type"));
     result.row = now_.next_row - 1;
@@ -300,7 +303,7 @@ write_result store_file::apply(space_write const& w) {
     return result;
 }
 
-/// Releases before format 2 refuse the file from now on.
+/// Marks the file as format 2. From now on, releases that know only format 1 refuse the file.
 void store_file::raise_format() {
     if (now_.format >= format_2 || failed_) return;
     checked(connection_->run(("PRAGMA user_version = " + std::to_string(format_2)).c_str()));

@@ -14,8 +14,8 @@
 
 namespace dunlin {
 
-/// The format of a file that has closed runs, which its heads leave out, or packed states (packed.hpp). The first
-/// release must refuse it.
+/// A file gets this format when its heads leave out closed runs, or when it has packed states (packed.hpp). The first
+/// release must refuse such a file.
 constexpr std::int64_t format_2 = 2;
 
 using row_sum = octets<16>;
@@ -51,14 +51,14 @@ struct part_place {
     std::uint64_t bytes = 0;
 };
 struct part_directory {
-    std::size_t base_count = 0; // the first parts are the base
+    std::size_t base_count = 0; // this many parts hold the base state; the parts after them hold deltas
     std::vector<part_place> parts;
     std::uint64_t base_bytes() const;
     std::uint64_t delta_bytes() const;
 };
 
 std::string encode_heads(std::uint64_t row, std::vector<entry_span> const& spans);
-/// False if malformed or of another row; runs is then empty.
+/// Returns false if `heads` is malformed or belongs to another row. Then `spans` is empty.
 bool decode_heads(std::uint64_t row, bytes_view heads, std::vector<entry_span>& spans);
 std::string encode_directory(part_directory const& directory);
 bool decode_directory(bytes_view bytes, part_directory& directory);
@@ -67,7 +67,7 @@ row_sum sum_of_log(std::uint64_t row, std::int64_t at_ms, bytes_view heads, byte
 row_sum sum_of_part(std::uint64_t id, std::int64_t h, bytes_view bytes);
 row_sum sum_of_name(std::uint64_t k, bytes_view bytes);
 row_sum sum_of_meta(std::uint64_t k, bytes_view value);
-constexpr std::uint64_t meta_checkpoint = 1; // the k of the checkpoint row
+constexpr std::uint64_t meta_checkpoint = 1; // the key `k` under which the table `meta` stores the checkpoint row
 constexpr std::uint32_t meta_writers_kept = 2; // see name_collector.hpp
 row_sum sum_of_space(std::uint64_t n, std::uint64_t at, bytes_view vector, bytes_view heads);
 

@@ -3,8 +3,8 @@
 //   number  1, 2, ... for each kind, in the order of first use; 0 means none. A number is never used for another name,
 //           not even if its row is damaged or erased
 //
-// Writers that no row names any more are erased from the file (name_collector.hpp). They stay here until the process
-// ends, because a row that was read before may still name them.
+// If no row refers to a writer any more, its name is erased from the file (name_collector.hpp). The name stays here
+// until the process ends, because a row that was read earlier may still refer to it.
 // Bound  greatest_number() of each kind; beyond that intern() returns 0. Threads: one at a time.
 #pragma once
 #include "store_rows.hpp"
@@ -29,13 +29,13 @@ public:
     /// The greatest number so far.
     std::uint32_t last(name_kind kind) const { return of(kind).last; }
     std::size_t count(name_kind kind) const { return of(kind).names.size(); }
-    /// What has to be written to a file that has only these names.
+    /// Returns the writes for all names that are known here, not erased, and missing in `file`.
     std::vector<name_write> rows_missing_in(store_names const& file) const;
 
-    /// A row of the file names this writer.
+    /// Marks the writer as used, because a row of the file refers to it.
     void keep_writer(std::uint32_t number);
-    /// The writers that were neither kept nor interned. The caller erases their rows. The last one always stays, so
-    /// that its number is not given again.
+    /// Returns the writers for which neither keep_writer() nor intern() was called. The caller erases their rows. The
+    /// writer with the greatest number always stays, so that its number is not reused.
     std::vector<std::uint32_t> take_unused_writers();
 
 private:

@@ -8,11 +8,11 @@ bool loses_names(store_damage const& d) {
     return d.where == store_damage::place::name || d.where == store_damage::place::space;
 }
 
-/// Notes what decides whether the file can be used.
+/// Forwards all calls, and records the facts that decide whether the file can be used.
 struct noting_sink final : passing_sink {
     using passing_sink::passing_sink;
-    std::set<std::uint32_t> meta; // its keys
-    bool lost_names = false;      // or heads: some object rows cannot be understood, and nobody knows which ones
+    std::set<std::uint32_t> meta; // the keys that were found in the table `meta`
+    bool lost_names = false;      // a name or the heads of a space are damaged, so some objects cannot be interpreted
     void on_meta(std::uint32_t key, bytes_view value) override {
         meta.insert(key);
         to_.on_meta(key, value);
@@ -54,7 +54,8 @@ boost::system::error_code store_opener::open_or_move(store_options const& option
     return error == store_errc::damaged_file ? check_and_open(options, to, summary, true) : error;
 }
 
-/// `sink_used`: the sink has already received a part of the contents. Then a sound file is not opened now.
+/// `sink_used` means that the sink has already received a part of the contents. In that case an undamaged file is not
+/// opened now, and the result is reopen_needed.
 boost::system::error_code store_opener::check_and_open(store_options const& options, store_sink& sink,
                                                        store_summary& summary, bool sink_used) {
     file_.close();
@@ -80,12 +81,13 @@ boost::system::error_code store_opener::without_names(store_options const& optio
     if (!error) error = file_.scan(again, summary);
     file_.close();
     if (error) return error;
-    if (!again.lost) return store_errc::reopen_needed; // the first scan had read it wrongly
+    if (!again.lost) return store_errc::reopen_needed; // the file is fine: the first scan had a read error
     if (auto failure = store_file::move_aside(options, summary.moved_to)) return failure;
     return store_errc::damaged_file;
 }
 
-/// Moves aside a file that its owner has marked. The file is sound, and is kept.
+/// Moves aside a file that has one of the `meta` keys in store_options::moves_marked. The file is not damaged, and is
+/// not deleted.
 boost::system::error_code store_opener::move_marked(store_options const& options, std::string const& why,
                                                     store_summary& summary) {
     file_.close();

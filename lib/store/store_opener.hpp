@@ -1,4 +1,4 @@
-// Store opener: opens the data file, again after a failure too, and decides what happens to a file that is damaged.
+// Store opener: opens the data file, at start and after a failure, and decides what happens to a damaged file.
 //
 // A damaged page may be damaged on the disk, or may only have been read wrongly. So the whole file is checked before it
 // is used again. If it is damaged, the opening fails, and the file is moved aside if the options say so.
@@ -44,8 +44,8 @@ class store_opener {
 public:
     explicit store_opener(store_file& file) : file_(file) {}
 
-    /// Opens the file and passes its contents to the sink. After reopen_needed, open it again: the sink has got only a
-    /// part of them, or the owner had marked the file and it was moved aside.
+    /// Opens the file and passes its contents to the sink. If the result is reopen_needed, call open() again. Either
+    /// the sink has received only a part of the contents, or the file was moved aside because of `moves_marked`.
     error_code open(store_options const& options, store_sink& sink, store_summary& summary);
     /// The file was closed because of this error.
     void failed(error_code why);

@@ -1,13 +1,13 @@
 // Store place: checks whether the path still leads to the open file.
 //
 //   deleted     the file lives only as long as it is open. So all its contents are written to a new file at the path
-//   replaced    another file is there, perhaps a backup that was put back. It is not touched, nor is its WAL. Our WAL
-//               is moved to FILE.replaced-wal: otherwise it would be replayed over that file. If somebody copies
-//               another file over ours, it is replaced too. We notice this because our file changes only at a
+//   replaced    another file is at the path, perhaps a restored backup. That file and its WAL are not touched. Our WAL
+//               is moved to FILE.replaced-wal, because SQLite would replay it over that file. Our file also counts as
+//               replaced if somebody copies another file over it. We notice this because our file changes only at a
 //               checkpoint: between two checkpoints its first page and its size must stay the same
-//   WAL gone    what only the WAL held is copied into the database, and a new WAL is started
+//   WAL gone    the contents of the deleted WAL are copied into the database, and a new WAL is started
 //
-// Only real files are checked: nobody deletes those of a simulated disk.
+// Only real files are checked, because nobody deletes the files of a simulated disk.
 #include "../../crdt/type/table.hpp"
 #include "store_connection.hpp"
 #include "store_file.hpp"
@@ -27,7 +27,7 @@ void sync_folder_with(std::string const& path) {
     auto folder = std::filesystem::path(path).parent_path().string();
     int fd = ::open(folder.empty() ? "." : folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) return;
-    ::fsync(fd); // some file systems cannot do that for a folder
+    ::fsync(fd); // errors are ignored: some file systems cannot sync a folder
     ::close(fd);
 }
 
@@ -41,14 +41,15 @@ store_file::place store_file::find_place(std::string const& path, file_id& known
     struct stat found;
     if (::stat(path.c_str(), &found) != 0) {
         bool gone = known.number && (errno == ENOENT || errno == ENOTDIR);
-        return gone ? place::nowhere : place::here; // after other errors it is probably still there
+        return gone ? place::nowhere : place::here; // after other errors the file is probably still there
     }
     file_id id{std::uint64_t(found.st_dev), std::uint64_t(found.st_ino)};
     if (!known.number) known = id;
     return id == known ? place::here : place::elsewhere;
 }
 
-/// Takes the path from SQLite: that one is absolute, so the program may change its working directory.
+/// Remembers the path and the inode of the open file. The path comes from SQLite and is absolute, so the program may
+/// change its working directory.
 void store_file::note_place() {
     file_id_ = wal_id_ = {};
     auto name = options_.vfs.empty() ? sqlite3_db_filename(connection_->db, "main") : nullptr;
@@ -68,7 +69,8 @@ std::uint64_t store_file::bytes() const {
     return sum;
 }
 
-/// Reads through SQLite's open file: to open and close the file a second time would drop its locks.
+/// Returns a hash of the first page. Reads through SQLite's file handle, because opening and closing the file a second
+/// time would drop its locks.
 std::uint64_t store_file::first_page() const {
     sqlite3_file* file = nullptr;
     std::string page(page_bytes, '\0');
@@ -85,7 +87,8 @@ void store_file::note_content() {
                 first_page()};
 }
 
-/// A new modification time alone proves nothing: a backup program may have set it.
+/// Returns true if another program has written to the file. A new modification time alone does not prove this, because
+/// a backup program may have set it.
 bool store_file::was_written_to() {
     auto before = content_;
     struct stat now;
@@ -113,10 +116,10 @@ boost::system::error_code store_file::keep_place(bool& wrote_anew) {
     return connect_again();
 }
 
-/// Copies the database, with what is in its WAL. The copy gets its real name only when it is complete.
+/// Copies the database, including the contents of its WAL. The copy gets its real name only when it is complete.
 boost::system::error_code store_file::copy_to_name() {
     auto fresh = name_ + ".new";
-    std::error_code ignored; // the next step fails too, and reports it
+    std::error_code ignored; // if the folder cannot be created, open() below fails and reports the error
     std::filesystem::create_directories(std::filesystem::path(name_).parent_path(), ignored);
     ::unlink(fresh.c_str()); // left by an interrupted copy
     int fd = ::open(fresh.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -147,7 +150,7 @@ boost::system::error_code store_file::copy_to_name() {
     return {};
 }
 
-/// Opens the file that is at the path now. It has the same contents, so all numbers go on.
+/// Opens the file that is at the path now. It has the same contents, so the row numbers and other positions stay valid.
 boost::system::error_code store_file::connect_again() {
     auto options = options_;
     auto const now = now_;

@@ -1,4 +1,4 @@
-// Store queue: what any thread may call. It puts work into the queue, and never waits for the disk.
+// Store queue: the functions that any thread may call. They put work into the queue, and never wait for the disk.
 #include "store_core.hpp"
 #include "store_format.hpp"
 #include <boost/asio/execution/outstanding_work.hpp>
@@ -63,7 +63,8 @@ void store::core::submit(read_job job) {
     runner->wake();
 }
 
-/// Queues the row of a new name under the same lock. So it comes before every write that uses the number.
+/// Assigns the number of a new name and queues its row under one lock. So the row comes before every write that uses
+/// the number.
 std::uint32_t store::core::intern(name_kind kind, bytes_view bytes) {
     std::uint32_t number;
     {
@@ -102,7 +103,8 @@ void store::core::answer(completion what) {
     });
 }
 
-/// Refuses the writes that are still queued. They belong to the old state of the file, and could follow a gap.
+/// Refuses the writes that are still queued. They were made for the old state of the file, and may depend on earlier
+/// writes that were lost.
 void store::core::open(store_options options, std::shared_ptr<store_sink> sink,
                        std::function<void(error_code, store_summary)> done) {
     {

@@ -1,4 +1,5 @@
-// Store rows: what goes into the store and comes out of it, as plain structs. The store keeps bytes and knows no CRDT.
+// Store rows: plain structs for the writes to the store and for its answers. The store keeps bytes, and knows nothing
+// about CRDTs.
 //
 // All writes go through one queue, first in first out. Recovery relies on their order:
 //   - an entry (log_write) is queued before every state that contains it, and after every state that does not;
@@ -25,8 +26,8 @@ constexpr std::size_t log_write_bytes_max = std::size_t(64) << 20;
 constexpr std::size_t state_bytes_max = std::size_t(512) << 20; // of an object, or of a space's heads
 constexpr std::size_t key_bytes_max = 4096;
 
-/// The order of objects in listings and reconciliation, the same on all nodes: BLAKE2b-64 of (type name, 0, key), its
-/// upper 41 bits.
+/// The hash that orders objects in listings and in reconciliation. It is the same on all nodes: the upper 41 bits of
+/// BLAKE2b-64 of (type name, 0, key).
 inline std::uint64_t object_hash(bytes_view type_name, bytes_view key) {
     hasher<8> h;
     h.update(type_name);
@@ -37,7 +38,7 @@ inline std::uint64_t object_hash(bytes_view type_name, bytes_view key) {
     return n >> (64 - hash_bits);
 }
 
-/// Identifies an object, with all that its row needs for that.
+/// Identifies an object and its row.
 struct object_name {
     std::uint32_t space = 0;
     std::uint32_t type = 0;
@@ -57,14 +58,14 @@ struct entry_span {
 
 constexpr std::uint32_t name_number_max = (1u << 20) - 1;
 enum class name_kind : std::uint8_t { space = 1, type = 2, writer = 3 };
-/// Each start of a node needs a new number for its writer, so there are more of these.
+/// The greatest number that a name can get. Writers have a higher limit, because each start of a node needs a new one.
 constexpr std::uint32_t greatest_number(name_kind kind) {
     return kind == name_kind::writer ? 0xFFFF'FFFE : name_number_max;
 }
 
 // ---- what can be written
 
-/// One series of entries, in the same bytes that are sent to peers. The store puts neighbouring series into one row.
+/// A series of entries, encoded as it is sent to peers. The store puts consecutive series into one log row.
 struct log_write {
     entry_span span;
     std::string bytes;
@@ -80,15 +81,16 @@ struct state_write {
 struct delta_write {
     object_name object;
     std::string deltas;
-    std::uint64_t upto = 0;   // last log row that is contained; 0: everything queued before
-    std::int64_t ends_ms = 0; // when to look for expired parts at the latest; 0: as before
+    std::uint64_t upto = 0;   // the last log row that the deltas include; 0: all rows that were queued before
+    std::int64_t ends_ms = 0; // the latest time to check the object for expired data; 0: keep the stored time
 };
-/// Deletes the row of an object that has become empty. The entries that emptied it are queued before.
-/// Without a type: all objects of the space are known, so what is in quarantine with this hash is not needed.
+/// Deletes the row of an object that has become empty. The entries that emptied it must be queued first.
+/// Type 0 means that all objects of the space are known again. Then the write deletes the quarantined rows with this
+/// hash.
 struct erase_write {
     object_name object;
 };
-/// Vector and heads of a space, as of all entries queued before.
+/// The version vector and the heads of a space. They include all entries that were queued before this write.
 struct space_write {
     std::uint32_t space = 0;
     std::string vector;
@@ -100,15 +102,15 @@ struct name_write {
     std::uint32_t number = 0;
     std::string bytes; // empty: erases the row
 };
-/// A small value of the caller. Keys below 16 are reserved for the store.
+/// A small value that the caller stores under a key of its choice. Keys below 16 are reserved for the store.
 struct meta_write {
     std::uint32_t key = 16;
     std::string value;
 };
-/// Says that the stored states of a space hold all its entries up to the log row `checkpoint_row`, and that its heads
-/// are stored. The log is never cut above the checkpoint row of the file. That is the lowest checkpoint row of the
-/// spaces that have entries above their own, and it only rises. The write is ignored if the store has refused other
-/// writes of the space that the caller has not counted in `refused` yet.
+/// Declares that the stored states of a space include all its entries up to the log row `checkpoint_row`, and that its
+/// heads are stored. The checkpoint row of the file is the lowest checkpoint row among the spaces that have entries
+/// above their own checkpoint row. It only rises, and the log is never cut above it. The store ignores this write if it
+/// has refused writes of the space that the caller has not counted in `refused` yet.
 struct checkpoint_write {
     static constexpr std::uint64_t all_queued = ~std::uint64_t(0);
     std::uint64_t checkpoint_row = 0;
@@ -124,13 +126,13 @@ struct write_result {
     boost::system::error_code error; // too_large, no_slot, object_damaged: this write alone was left out
     std::uint64_t row = 0;           // log_write: the log row that was written; others: the `upto` that was stored
     std::uint32_t offset = 0;        // log_write: where in the row its bytes begin
-    bool wants_fold = false;         // delta_write: deltas outgrew half the state; send a state_write when convenient
+    bool wants_fold = false;         // delta_write: the deltas exceed half the state's size; a state_write is advisable
 };
 
 // ---- what can be read
 
-/// `damaged` is not `absent`: the row failed its checksum and is in quarantine. Nobody knows the object's state here
-/// until a state_write.
+/// `damaged` differs from `absent`: the row failed its checksum and is in quarantine. The state of the object is
+/// unknown on this node until the next state_write.
 enum class row_presence : std::uint8_t { absent, present, damaged };
 
 struct object_state {
@@ -154,10 +156,11 @@ struct list_item {
     std::string key;
     object_state object; // state and deltas only if asked for
 };
-/// In hash order. A page never ends between two objects of one hash, so a hash is a sufficient cursor.
+/// One page of objects, in hash order. A page never ends between two objects with the same hash, so a hash is enough as
+/// a cursor.
 struct list_page {
     std::vector<list_item> items;
-    std::size_t bytes = 0; // of keys and states
+    std::size_t bytes = 0; // total size of the keys and states
     bool end = false;
 };
 
@@ -181,7 +184,7 @@ struct log_row {
     std::uint64_t row = 0;
     std::int64_t at_ms = 0; // wall clock of the commit
     bool damaged = false;
-    std::vector<entry_span> spans; // in the order of the series in `bytes`; series that continue each other are one run
+    std::vector<entry_span> spans; // in the order of the series in `bytes`; contiguous series share one span
     std::string bytes;
 };
 
@@ -190,11 +193,12 @@ struct log_row {
 struct store_damage {
     enum class place : std::uint8_t { name, meta, space, log_heads, log_bytes } where{};
     std::uint64_t number = 0;  // id of the row in its table
-    std::vector<entry_span> spans; // of a log row with sound heads: whose entries are concerned
+    std::vector<entry_span> spans; // the entries of a damaged log row, if its heads are readable
 };
 
 /// Receives the contents of the file at start: names, meta, spaces, then the log by ascending row. The storage thread
-/// calls it. Until open() is answered, no other thread may use what it fills. Views are valid only during the call.
+/// calls the sink. Until open() is answered, no other thread may use the data that the sink writes. Views are valid
+/// only during the call.
 class store_sink {
 public:
     virtual ~store_sink() = default;
@@ -231,7 +235,8 @@ struct store_options {
     std::uint64_t file_bytes_max = 0;   // writes beyond this size fail with disk_full; 0: no limit but the disk
     std::size_t cache_bytes = std::size_t(64) << 20;
     bool moves_damaged = false; // open() moves a file with damaged pages aside
-    std::map<std::uint32_t, std::string> moves_marked; // open() moves a file that has such a `meta` key to FILE.TEXT-1
+    // Maps `meta` keys to suffixes. If the file has one of these keys, open() moves it to FILE.SUFFIX-N.
+    std::map<std::uint32_t, std::string> moves_marked;
     bool only_existing = false;                        // an empty file is an error, and stays unchanged
     bool forget_power_loss = false; // tests only: synchronous=NORMAL, so a power loss may undo confirmed commits
 };
@@ -245,7 +250,7 @@ enum class commit_outcome : std::uint8_t {
 struct commit_result {
     commit_outcome outcome = commit_outcome::ok;
     boost::system::error_code error;
-    std::uint64_t last_row = 0;  // of the log
+    std::uint64_t last_row = 0;  // last row of the log
     std::uint64_t first_row = 0; // first row of the log; earlier rows were cut
 };
 

@@ -11,11 +11,12 @@ namespace {
 
 using std::chrono::nanoseconds;
 
-/// Stays awake for a moment after its work, because a caller that has got an answer often asks again. To wake a thread
-/// costs more than the work itself: 20 us on each side on an idle virtual machine, where a cold load takes 5 us.
+/// The storage thread. It spins for a moment after its work, because a caller that has got an answer often asks again.
+/// Waking a thread costs more than the work itself: on an idle virtual machine it takes 20 us on each side, while
+/// loading a cold object takes 5 us.
 class store_thread final : public store_runner {
     static constexpr nanoseconds awake_max = std::chrono::microseconds(50);
-    static constexpr nanoseconds rests_at_most = std::chrono::seconds(6); // the file may have been deleted
+    static constexpr nanoseconds rests_at_most = std::chrono::seconds(6); // then a step checks if the file was deleted
     any_io_executor executor_;
     std::mutex mutex_;
     std::condition_variable changed_;

@@ -1,10 +1,10 @@
 // Store runner: runs the steps of the store on a thread, the only one that dunlin starts. In a simulation it runs them
 // in virtual time instead.
 //
-//   step       one piece of work: a few loads, one commit, or one checkpoint. Returns for how long nothing needs to be
-//              done
-//   wake       says that there is work: a step follows. The next step commits together what arrives while one runs
-//              (group commit)
+//   step       one piece of work: a few loads, one commit, or one checkpoint. Returns how long the runner may wait
+//              before the next step
+//   wake       tells the runner that there is work, so that it runs a step. Writes that arrive during one step are
+//              committed together by the next step (group commit)
 //   deliver    called by a step: runs a completion on the executor, in order. The thread posts it at once. The
 //              simulation waits until the virtual time that the disk took has passed
 //

@@ -23,11 +23,11 @@ bool read_all(sqlite3_file* from, std::string& to, std::uint64_t at) {
 
 class wal {
     static constexpr std::size_t header_bytes = 32, frame_header_bytes = 24;
-    static constexpr std::uint32_t magic = 0x377f0682; // the last bit says how numbers are read for the sums
+    static constexpr std::uint32_t magic = 0x377f0682; // the last bit gives the byte order for the checksums
 
     sqlite3_file* file_;
     std::string header_ = std::string(header_bytes, 0), frame_;
-    std::string sum_before_; // of all frames before this one, as the file says
+    std::string sum_before_; // the stored checksum of all frames before the current frame
 
     void add(std::uint32_t (&sum)[2], bytes_view bytes) const {
         bool const is_big_endian = big_endian(&header_[0]) & 1;
@@ -44,7 +44,7 @@ class wal {
 public:
     explicit wal(sqlite3_file* file) : file_(file) {}
 
-    /// Goes to the start. False if there are no frames.
+    /// Reads the header of the WAL, to start at the first frame. Returns false if there is no valid header.
     bool begin() {
         if (!file_ || !file_->pMethods || !read_all(file_, header_, 0)) return false;
         auto page_bytes = big_endian(&header_[8]);
@@ -55,7 +55,7 @@ public:
         add(sum, bytes_view(header_).substr(0, 24));
         return is(sum, sum_before_.data());
     }
-    /// Call this for each frame in turn. False behind the last one.
+    /// Reads frame `n`. Call it for each frame in order. Returns false after the last frame.
     bool read(std::uint64_t n) {
         if (n) sum_before_ = frame_.substr(16, 8);
         return load(n, frame_);
@@ -64,7 +64,7 @@ public:
         to.resize(frame_.size());
         return read_all(file_, to, header_bytes + n * frame_.size());
     }
-    /// False if it is damaged, or was left by an earlier use of the WAL.
+    /// Returns false if the current frame is damaged, or was left by an earlier use of the WAL.
     bool is_whole() const {
         if (bytes_view(frame_).substr(8, 8) != bytes_view(header_).substr(16, 8)) return false;
         std::uint32_t sum[2] = {big_endian(&sum_before_[0]), big_endian(&sum_before_[4])};
@@ -83,8 +83,9 @@ sqlite3_file* file_of(sqlite3* database, int which) {
     return sqlite3_file_control(database, "main", which, &file) == SQLITE_OK ? file : nullptr;
 }
 
-/// How many frames SQLite reads again: those of the first whole commits. `none`: nothing that was synced is lost. A
-/// power cut damages only the last commit, so a frame of a later commit shows that a damaged one was on the disk.
+/// Returns how many frames SQLite replays: the frames of all complete commits before the first damaged frame. Returns
+/// `none` if no synced commit is lost. A power cut damages only the last commit. So if a later commit has a valid
+/// frame, the damaged frame had already been synced.
 std::uint64_t frames_before_rot(wal& log) {
     std::uint64_t sound = 0;
     bool is_sound = log.begin(), has_later_commit = false;
@@ -107,7 +108,7 @@ bool mixes_pages(sqlite3* database) {
     if (!data || !log.begin()) return false;
     auto const sound = frames_before_rot(log);
     if (sound == none || !log.begin()) return false;
-    boost::unordered_flat_map<std::uint32_t, std::uint64_t> last; // frame of each page
+    boost::unordered_flat_map<std::uint32_t, std::uint64_t> last; // the last frame of each page
     std::string copied, before;
     for (std::uint64_t n = 0; log.read(n); ++n) {
         if (!log.is_whole() || !log.page()) continue;
@@ -116,7 +117,8 @@ bool mixes_pages(sqlite3* database) {
         if (n < sound || is_first) continue;
         copied.resize(log.content().size());
         if (!read_all(data, copied, std::uint64_t(log.page() - 1) * copied.size()) || copied != log.content()) continue;
-        // Commits also write pages that they do not change. So only a page that was different before shows something.
+        // Commits also write pages that they do not change. So a match proves that a checkpoint copied this frame only
+        // if the previous frame of the page was different.
         if (log.load(earlier, before) && wal::content_of(before) != copied) return true;
     }
     return false;

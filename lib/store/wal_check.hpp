@@ -1,9 +1,10 @@
-// WAL check: finds a database that mixes pages from two times.
+// WAL check: detects a database that mixes old and new pages.
 //
 // A checkpoint copies the frames of the WAL into the database, but they stay in the WAL until later commits overwrite
-// them. The next start reads them again, up to the first damaged one. If a bit of the WAL has flipped meanwhile, old
-// pages cover new ones, and each of them has a correct checksum. So the frames that SQLite does not read any more are
-// compared with the database: a page of theirs that is there was copied.
+// them. At the next start SQLite replays them, up to the first damaged frame. If a bit of the WAL has flipped
+// meanwhile, old pages hide newer pages of the database, and each page has a correct checksum. So this check compares
+// the database with the frames that SQLite does not replay. If the database has the page of such a frame, a checkpoint
+// has copied it, and old and new pages are mixed.
 //
 // Format   https://www.sqlite.org/fileformat2.html#walformat
 #pragma once
@@ -12,7 +13,7 @@
 namespace dunlin {
 
 /// Call it after the first read of a file, and before its first commit. It reads the whole WAL. Each commit must have
-/// been synced: otherwise a power cut looks like rot.
+/// been synced. Otherwise the effect of a power cut looks like a flipped bit.
 bool mixes_pages(sqlite3* database);
 
 } // namespace dunlin

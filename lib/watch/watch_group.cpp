@@ -21,13 +21,13 @@ void watch_group::remove(object_watch& w) {
     if (w.waits.is_linked()) w.waits.unlink();
 }
 
-/// If the executor does not run any more, it destroys what is posted at once, and with it the coroutine that owns the
-/// watch. So the lists may change in this loop.
 void watch_group::moved(object& to) {
     for (auto all : {&lazy_, &with_saved_})
         for (auto& w : *all) w.moved(to);
 }
 
+/// Stopping a watch posts its handler. An executor that no longer runs destroys the handler at once, together with the
+/// coroutine that owns the watch. So the lists may change during this loop.
 void watch_group::stop() {
     boost::intrusive_ptr<watch_group> self(this);
     for (auto all : {&lazy_, &with_saved_}) {
@@ -89,7 +89,7 @@ void watch_group::post() {
     boost::asio::post(executor_, [self = boost::intrusive_ptr<watch_group>(this)] { self->notify_some(); });
 }
 
-/// A handler may destroy watches, and it may throw. The other watches are notified all the same.
+/// Notifies the next few ready watches. A handler may destroy watches or throw; the other watches are still notified.
 void watch_group::notify_some() {
     posted_ = false;
     struct others {

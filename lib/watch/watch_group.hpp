@@ -25,7 +25,7 @@ class watch_group : public boost::intrusive_ref_counter<watch_group> {
     boost::asio::any_io_executor executor_;
     bool const of_one_object_;
     list<&object_watch::in_group> lazy_, with_saved_; // watches that read news_ later; watches with `saved`
-    list<&object_watch::waits> waiting_, ready_;      // wait for a change; will be checked by notify_some()
+    list<&object_watch::waits> waiting_, ready_;      // watches that wait for a change; watches for notify_some()
     std::size_t size_ = 0, up_to_date_ = 0;           // size of lazy_; how many of them have read all of news_
     std::deque<change_record> news_;                  // if of_one_object_, each record includes all later changes
     std::uint64_t first_ = 0;                         // the number of news_[0]
@@ -43,7 +43,7 @@ public:
     void remove(object_watch& w);
     bool empty() const { return lazy_.empty() && with_saved_.empty(); }
     void stop();
-    /// The object was made anew at another place.
+    /// Tells all watches that their object was created again at a new address, `to`.
     void moved(object& to);
 
     /// Returns true for the first change since the last notify(): then the caller must call notify() later.
@@ -51,8 +51,8 @@ public:
     void notify();
     /// Gives the watch all stored changes that it has not read.
     void catch_up(object_watch& w);
-    /// Call this when a handler begins to wait at the watch, or when the watch has got news. The handler is called soon
-    /// if there is something to report.
+    /// Call this when a handler begins to wait on the watch, or when the watch has a new change to report. The handler
+    /// is called soon if there is something to report.
     void look_at(object_watch& w);
 };
 

@@ -71,8 +71,9 @@ void object_watch::join(change_record& to, change_record const& c) {
     if (c.last) to.last = c.last;
 }
 
-/// If a key is dropped here, a listing can still find a changed object, but not an erased object. So the watch keeps
-/// more keys of erased objects.
+/// Adds a change to the record of its key. If there are too many keys, the change goes into one record without a key.
+/// The user can then find changed objects by listing them, but not erased objects. So the limit is higher for the keys
+/// of erased objects.
 void object_watch::merge(change_record const& c) {
     if (ready_.size() < (c.erased ? erased_max : keys_max) || ready_.contains(c.key)) {
         auto [it, fresh] = ready_.try_emplace(c.key, c);

@@ -1,12 +1,13 @@
 // Watches: remember which changes each watch has not reported yet.
 //
-// A watch keeps one record for each key, with a mask of members. It has no queue: changes that nobody fetches are
-// joined into the record of their key. Watches are notified after all of an entry was applied. With `saved` a watch
-// reports a change only when it is on disk here, and so too the present state with which the watch of an object begins.
-// A record is removed only when it is delivered, so cancelling next() loses no change.
+// A watch keeps one record for each key, with a bit mask of the changed members. It has no queue: changes that were not
+// fetched yet are merged into the record of their key. Watches are notified after a whole entry was applied. With
+// `saved`, a watch reports a change only when the change is on this node's disk. The same holds for the present state,
+// which the watch of an object reports first. A record is removed only when it is delivered, so cancelling next() loses
+// no change.
 // Bounds  A watch distinguishes 62 members (all others share one bit), 1,024 keys of a type (16,384 if the objects were
-//         erased), and 64 unsaved entries. Beyond that, changes are joined. Then `touched` may say yes too often, but
-//         never too rarely, and a change of several objects has no key.
+//         erased), and 64 unsaved entries. Beyond that, changes are merged. Then `touched` may report a member that did
+//         not change, but it never misses a change. A record that covers several objects has no key.
 //
 // Folder lib/watch/: what each watch has not reported yet. Read next: watch_group.hpp: the watches of one object or
 // type.
@@ -88,8 +89,8 @@ private:
     bool stopped_ = false;
     std::map<std::string, change_record> ready_;
     std::deque<change_record> unsaved_;
-    std::optional<version_vector> held_;      // the watch reports the present state only when these are on disk
-    std::shared_ptr<change_handler> waiting_; // sole owner: while a weak_ptr to the handler is valid, so is this watch
+    std::optional<version_vector> held_;      // the present state is reported only when these entries are on disk
+    std::shared_ptr<change_handler> waiting_; // the only owner, so a valid weak_ptr shows that this watch still exists
 
     void merge(change_record const& c);
     bool has_news() const { return first_ ? !held_ : !ready_.empty(); }
