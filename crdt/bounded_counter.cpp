@@ -1,4 +1,4 @@
-// The bounded counter as a program and its space use it. bounded_counter_ops.cpp replicates it.
+// The functions of bounded_counter that a program and its space call. Replication is in bounded_counter_ops.cpp.
 #include "bounded_counter.hpp"
 
 namespace dunlin {

@@ -1,8 +1,8 @@
 // type: kind B
 // Bounded counter: a number that never falls below zero. Each node spends without asking the others (escrow).
 //
-// Concurrent  all deposits and spends count. Each deposit creates as many rights to spend. Each right is in one place,
-//             and a node spends only the rights that it has.
+// Concurrent  all deposits and spends count. A deposit of n creates n rights to spend. Each right is in one place, and
+//             a node spends only the rights that it has.
 //
 //   deposit n --> pocket of this run --try_spend--> spent         value = deposited - spent >= 0, in every causal state
 //                   |      ^    |
@@ -10,23 +10,23 @@
 //              reserve of this node                               confirmed moves only: lib/escrow/rights.hpp
 //
 //   share of a writer := number, deposited, spent, pocketed (net), wanted (ever), gifts {writer -> sum}
-//     Only that writer changes it, so the share with the later number replaces the other one as a whole.
-//     Its pocket is pocketed - spent - gifts. The reserve of a node is the sum of deposited - pocketed over all its
-//     writers, and of what others have given to them. A later run does not inherit the pocket of a run that died:
-//     nobody knows what that run has spent before it is closed. Then the shares of the node's closed runs become one,
-//     and what they have not spent goes to the reserve.
+//     Only its writer changes a share, so the share with the later number replaces the other one as a whole.
+//     The pocket of a writer is pocketed - spent - gifts. The reserve of a node is the sum of deposited - pocketed over
+//     all its writers, plus the gifts that these writers have received. A later run does not inherit the pocket of a
+//     run that died, because nobody knows how much the dead run has spent until it is closed. The shares of a node's
+//     closed runs are then merged into one, and their unspent rights go to the reserve.
 //   delta := u parts | [u deposited] [u spent] [u pocketed] [u wanted] [u n, n x {u writer, u sum}]     sums so far
 //   state := u n, n x {u writer, u number, u deposited, u spent, u pocketed, u wanted, u m, m x {u writer, u sum}}
 //
-// It also works as an upper bound: deposit what there is to sell; spent() never exceeds it. It cannot be below a map:
-// map<K, bounded_counter> does not compile. Its object can be erased only where all rights are in the pocket of this
-// node.
+// The counter also works as an upper bound: deposit the number of items for sale, and spent() never exceeds that
+// number. It cannot be inside a map: map<K, bounded_counter> does not compile. A node can erase the counter's object
+// only if all rights are in the pocket of that node.
 // State   a share for each run that changed it and is not closed, and one for each node.
-// Size    40 bytes; 130 more after the first change, and 64 a writer.
+// Size    40 bytes; 130 more after the first change, and 64 per writer.
 // Cost    deposit, try_spend, value: O(1), no allocation after the first change; delta 2 to 10 bytes.
-// Errors  out_of_bound where this writer's deposits would leave 63 bits.
+// Errors  out_of_bound if the sum of this writer's deposits would not fit into 63 bits.
 // Source  Balegas et al. 2015, Extending Eventually Consistent Cloud Databases for Enforcing Numeric Invariants (SRDS);
-//         pockets, and rights by runs, are ours.
+//         pockets, and rights that belong to a run, are dunlin's own additions.
 #pragma once
 #include "counter.hpp"
 #include <span>
@@ -57,8 +57,8 @@ public:
 
     /// Adds n >= 0. This node can spend it at once.
     void deposit(std::int64_t n);
-    /// Spends n >= 0, or nothing, from the rights that this node has. If this returns false, other nodes may still have
-    /// rights: ref::spend fetches them. After a refusal, rights also move here by themselves.
+    /// Spends n >= 0 from the rights that this node has. If it has too few, spends nothing and returns false. Other
+    /// nodes may still have rights: ref::spend fetches them. After a refusal, rights also move here automatically.
     bool try_spend(std::int64_t n) {
         require(n >= 0, "try_spend() of a negative amount: use deposit()");
         if (n > available_) [[unlikely]]
@@ -73,12 +73,12 @@ public:
         return true;
     }
 
-    /// Deposited less spent, as far as this replica has seen. Saturates at the ends of 64 bits. O(1).
+    /// Deposits minus spends, as far as this replica has seen. Saturates at the ends of 64 bits. O(1).
     std::int64_t value() const { return total_; }
     operator std::int64_t() const { return total_; }
     /// How much try_spend can spend on this node now. O(1).
     std::int64_t available() const { return available_; }
-    /// O(writers); saturates.
+    /// The sums over all writers. They saturate. O(writers).
     std::int64_t deposited() const;
     std::int64_t spent() const;
     bounded_counter& operator=(std::int64_t) = delete; // use deposit(n) and try_spend(n)
@@ -91,7 +91,8 @@ public:
     std::span<share const> shares() const {
         return body_ ? std::span<share const>(body_->shares) : std::span<share const>();
     }
-    /// The reserve of the node whose writers `mine` accepts. Below zero if a move by a dead run became known too late.
+    /// Returns the reserve of the node for whose writers `mine(slot)` is true. The result is negative if a dead run had
+    /// moved rights, and that move became known too late.
     template <class F> wide_int reserve(F mine) const {
         wide_int sum = 0;
         for (auto& s : shares()) {
@@ -101,18 +102,18 @@ public:
         }
         return body_ ? sum - (body_->turn.pocketed - body_->turn.deposited) : sum;
     }
-    /// Moves n from the reserve to the pocket. It can be spent only after confirm(). Returns how much was moved, since
-    /// there is a limit for what one writer can ever pocket.
+    /// Moves n from the reserve to the pocket. These rights can be spent only after confirm(). Returns how much was
+    /// moved. That may be less than n, because the total that one writer can pocket is limited.
     std::int64_t pocket(std::int64_t n);
     void confirm(std::int64_t n);
     /// Takes back a move that was not confirmed.
     void give_up(std::int64_t n);
     /// Moves n from the pocket to the reserve, at most what is available.
     void put_back(std::int64_t n);
-    /// Gives n from the pocket to the node of that writer, at most what is available.
+    /// Gives n from the pocket to the node of writer `to`, at most what is available.
     void give(std::uint32_t to, std::int64_t n);
     void want(std::int64_t n);
-    /// Withdraws all wishes that were not fulfilled.
+    /// Withdraws all requests for rights (see want()) that were not fulfilled.
     void want_no_more();
     /// True if the space was notified of a refusal, a deposit or a low pocket, and has not called take_missed() since.
     bool has_notified() const { return body_ && body_->notified; }
@@ -120,15 +121,15 @@ public:
     std::int64_t take_missed();
     /// The space is notified when less than n is available.
     void set_low(std::int64_t n) { low_ = n; }
-    /// `parts` is the first number of a delta. True if the delta wishes for rights.
+    /// `parts` is the first number of a delta. True if the delta asks for rights.
     static bool says_wish(std::uint64_t parts) { return parts & 8; }
 
 private:
     friend class bounded_counter_ops;
     struct body {
         std::vector<share> shares; // by slot
-        share turn;                // what this turn adds to the own share
-        std::int64_t held = 0;     // in the pocket and not confirmed
+        share turn;                // what this turn adds to this writer's share
+        std::int64_t held = 0;     // rights in the pocket that are not confirmed yet
         std::int64_t held_in_turn = 0;
         std::int64_t missed = 0;
         bool notified = false;

@@ -45,7 +45,7 @@ public:
         f.out.u(parts);
         auto sum = [&](unsigned which, std::int64_t& all, std::int64_t n) {
             all = std::max<std::int64_t>(
-                0, bounded_counter::plus(all, n)); // below 0 only if somebody has invented our share
+                0, bounded_counter::plus(all, n)); // below 0 only if another node has forged our share
             if (parts & which) f.out.u(std::uint64_t(all));
         };
         sum(deposits, mine.deposited, turn.deposited);
@@ -118,8 +118,8 @@ public:
         at(v).recount();
     }
 
-    /// The closed runs of one node become one share. Now it is known what they have spent, so the rest goes to the
-    /// reserve.
+    /// Merges the shares of a node's closed runs into one. Their spending is now known, so their unspent rights go to
+    /// the reserve.
     void fold(void* v, folded_runs const& d) const override {
         auto& b = at(v);
         auto ended = [&](share const& s) { return d.runs.has(s.at.slot()); };
@@ -225,7 +225,7 @@ public:
     }
 
 private:
-    /// For each node, the last closed run that anything here names.
+    /// Returns, for each node, its last closed run that a share or a gift of this counter refers to.
     std::map<node_id, std::uint32_t> last_named(void const* v, folded_runs const& d) const {
         std::map<node_id, std::uint32_t> last;
         slot_set named;

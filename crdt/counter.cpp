@@ -1,4 +1,4 @@
-// The counter as a program uses it: its slots and their total. counter_ops.cpp replicates it.
+// The functions of counter that a program calls, and its slots and their total. Replication is in counter_ops.cpp.
 #include "counter.hpp"
 #include <limits>
 
@@ -81,7 +81,7 @@ void counter::recount() {
     if (many_) body_->reach = wide_ ? 0 : std::int64_t(reach);
 }
 
-/// The same after only one slot has changed; usually O(1).
+/// Like recount(), for the case that only one slot has changed. Usually O(1).
 void counter::recount(slot const& before, slot const& after) {
     if (!many_ || wide_) return recount();
     auto reach = body_->reach - reach_of(before) + reach_of(after);

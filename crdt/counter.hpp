@@ -5,21 +5,22 @@
 //
 //   slot of a writer := epoch, number, sum, base number, base sum          value = sum over slots of (sum - base sum)
 //     Join: the later number wins for (number, sum), the later base number for the base. A later epoch wins over both.
-//     A reset sets the base to the number and the sum that it has seen. The owner opens a new epoch only if the base
-//     number equals the number. When the closed runs of a node are folded, the slot of the last one has their sum and
-//     the greatest number; a reset of that slot covers all of them.
+//     A reset sets the base to the number and the sum that it has seen. The slot's writer starts a new epoch only if
+//     the base number equals the number. When the closed runs of a node are folded (merged), the slot of the last run
+//     gets their sum and the greatest number. A reset of that slot covers all these runs.
 //   delta := u 4 * bases + 2 * new epoch + added | [i sum] | bases x {u writer, u number, u number - epoch, i sum}
 //   state := u slots x {u 2 * writer + based, u number, u number - epoch, i sum, [u number - base number, i base sum]}
 //
 // State   one slot inline; several in an array. A cancelled slot is a tombstone: not live, and not in digests. It stays
-//         until its writer has seen the reset (tombstone_walk), because a delta has the writer's whole sum. So a slot
-//         that a node has seen and does not have was cancelled, and a join removes it at the other side too.
-// Size    40 bytes; from the second writer on 56 a writer more.
+//         until its writer has seen the reset (tombstone_walk), because a delta has the writer's whole sum. So if a
+//         node has seen a slot but no longer has it, the slot was cancelled, and a join removes it on the other side
+//         too.
+// Size    40 bytes; 56 more for each writer after the first.
 // Cost    += and reading O(1), no allocation, no call; delta 2 to 4 bytes.
-// Errors  out_of_bound if this writer's own sum would leave 64 bits; then nothing has changed. The total is kept in 128
-//         bits. value() saturates, in the same way on every node.
-// Source  embedded counters: Baquero, Almeida, Lerche 2016 (PaPoC). The rule for concurrent resets is ours; it is
-//         tested against sets of operations.
+// Errors  out_of_bound if this writer's own sum would not fit into 64 bits; then nothing has changed. The total is kept
+//         in 128 bits. value() saturates, in the same way on every node.
+// Source  embedded counters: Baquero, Almeida, Lerche 2016 (PaPoC). The rule for concurrent resets is dunlin's own.
+//         Tests compare it with a model that keeps sets of operations.
 #pragma once
 #include "type/type_ops.hpp"
 #include <limits>
@@ -76,7 +77,7 @@ public:
     /// Cancels all additions that this node has seen. O(writers) when the turn is sealed.
     void reset();
 
-    /// Saturates at the ends of 64 bits. O(1).
+    /// Returns the total. It saturates at the limits of std::int64_t. O(1).
     std::int64_t value() const { return total_; }
     operator std::int64_t() const { return total_; }
     counter& operator=(std::int64_t) = delete; // assigning would undo concurrent additions: use += or reset()
@@ -88,8 +89,8 @@ private:
     static constexpr std::int64_t near_max = std::int64_t(1) << 61;
     struct body {
         std::vector<slot> slots; // sorted by writer
-        wide_int pending = 0;    // this turn's additions, while wide
-        std::int64_t reach = 0;  // no partial sum of the slots is further from 0; unused while wide
+        wide_int pending = 0;    // this turn's additions, while wide_ is set
+        std::int64_t reach = 0;  // bounds the magnitude of any partial sum of the slots; unused if wide_
     };
     struct single {
         dot at;
@@ -103,9 +104,9 @@ private:
     std::uint32_t erased_ : 1 = 0;     // reset in this turn
     std::uint32_t marked_ : 1 = 0;     // no slot was cancelled since the last tombstone_walk
     std::uint32_t self_ : 19 = nobody; // this node's writer, once known
-    std::int64_t total_ = 0;           // what is read; saturated
+    std::int64_t total_ = 0;           // the result of value(); saturated
     union {
-        single one_{}; // one_.at is none: no slot
+        single one_{}; // if one_.at is none, there is no slot
         body* body_;
     };
 

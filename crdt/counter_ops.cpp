@@ -41,7 +41,7 @@ public:
             c.settle_turn();
             return false;
         }
-        if (cancelled.size() > f.full_at_writers) { // the next entry has the rest
+        if (cancelled.size() > f.full_at_writers) { // the remaining slots go into the next entry
             cancelled.resize(f.full_at_writers);
             f.out.u(cancelled.size() * 4);
             put_bases(c, cancelled, f);
@@ -89,7 +89,7 @@ public:
         bool const had_many = c.many_;
         if (head & 1) {
             auto mine = before;
-            bool lied = mine.at.number() >= a.at.number(); // somebody named an entry that did not exist yet
+            bool lied = mine.at.number() >= a.at.number(); // a forged delta or state named this entry too early
             if ((head & 2) || !mine.at || lied) mine = {a.at, a.at.number(), 0, 0, 0};
             mine.at = a.at;
             mine.sum = a.in.i();
@@ -131,8 +131,8 @@ public:
             w.found += remove_if(c, [&](auto& s) { return s.cancelled() && w.seen_by->has(s.at.slot()); });
     }
 
-    /// Adds the runs in their order, as long as the sum is far from the ends of 64 bits. So the result is the same,
-    /// however many steps it takes.
+    /// Adds up the closed runs of each node in order, as long as the sum stays far from the 64-bit limits. So the
+    /// result is the same whether the runs are folded at once or in several steps.
     void fold(void* v, folded_runs const& d) const override {
         auto& c = at(v);
         // Other nodes may have freed these tombstones already, and all must get the same sum.
@@ -237,8 +237,8 @@ private:
         }
     }
 
-    /// The number of a folded slot, which has the sum of all runs of its node up to its own. Its base has the same
-    /// number if all of it is cancelled, and one less if only a part is.
+    /// The entry number that marks a folded slot. Such a slot holds the sum of its own run and all earlier runs of its
+    /// node. Its base number is folded_number if the whole sum is cancelled, and one less if only a part is.
     static constexpr std::uint64_t folded_number = dot::number_max;
     static bool is_folded(counter::slot const& s) { return s.at.number() == folded_number; }
 
@@ -282,9 +282,10 @@ private:
         c.many_ = 0;
         c.one_ = one;
     }
-    /// Cancels what a reset has seen of one run or, if s is folded, of a node's runs up to that one. If the run is
-    /// folded here, but not in s, the author of the reset had not heard of the folding. It had seen all of these runs
-    /// whole, and those that it does not name were cancelled before.
+    /// Applies a reset: cancels the additions of one run that the reset has seen. If s is folded, this covers the
+    /// earlier runs of its node too. If the run is folded here but not in s, the author of the reset did not know of
+    /// the folding. That author had seen all entries of these runs, and the runs that it does not name were already
+    /// cancelled.
     static void cancel(counter& c, counter::slot const& s, writers const& table) {
         auto here = c.find(s.at.slot());
         if (here.at && !is_folded(here) && !is_folded(s)) return cancel_run(c, s);
@@ -299,8 +300,9 @@ private:
             x.base_sum = x.sum;
         }
     }
-    /// Without a slot, another reset has cancelled the run, and the tombstone was freed. A reset that saw the whole
-    /// slot counts whatever the epoch is: a log that is replayed on an erased object may begin in the middle of one.
+    /// If the run has no slot here, another reset has cancelled it and the tombstone was freed. A reset that saw the
+    /// whole slot applies even if the epochs differ, because a log that is replayed on an erased object may begin in
+    /// the middle of an epoch.
     static void cancel_run(counter& c, counter::slot const& s) {
         auto here = c.find(s.at.slot());
         if (here.at) here.at == s.at ? c.put(s) : raise_in(c, s);

@@ -72,7 +72,7 @@ public:
         auto& x = at(v);
         auto head = a.in.u();
         auto r = a.pairs(head / 3);
-        if (head % 3) r.add(a.at); // removes the author's older dot; also this dot if a malicious delta repeats a key
+        if (head % 3) r.add(a.at); // removes the author's older dot, and this dot if a malicious delta repeats a key
         drop(v, r);
         if (head % 3) (head % 3 == 2 ? x.enables_ : x.disables_).put(a.at);
     }

@@ -7,8 +7,8 @@
 //   state := dots of enables, dots of disables
 //
 // A disable leaves its dot behind (a tombstone: not live, not in digests). Without it, the disable could not win over
-// an enable that arrives later. A reset, or an erase of what contains the flag, removes both sorts of dots. It does not
-// count as a disable.
+// an enable that arrives later. A reset removes the dots of both enables and disables, and so does an erase of the
+// object or element that contains the flag. Neither counts as a disable.
 // State   a dot for each concurrent change.   Size  24 bytes.   Cost  O(1); delta 1 to 5 bytes.   Errors  none.
 // Source  disable-wins flag: as a remove-wins set of one element, Zawirski et al. 2016 and AntidoteDB (flag_dw).
 #pragma once
@@ -25,12 +25,12 @@ public:
         touch();
         change_ = change::enable;
     }
-    /// A change even if the flag is off: it wins over concurrent enables.
+    /// Counts as a change even if the flag is already off, and wins over concurrent enables.
     void disable() {
         touch();
         change_ = change::disable;
     }
-    /// Forgets all that this node has seen: the flag is off, but this does not win over concurrent enables.
+    /// Removes all enables and disables that this node has seen. The flag is then off, but a concurrent enable wins.
     void reset() {
         touch();
         change_ = change::forget;

@@ -16,7 +16,8 @@ void ephemeral_body::check_path(std::size_t bytes) {
         throw_out_of_bound("a key above an ephemeral, with those above it, is at most 16 KiB");
 }
 
-/// Checks the keys above the field. Elements that do not use an ephemeral may have longer keys.
+/// Checks the size of the map keys on the path to this field. Elements that do not use an ephemeral may have longer
+/// keys.
 void ephemeral_body::check_place() { check_path(head().up->path_bytes(head())); }
 
 void ephemeral_ops::show(void* v, showing const& s) const {
@@ -38,8 +39,8 @@ void ephemeral_ops::copy_ephemerals(void const* from, void* to) const {
     show(to, {here, x.held_ ? std::optional(bytes.view()) : std::nullopt, x.stamp_, x.told_ms_});
 }
 
-/// Writes nothing into the delta. If a whole object was erased, other nodes drop its ephemerals with it. If something
-/// below a map was erased, only a message about the ephemeral can tell them.
+/// Writes nothing into the delta. If a whole object was erased, other nodes drop its ephemerals with it. If only an
+/// element of a map was erased, they need a separate message to drop its ephemeral.
 bool ephemeral_ops::flush(void* v, delta_writer& f) const {
     using change = ephemeral_body::change;
     auto& x = at(v);
@@ -84,7 +85,7 @@ public:
     }
 };
 
-/// As the functions say() and say_nothing() of ephemeral_body.
+/// Applies "set" or "reset". Works like ephemeral_body::say() and say_nothing().
 void ephemeral_ops::apply(applying& a) const {
     bool resets = a.choose("an ephemeral", {"set", "reset"});
     std::string value;

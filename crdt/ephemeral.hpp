@@ -16,14 +16,14 @@
 // The last write of a turn is sent to the linked nodes, with its object, field, stamp and writer. A newer value
 // replaces one that still waits for its link (net/gossip/ephemeral_table.hpp). The value stays until a newer one
 // arrives, until reset(), or until its object is erased. The space keeps a bounded table of values; when it is full,
-// the oldest is dropped. A node that joins later receives what is known. No delta, state or digest contains the value,
-// and an entry or a state that names this kind is malformed. An object with nothing but ephemerals does not exist, nor
-// does a map element that is such a struct. A map of ephemerals is ephemeral itself: its keys are those that have a
-// value. An element of a list exists from its insert to its erase, even if only ephemerals are in it. The rollback of
-// an `atomic` restores the old value.
-// Size    24 bytes and the value; in the table of the space about 400 and the value (lib/space/space_ephemerals.cpp).
+// the oldest is dropped. A node that joins later receives the values in this table. No delta, state or digest contains
+// the value, and an entry or a state that names this kind is malformed. An object or a map element that is a struct
+// counts as absent if only its ephemerals have values. A map of ephemerals is ephemeral itself: its keys are those that
+// have a value. An element of a list exists from its insert to its erase, even if only ephemerals are in it. The
+// rollback of an `atomic` restores the old value.
+// Size    24 bytes and the value; about 400 bytes and the value in the space's table (lib/space/space_ephemerals.cpp).
 // Cost    a write: O(1). Each link sends the type, the key, about 40 bytes, and the value.
-// Errors  out_of_bound above 16 KiB; the same limit holds for all keys above it together.
+// Errors  out_of_bound if the value exceeds 16 KiB, or if all map keys on the path to it together exceed 16 KiB.
 // Source  newest-wins awareness as in y-protocols, with hybrid stamps; conflation.
 #pragma once
 #include "bytes/value.hpp"
@@ -36,7 +36,7 @@ namespace dunlin {
 
 constexpr std::size_t ephemeral_bytes_max = 16 << 10, ephemeral_path_max = 16 << 10;
 
-/// How the operations reach a value whose type they do not know.
+/// The functions through which ephemeral_ops accesses a value without knowing its C++ type.
 struct ephemeral_access {
     char kind;
     std::size_t size;
@@ -49,7 +49,7 @@ struct ephemeral_access {
     bool is_declared = true; // false: a raw_value, of a type that this program does not know
 };
 
-/// Everything of an ephemeral but the value.
+/// The base class of ephemeral<T>. It holds all data except the value.
 class ephemeral_body : public field {
     friend class ephemeral_ops;
     enum class change : std::uint8_t { none, said, dropped };
@@ -108,7 +108,7 @@ private:
     void check_place();
 
 public:
-    /// Checks the size of the keys above an ephemeral.
+    /// Throws if the map keys on the path to an ephemeral are too long.
     static void check_path(std::size_t bytes);
     /// True if there is no value: none was written, or it was reset or dropped.
     bool empty() const { return !held_; }
@@ -140,7 +140,7 @@ public:
         if (!at(v).empty()) access_.drop(v);
     }
     void copy_ephemerals(void const* from, void* to) const override;
-    /// True if these bytes can be shown. Received values are checked with it.
+    /// True if the bytes are a valid value for this field. Used to check received values.
     bool fits(bytes_view value) const {
         return value.size() <= ephemeral_bytes_max && check_value(access_.kind, value);
     }

@@ -4,7 +4,7 @@
 //   bad_operation  a change by name (operation.hpp) is not possible; nothing has changed
 //   not_utf8       bytes for a text are not UTF-8; nothing has changed
 //   too_few_rights this node has too few rights for a spend of a bounded counter; nothing has changed
-//   malformed      bytes from outside do not follow docs/wire.md; nothing of them was joined
+//   malformed      bytes from outside do not follow docs/wire.md; no part of them was joined
 //
 // `require` checks for mistakes in the program, such as changing a struct on the wrong executor, or one public name for
 // two types. It also aborts in release builds, because continuing would damage data on every node.

@@ -10,17 +10,17 @@
 //   dunlin::map<std::string, dunlin::expiry> online;   keys that expire: online["alice"](30s)
 //
 // Concurrent  the later deadline wins. A node that has seen a deadline can replace it, also by an earlier one. Each
-//             change of the struct writes the deadline again. So a change by a node that had not heard of the end
-//             cannot bring the struct back without a deadline.
+//             change of the struct writes the deadline again. So a change by a node that did not know that the struct
+//             had expired cannot bring the struct back without a deadline.
 //
-// Nothing is sent at the deadline. Each node stops showing the struct by its own clock. About a minute later, because
-// clocks may differ by so much, the node that set the deadline erases it by an ordinary erase
-// (lib/expiry/expiry_sweeper.hpp). A write after the deadline begins with an empty struct that has no deadline. A
-// struct that holds only a deadline does not exist. In a detached struct, the time is always 0. An element of a list is
-// shown, and stays as it is, until it is erased (list.hpp).
+// Nothing is sent at the deadline. Each node stops showing the struct by its own clock. About a minute later, the node
+// that set the deadline erases the struct by an ordinary erase (lib/expiry/expiry_sweeper.hpp). It waits because clocks
+// may differ by that much. A write after the deadline begins with an empty struct that has no deadline. A struct that
+// holds only a deadline does not exist. In a detached struct, the time is always 0. An expired element of a list is
+// still shown, unchanged, until it is erased (list.hpp).
 // State, size and errors: register.hpp.
-// Cost    to set it: 1 byte, and 7 for the deadline. Every entry that changes the struct: 12 bytes.
-// Source  a deadline as a lattice: the greatest, among the writes that none has replaced (register.hpp).
+// Cost    setting the deadline sends 1 + 7 bytes. Every entry that changes the struct has 12 bytes more.
+// Source  a deadline as a lattice: the greatest of the writes that have not been replaced (register.hpp).
 #pragma once
 #include "time_span.hpp"
 #include "type/register.hpp"
@@ -39,11 +39,12 @@ public:
     expiry() = default;
     expiry(expiry&&) = default;
 
-    /// Sets the deadline to so long from now. A time of 0 or less expires it at once.
+    /// Sets the deadline to now + `after`. If `after` is 0 or less, the struct expires at once.
     void operator()(time_span<std::chrono::milliseconds> after);
     void operator=(time_span<std::chrono::milliseconds>) = delete; // use a call instead: session->expires(30min)
-    /// Makes the deadline at least so long from now; never shortens it. This writes only if less time is left, and then
-    /// adds a sixteenth: at most 16 entries in that time, however often you call it.
+    /// Makes sure that the deadline is at least `after` from now, and never shortens it. Writes only if less time is
+    /// left, and then adds an extra sixteenth of `after`. So it makes at most 16 entries per `after`, however often you
+    /// call it.
     void keep(time_span<std::chrono::milliseconds> after);
     /// Removes the deadline, by writing one that is later than all others.
     void never();

@@ -5,7 +5,7 @@
 //
 //   delta := u 2 * removed + enabled | removed x {u writer, u number}       state := dots
 //
-// State   a dot for each concurrent enable, usually one or none; nothing is left by a disable.
+// State   a dot for each concurrent enable, usually one or none; a disable leaves no tombstone.
 // Size    16 bytes.   Cost  O(1); delta 1 to 5 bytes.   Errors  none.
 // Source  enable-wins flag: Shapiro et al. 2011 (RR-7506) as an observed-remove set of one element.
 #pragma once

@@ -4,13 +4,13 @@
 //   struct player { dunlin::indexed<dunlin::counter> score; };
 //   node.all<player>().order_by(&player::score, dunlin::descending).limit(10)
 //
-// Concurrent  as F: indexed<F> has the bytes, the kind and the methods of F. So you can add or remove `indexed` at any
-//             time: nodes with it and nodes without it understand each other.
+// Concurrent  the same as F. indexed<F> has the bytes, the kind and the methods of F. So you can add or remove
+//             `indexed` at any time: nodes with it and nodes without it understand each other.
 //
 // F needs a value() with an order: counter, bounded_counter, flag, latest, maximum and minimum of numbers, enums, bool,
 // double, strings and bytes. Objects are sorted by value(), which is T() if the field was never set.
-// Size    nothing in the object; about 160 bytes an object on a node that queries.
-// Errors  those of F. In a struct inside a struct, or below a map, it is only an F: you cannot query by it.
+// Size    nothing in the object; about 160 bytes per object on a node that queries.
+// Errors  those of F. Inside a nested struct or a map, indexed<F> is a plain F, and you cannot query by it.
 // Source  secondary index.
 #pragma once
 #include "maximum.hpp"

@@ -1,5 +1,5 @@
 // type: kind V
-// Joined: holds a value of your own type that has a `join`, a lattice (docs/own_types.md).
+// Joined: holds a value of your own lattice type, that is, a type with a `join` function (docs/own_types.md).
 //
 //   struct extent {                           a described struct of values, or a class with bytes of its own
 //       std::uint32_t width = 0, height = 0;
@@ -17,19 +17,19 @@
 //             them.
 //
 // A join that adds nothing to the present value is no change, so it does not protect the value from a concurrent erase.
-// A join that adds something writes the whole joined value. An erase that has not seen this write leaves all of it,
-// also the parts that the erase had seen before.
+// A join that adds something writes the whole joined value. An erase that has not seen this write leaves the whole
+// value, including the parts that the erase had seen.
 //
-// This program may be unable to read a write, or a part of it: bytes that decode refuses, a member that its struct does
-// not have, a number too great for a member, NaN. Then value() lacks it, and the write is kept beside the value until a
-// program that can read it joins something, or until a reset or an erase. A write that decode accepts, but that encode
-// would write differently, is read and also kept; each one costs a decode at every change. Programs that do not have L
-// keep, join and show it as `siblings` of its bytes.
-// State   as siblings (register.hpp): one write, and at most one more a writer until a join replaces them.
-// Size    24 bytes and an L; 48 and the bytes for each write beside it, and 88 and an L for the first.
+// This program may be unable to read a write, or a part of it. Examples are bytes that decode refuses, a member that
+// the struct does not have, a number too great for its member, and NaN. Then value() lacks that data. The write is kept
+// beside the value until a program that can read it joins something, or until a reset or an erase. If decode accepts a
+// write that encode would write differently, the write is read and also kept. Each such write costs one decode at every
+// change. A program that does not know L treats the field as `siblings` of bytes.
+// State   as siblings (register.hpp): one write, and at most one more per writer until a join replaces them.
+// Size    24 bytes and an L. Each further write takes 48 and its bytes; the first of them also 88 and an L.
 // Cost    a read only reads memory; the first one after a concurrent write also decodes and joins that write. A change
-//         copies, joins and compares an L, and sends 1 byte and all of L. Keep L small, and use maps and sets for what
-//         grows.
+//         copies, joins and compares an L, and sends 1 byte and all of L. Keep L small, and use maps and sets for data
+//         that grows.
 // Errors  out_of_bound above 1 MiB.
 // Source  state-based CRDT as a join semilattice: Shapiro et al. 2011 (RR-7506); dots make it removable.
 #pragma once
@@ -51,10 +51,10 @@ template <class L> class joined : public register_body {
     static_assert(value<L>, "a lattice has bytes: it is described (BOOST_DESCRIBE_STRUCT) and holds values, or it has "
                             "`void encode(dunlin::encoder&) const` and `void decode(dunlin::decoder&)`");
     friend class register_body;
-    L value_{}; // of the write that is shown; after a change in this turn, the whole joined value
+    L value_{}; // the value of the shown write; after a change in this turn, the whole joined value
 
-    /// Reads one write. Gives L() if the value is not what was written: a number was too great for a member, a variant
-    /// had another alternative, or the value is not equal to itself (NaN).
+    /// Reads one write. Sets `one` to L() if the written value cannot be read faithfully: a number was too great for a
+    /// member, a variant had another alternative, or the value is not equal to itself (NaN).
     static fit read(bytes_view bytes, L& one) {
         auto how = value_codec<L>::get(bytes, one);
         if (how <= fit::part && one == one) return how;

@@ -41,7 +41,7 @@ public:
     {
         return x.value_ == y;
     }
-    /// For classes only: a latest<T> of a number converts to that number, and is compared as one.
+    /// For classes only: a latest<T> of a number is converted to T and then compared.
     friend auto operator<=>(latest const& x, latest const& y)
         requires(std::is_class_v<T> && requires(T const& v) { v <=> v; })
     {

@@ -177,7 +177,7 @@ public:
         at(v).settle();
     }
     void erase(void* v) const override { at(v).clear(); }
-    void collect(void const*, removal&) const override {} // its delta names what an erase removes
+    void collect(void const*, removal&) const override {} // the list's own delta names the erased elements
 
     void check(delta_validator& c) const override { elements::check_delta(c, kind_, child_); }
     void join_delta(void* v, delta_reader& a) const override {
@@ -186,7 +186,7 @@ public:
     }
     void drop(void*, removal const&) const override {}
     void join(void* v, void const* other, join_context const& j) const override {
-        if (!other || !in(other)) return; // all nodes have erased what the other side no longer has
+        if (!other || !in(other)) return; // if the other side has freed elements, all nodes have erased them
         make_in(v).join(*in(other), j);
         free_if_vacant(v);
     }
@@ -250,7 +250,8 @@ private:
     static void check_position(applying const& a, std::size_t at, std::size_t count, list_body const& list) {
         if (auto problem = list_problem(at, count, list.size()); !problem.empty()) a.fail(problem);
     }
-    /// The members of an object that has exactly these.
+    /// Returns the members with these names from the argument, a JSON object. Fails unless it has exactly these
+    /// members.
     static std::vector<boost::json::value const*> members(applying const& a, std::initializer_list<char const*> names,
                                                           char const* form) {
         auto o = a.argument().if_object();
@@ -269,7 +270,7 @@ private:
     }
 };
 
-/// An operation on one element: the path goes on with its position.
+/// Applies an operation to one element. The next part of the path is the position of that element.
 void list_ops::apply_below(applying& a) const {
     auto& name = a.next();
     std::size_t position = 0;

@@ -2,9 +2,9 @@
 // List: values or fields in an order that people choose: a playlist, the stops of a tour, a to-do list (a list CRDT
 // whose elements can be moved).
 //
-// Concurrent  What two nodes insert at one place stays together, one run behind the other. If two nodes move one
-//             element, or set it, the later one wins; there are never two copies. If one node erases an element that
-//             another one moves, sets or changes, the element stays, with everything that is in it.
+// Concurrent  If two nodes insert at the same place, their elements are not interleaved. If two nodes move or set the
+//             same element, the later change wins, and the element is never duplicated. If one node erases an element
+//             that another node moves, sets or changes, the element stays, with all its content.
 //
 //   delta  := u 4 * n + 2 * edits + removes | [removes: u m, m x {u writer, u number}] | [edits: sequence/body.hpp]
 //             | n x {id, u how, [how & moved: id of its new unit, version] [how & set: version, bytes value]
@@ -16,9 +16,9 @@
 //             | i n less that of the id before
 //   version := u 0: never | u count + 1, i the entry's stamp less its own; in a state: u its own
 //
-// A sequence of units holds the order and the inserted values. An element is identified by its first unit. All else
-// about the element is in a record (list_elements.hpp): where it was moved to, which value was set, its field, and the
-// changes that keep it alive. An erase names the changes that it has seen; the element is erased when no change is
+// A sequence of units holds the order and the inserted values. An element is identified by its first unit. All other
+// data of the element is in a record (list_elements.hpp): where it was moved to, which value was set, its field, and
+// the changes that keep it alive. An erase names the changes that it has seen; the element is erased when no change is
 // left. A move inserts a new unit for the element and erases the unit where the element was shown before.
 //
 // An erased value is freed at once. A field that was erased, and a value that had been set or moved, stay until every
@@ -28,9 +28,10 @@
 // If it were hidden, the positions of all others would change by themselves, at different times on different nodes.
 // Ephemerals belong to their element wherever it is moved (list_ephemerals.cpp).
 //
-// Size    16 bytes; 28 an element, and the bytes of values longer than 15; about 200 more if it has a record.
-// Cost    insert, erase, move, set, [ ] O(log n), next to the last one O(1); a delta 6 to 20 bytes and the value.
-// Bounds  2^30 elements that one writer has inserted, and in all.
+// Size    16 bytes; 28 per element, plus its value if longer than 15 bytes, plus about 200 if it has a record.
+// Cost    insert, erase, move, set, [ ] O(log n), or O(1) next to the previous access; a delta has 6 to 20 bytes and
+//         the value.
+// Bounds  one writer can insert 2^30 elements, and a list can hold 2^30 in total.
 // Errors  out_of_bound for a position that is not there, and for a value above 1 MiB.
 // Source  The Art of the Fugue (sequence/body.hpp). Moves by a register for each element: Kleppmann, Moving Elements in
 //         List CRDTs, 2020 (PaPoC).
@@ -51,7 +52,7 @@ namespace dunlin {
 class list_cursor {
     friend class list_body;
     dot author_;                            // the first entry of the element's author in this list
-    std::shared_ptr<dot const> next_entry_; // in place of author_, if that entry was not made yet
+    std::shared_ptr<dot const> next_entry_; // replaces author_ if the author's first entry was not sealed yet
     std::uint32_t n_ = 0;
     bool at_end_ = true;
 
@@ -80,9 +81,10 @@ public:
     /// Afterwards the element is at position `to`.
     void move(std::size_t from, std::size_t to);
 
-    /// Remembers the element at this position; at size(), the end.
+    /// Returns a cursor for the element at this position. If `at` is size(), the cursor stands for the end of the list.
     list_cursor cursor(std::size_t at) const;
-    /// The position of the element now, or where it was if it was erased. Nothing if that place is no longer known.
+    /// Returns the current position of the element or, if it was erased, the position where it was. Returns nullopt if
+    /// that place is no longer known.
     std::optional<std::size_t> position(list_cursor const& c) const;
 
     /// Records which elements a user has seen, in 12 bytes for each run of elements that were inserted together.
@@ -90,7 +92,8 @@ public:
     /// At position `at`, `erased` elements were replaced by `inserted` others.
     using edit = sequence::edit;
     version seen() const;
-    /// The edits since `v`, from left to right. A move is an erase and an insert. A change of an element is no edit.
+    /// The edits since `v`, from left to right. A move is an erase and an insert. A change inside an element does not
+    /// count as an edit.
     std::vector<edit> edits_since(version const& v) const { return v.edits_to(seen()); }
 
 protected:
@@ -98,7 +101,7 @@ protected:
     list_body(list_body&& other) noexcept;
     ~list_body();
 
-    /// `kind`: of the values. `child`: the type of the elements, if they are fields; then `kind` is 0.
+    /// `kind` is the kind of the values. If the elements are fields, `child` is their type and `kind` is 0.
     void insert_cells(std::size_t at, std::span<sequence::cell const> cells, char kind, type_ops const* child);
     void set_bytes(std::size_t at, bytes_view value);
     /// Valid until the next change.
@@ -113,7 +116,7 @@ private:
 };
 static_assert(sizeof(list_body) == 16);
 
-/// `child`: null for a list of values of this kind.
+/// For a list of values, `kind` is their kind and `child` is null.
 std::unique_ptr<type_ops const> make_list_ops(char kind, type_ops const* child);
 
 /// Elements of a list by their positions. Valid until the next change of the list.
@@ -258,7 +261,7 @@ public:
     }
 
 private:
-    /// A std::string_view for strings: valid until the next change.
+    /// For strings, returns a std::string_view that is valid until the next change.
     typename value_codec<T>::view read(std::size_t at) const {
         typename value_codec<T>::view x{};
         value_codec<T>::get(this->bytes(at), x);
@@ -288,7 +291,7 @@ public:
     list() = default;
     list(list&&) noexcept = default;
 
-    /// Valid as long as the element is there.
+    /// The reference is valid as long as the element is in the list.
     T& at(std::size_t at) {
         this->check_position(at, 1);
         return *static_cast<T*>(this->make_child(at));

@@ -31,8 +31,9 @@ struct list_body::elements::id_writer {
     }
 };
 
-/// Each delta of a turn repeats `seen_`. If that names too many writers, deltas that come first take over parts of it:
-/// they only say which erased elements have lost these changes. False: `seen_` is small, and nothing was written.
+/// Each delta of a turn repeats `seen_`. If `seen_` names too many writers, parts of it are sent first, in deltas of
+/// their own. These only list the erased elements that lose the changes in that part. Returns false, and writes
+/// nothing, if `seen_` is small enough.
 bool list_body::elements::flush_part_of_seen(delta_writer& f) {
     auto const most = std::max<std::size_t>(f.full_at_writers / 2, 1); // the other half is for the ids of elements
     for (; seen_.size() > most; seen_.drop_first(most)) {
@@ -51,7 +52,7 @@ bool list_body::elements::flush_part_of_seen(delta_writer& f) {
     return false;
 }
 
-/// Writes a delta that drops these changes from as many of the elements as fit.
+/// Writes a delta that removes the changes in `part` from the `erased` elements, for as many elements as fit.
 void list_body::elements::write_ends(std::span<record* const> erased, removal const& part, delta_writer& f) {
     auto start = f.out.size();
     f.out.u8(0);
@@ -77,7 +78,7 @@ bool list_body::elements::flush(delta_writer& f) {
         f.out.u(seen_.size());
         f.put(seen_);
     }
-    auto above = std::exchange(f.erased, false); // the delta names all that it removes
+    auto above = std::exchange(f.erased, false); // the list's delta itself names everything that it removes
     if (order.has_changed() && order.is_undone()) order.rollback();
     bool edits = order.flush(f);
     if (next_entry && (order.own_first_entry() || !f.more)) *std::exchange(next_entry, {}) = order.own_first_entry();
@@ -109,7 +110,7 @@ bool list_body::elements::write_change(step& s, id_writer& ids, delta_writer& f)
     auto& r = *s.of;
     bool has_ended = r.marks & record::ended;
     if (has_ended && r.marks & record::fresh) return false;
-    if (has_ended) { // so the other changes of this turn are not sent
+    if (has_ended) { // the element was erased, so a move or a set of this turn is not sent
         r.marks &= ~unsigned(record::moved | record::set);
         place(r, s.place);
         r.value = s.value;
@@ -125,14 +126,14 @@ bool list_body::elements::write_change(step& s, id_writer& ids, delta_writer& f)
         r.moved_at = s.moved_at.next(f.stamp);
         ids.put(r.place);
         ids.put(r.moved_at);
-        if (kind) how |= record::set; // where the element was erased, its value is gone
+        if (kind) how |= record::set; // a node that has erased the element no longer has its value
     }
     if (how & record::set) {
         if (r.marks & record::set) r.set_at = s.set_at.next(f.stamp);
         ids.put(r.set_at);
         f.out.bytes(r.value);
     }
-    r.marks &= ~unsigned(record::moved | record::set); // the next entry only has what is left of the child
+    r.marks &= ~unsigned(record::moved | record::set); // a next entry has only the child's remaining changes
     if (r.marks & record::changed) {
         if (flush_child(r, f)) how |= record::changed;
         if (!f.more) r.child->dirty = 0;
@@ -199,7 +200,7 @@ void list_body::elements::check_delta(delta_validator& c, char kind, type_ops co
         if (!is_known) return c.in.fail();
         if (how & record::moved) {
             id();
-            if (last != 1) return c.in.fail(); // the author has inserted the unit
+            if (last != 1) return c.in.fail(); // the new unit must be one that the author has inserted
             version();
         }
         if (how & record::set) {
@@ -262,8 +263,9 @@ void list_body::elements::join_delta(delta_reader& a) {
     if (head & 2) show_early(a.at.slot());
 }
 
-/// These units were erased. For the elements that began with them, the author had seen these changes. The range may
-/// have other units between them, at which elements are shown that the author had not seen there.
+/// Handles a range of erased units. Each element whose first unit is in the range loses the changes in `seen`. Other
+/// elements may have been moved to units in the range without the author's knowledge. The records of both groups are
+/// added to `changed`.
 void list_body::elements::drop_seen(sequence::range const& erased, removal const& seen, std::vector<record*>& changed) {
     auto drop = [&](record& r) {
         r.lives.drop(seen);

@@ -4,7 +4,7 @@
 namespace dunlin {
 
 namespace {
-constexpr std::int64_t pause_ms = 60'000; // before it tries again to erase what cannot be erased now
+constexpr std::int64_t pause_ms = 60'000; // wait before retrying an erase that is not possible now
 }
 
 // ---- records --------------------------------------------------------------------------------------------------------
@@ -31,7 +31,7 @@ bool list_body::record::is_blank() const {
 
 void list_body::record::touched(header&) {
     of.list->touch_sequence();
-    bool is_there = of.order.is_shown(place); // if not, the change does not bring it back
+    bool is_there = of.order.is_shown(place); // a change does not bring an erased element back
     of.note(*this, changed | (is_there ? 0 : unsigned(ended)));
 }
 
@@ -88,7 +88,7 @@ list_body::record& list_body::elements::reach(unit_id shown, bool* is_new) {
     if (auto r = find(shown)) return *r;
     bool made = false;
     auto& r = record_of(shown, &made);
-    if (order.is_new(shown)) note(r, 0, true); // a rollback has to find it
+    if (order.is_new(shown)) note(r, 0, true); // a rollback has to find the record
     if (is_new) *is_new = made;
     return r;
 }
@@ -188,14 +188,15 @@ void list_body::elements::end(expiry_walk& e) {
     all.reserve(records_.size());
     for (auto& [unit, r] : records_) all.push_back(r.get());
     for (std::size_t k = 0; k < all.size(); ++k) {
-        if (k + 16 < all.size()) __builtin_prefetch(all[k + 16]); // each one is elsewhere in memory
+        if (k + 16 < all.size()) __builtin_prefetch(all[k + 16]); // the records are scattered in memory
         if (k + 8 < all.size()) __builtin_prefetch(all[k + 8]->child);
         if (all[k]->child && !all[k]->lives.empty()) end(*all[k], e);
     }
     e.goes_at_ms = goes_at_ms;
 }
 
-/// An element that has expired keeps its position until it is erased here. Not in a turn that has changed it.
+/// An expired element keeps its position until this function erases it. That never happens in a turn that has changed
+/// the element.
 void list_body::elements::end(record& r, expiry_walk& e) {
     ++e.looked;
     e.set_by.clear();
@@ -266,7 +267,7 @@ std::size_t list_body::elements::weigh() const {
 std::size_t list_body::elements::heap_bytes() const {
     auto bytes = sizeof *this + order.heap_bytes() + steps.capacity() * sizeof(step) +
                  (records_.bucket_count() + moved_.bucket_count()) * 17 + early_.size() * 200;
-    std::size_t measured = 0, below = 0; // of the first ones; each is elsewhere in memory, so it costs time
+    std::size_t measured = 0, below = 0; // only the first records are measured: each one costs a cache miss
     for (auto& [unit, r] : records_) {
         below += r->value.capacity() + r->lives.heap_bytes() +
                  (r->child ? sizeof(header) + child->size() + 16 + child->heap_bytes(r->child_value()) : 0);

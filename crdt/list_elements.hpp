@@ -1,15 +1,15 @@
 // Elements of a list: their order, and a record for each element that needs more than its unit.
 //
-//   order     a sequence of units. An element is shown at one unit: the one with which it began, or, if it was moved,
-//             the one that its last move has inserted. The content of the unit is its value, or none if there is a
-//             record
-//   record    lives      the last change of each writer that no erase has seen; the element is there if there is one
+//   order     a sequence of units. An element is shown at its first unit or, if it was moved, at the unit that its last
+//             move has inserted. The unit holds the element's value, unless the element has a record
+//   record    lives      each writer's last change that no erase has seen; the element exists if there is any
 //             place      the unit where it is shown, and the version of the move that has put it there
-//             value      of a list of values, and the version of the write
-//             child      of a list of fields
+//             value      in a list of values: the value, and the version of the write
+//             child      in a list of fields: the field
 //
-// An element without a record is there if its unit is. Records stay when an element is erased, until its unit's marker
-// goes: `lives`, `place` and `value` only ever become later, so the order in which changes arrive makes no difference.
+// An element without a record exists as long as its unit is not erased. The record of an erased element stays until the
+// marker of its unit is freed. `lives`, `place` and `value` only move to later versions, so the order in which changes
+// arrive makes no difference.
 //
 // Private to the sources of lists.
 #pragma once
@@ -41,7 +41,7 @@ struct list_body::record final : owner {
     list_version moved_at, set_at;
     dot_set lives;
     std::string value;
-    header* child = nullptr; // before its value
+    header* child = nullptr; // the child's value follows this header in memory
     std::unique_ptr<undeclared_fields> undeclared;
     unsigned marks = 0;
 
@@ -88,7 +88,7 @@ public:
     type_ops const* const child;
     body order;
     std::vector<step> steps;
-    /// For cursors of elements whose author has made no entry here yet: `flush` writes the dot of that entry into it.
+    /// Shared with cursors whose element's author has no entry in this list yet. `flush` stores that entry's dot here.
     std::shared_ptr<dot> next_entry;
 
     elements(list_body& l, char k, type_ops const* c) : list(&l), kind(k), child(c) {}
@@ -100,7 +100,7 @@ public:
     /// The record of the element that is shown at this unit, or null.
     record* find(unit_id shown) const;
 
-    /// Where an element is, or was.
+    /// The position of an element or, if it was erased, the position where it was.
     std::optional<std::size_t> position(unit_id element) const;
 
     void insert(std::size_t at, std::span<sequence::cell const> cells);
@@ -149,18 +149,18 @@ public:
 private:
     boost::unordered_flat_map<std::uint64_t, std::unique_ptr<record>> records_; // by the first unit
     boost::unordered_flat_map<std::uint64_t, record*> moved_;                   // by the unit where they are shown
-    removal seen_;            // the changes that keep alive what this turn has erased or moved
+    removal seen_;            // the changes in `lives` of the elements that this turn has erased or moved
     std::size_t written_ = 0; // how many of `steps` the entries of this turn have written so far
 
     static std::uint64_t key(unit_id x) { return std::uint64_t(x.author) << 32 | x.n; }
     record& record_of(unit_id element, bool* is_new = nullptr);
-    /// True if the unit shows a value of its own. A record's units do not.
+    /// True if the unit itself holds a value. If an element has a record, the value is in the record instead.
     bool has_value(unit_id x) const { return kind && order.is_shown(x) && !order.content(x).is_none(); }
     void place(record& r, unit_id unit);
     void drop(record& r);
     void end(record& r, expiry_walk& e);
 
-    /// What was received of an ephemeral whose element is not known here yet.
+    /// A received value of an ephemeral whose element is not known here yet.
     struct early {
         std::string value;
         std::uint64_t stamp;

@@ -2,8 +2,8 @@
 //
 //   name := writer id 24, number 8, n 4     the unit with which the element began: the first entry of its author, and n
 //
-// Positions and slots differ from node to node, so a path has this name. It has a fixed length, and begins with the
-// writer: so the names of a writer's elements stand together in `early_`.
+// Positions and slots differ from node to node, so a path identifies an element by this name. A name has a fixed length
+// and begins with the writer. So the names of one writer's elements are adjacent in `early_`.
 #include "ephemeral.hpp"
 #include "list_elements.hpp"
 
@@ -84,7 +84,8 @@ void list_body::elements::show(showing const& s) {
         early_.erase(path);
 }
 
-/// An erased element keeps the value until its marker goes, because a change of another node may bring it back.
+/// An erased element keeps the value until its marker is freed, because a change by another node may bring the element
+/// back.
 void list_body::elements::show(unit_id element, showing const& s) {
     bool has_record = records_.contains(key(element));
     bool may_have_one = s.value && !moved_.contains(key(element)) && order.is_there(element);

@@ -15,7 +15,7 @@ list_version take_version(decoder& in) {
     auto count = in.u();
     if (count == 0) return {};
     list_version v{in.u(), count - 1};
-    if (v == list_version() || v.count > list_version::count_max) in.fail(); // the first is written as one byte
+    if (v == list_version() || v.count > list_version::count_max) in.fail(); // an empty version must be a single 0
     return v;
 }
 } // namespace
@@ -144,8 +144,8 @@ void list_body::elements::join(elements const& other, join_context const& j) {
     show_early();
 }
 
-/// A state has no record for an element that was emptied and then erased. So where the other side has none, all changes
-/// that it has seen are gone.
+/// A state has no record for an element that was emptied and then erased. So if the other side has no record for an
+/// element, all changes of the element that the other side has seen are removed.
 void list_body::elements::join_missing_records(elements const& other, join_context const& j) {
     for (auto& [unit, r] : records_) {
         auto [first, n] = order.name(r->element);
@@ -153,7 +153,7 @@ void list_body::elements::join_missing_records(elements const& other, join_conte
         auto theirs = element ? other.records_.find(key(*element)) : other.records_.end();
         if (r->is_blank() || (theirs != other.records_.end() && !theirs->second->is_blank())) continue;
         r->lives.join(nullptr, j.mine, j.theirs);
-        bool stays = element && other.order.is_shown(*element);   // a crash has cut an erase of several entries short
+        bool stays = element && other.order.is_shown(*element);   // a crash interrupted an erase of several entries
         if (!stays && order.is_there(r->place)) show_or_hide(*r); // before the record becomes blank
         if (r->child) child->join(r->child_value(), nullptr, j);
     }

@@ -58,7 +58,7 @@ bool map_body::erase_key(bytes_view key) {
     bool was_there = false;
     rows_->table_.each_alike(key, [&](std::uint32_t at) {
         check_erase(at);
-        was_there = was_there || rows_->shows(at); // if not, only tombstones are erased
+        was_there = was_there || rows_->shows(at); // a hidden row has only tombstones to erase
         rows_->change(at);
         rows_->child.erase(rows_->value(at));
         rows_->keep(at);
@@ -97,7 +97,7 @@ void* map_ops::reach(body& x, type_ops const& child, bytes_view path) {
     if (key.size() > value_bytes_max || path.size() > value_bytes_max + 16)
         throw_out_of_bound("map: a key, with those above it, is at most 1 MiB");
     if (child.ephemerals() == ephemerals_in::all) ephemeral_body::check_path(path.size());
-    x.touch(); // first, because it may throw: then nothing is created
+    x.touch(); // called first, so that nothing is created if it throws
     auto& r = rows_of(x, child);
     auto p = r.table_.has_alikes() ? r.table_.find_alike(key, [&](auto at) { return r.shows(at); }) : row_none;
     if (p == row_none) p = r.make(key);

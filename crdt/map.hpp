@@ -1,8 +1,8 @@
 // type: kind M
 // Map: keys to children of any type, nested to any depth (observed-remove map, updates win).
 //
-// Concurrent  changes below one key are joined, also if several nodes created the child: it is identified by (key,
-//             type). An erase removes what it has seen below the key; what was added meanwhile stays.
+// Concurrent  changes below one key are joined, even if several nodes created the child, because a child is identified
+//             by (key, type). An erase removes the changes below the key that it has seen. Concurrent changes stay.
 //
 //   delta := u 2 * n + cleared | [u m, m x {u writer, u number}] | n x {key, child's delta}
 //   state := u n, n x {key, child's state}, by key
@@ -12,8 +12,8 @@
 // written is deleted when the turn is sealed. ordered(), from() and range() read in the order of the keys. An erased
 // child stays in memory only if it has a tombstone (crdt/counter.hpp).
 //
-// Size    16 bytes; about 32 and the child a key.
-// Cost    O(1) a key; clear and erase O(what they remove), their delta O(writers) if there are no counters.
+// Size    16 bytes; about 32 bytes and the child per key.
+// Cost    O(1) per key. clear and erase are O(removed data); their delta is O(writers) if there are no counters.
 // Errors  out_of_bound for a key above 1 MiB.
 // Source  observed-remove map with one causal context: Almeida, Shoker, Baquero 2018 (JPDC 111), section 7.
 #pragma once
@@ -53,20 +53,20 @@ protected:
     bytes_view key(std::uint32_t at) const;
 
     std::size_t live_count() const;
-    /// Finds shown children in the order of their keys: from `from` on, or after it if `past`; before `to`, if not
-    /// null. Writes their positions to `out`, and returns how many.
+    /// Finds shown children in the order of their keys. Starts at key `from`, or after it if `past` is true. Stops
+    /// before `to`, unless `to` is null. Writes their positions to `out`, and returns how many it has found.
     std::size_t in_order(bytes_view from, bool past, bytes_view const* to, std::span<std::uint32_t> out) const;
 
 public:
     void clear();
-    /// O(1); where elements have deadlines (expiry.hpp), O(n).
+    /// O(1), or O(n) if the elements have deadlines (expiry.hpp).
     std::size_t size() const;
     bool empty() const { return size() == 0; }
 
     /// For element<V>: follows a path through nested maps, and returns the child or null. The path consists of keys. If
     /// a child is a struct, the offset of the next map in the struct follows its key.
     void const* look_path(bytes_view path) const;
-    /// The same, but creates what is missing. `child` is the type of this map's elements.
+    /// Like look_path(), but creates missing children. `child` is the type of this map's elements.
     void* reach_path(type_ops const& child, bytes_view path);
     /// Returns the outermost map above this one, and the path from there to this one. The outermost map stays when
     /// elements are erased and created again.
@@ -198,7 +198,8 @@ public:
     {
         return *e == x;
     }
-    /// Other fields convert to shown_field (type_ops.hpp), or to what a << of the program takes.
+    /// Prints a struct, or a field that prints as its value. Other elements are printed through a conversion: to
+    /// shown_field (type_ops.hpp), or to a type for which the program defines <<.
     template <text_stream Out>
         requires(!std::derived_from<V, field> || prints_as_value<V>)
     friend std::basic_ostream<char, typename Out::traits_type>& operator<<(Out& out, element const& e) {
@@ -260,7 +261,8 @@ public:
     iterator begin() const { return {*this, 0}; }
     iterator end() const { return {*this, row_count()}; }
 
-    /// The first of equal keys: older releases may have stored -0.0, which comes before 0.0.
+    /// Returns the least bytes of a key equal to k. For 0.0, returns the bytes of -0.0: older releases may have stored
+    /// that key, and it sorts before 0.0.
     static std::string bound(argument k) {
         if constexpr (std::floating_point<K>)
             if (k == 0) {
@@ -272,7 +274,7 @@ public:
     }
 
     /// Pairs of key and child in the order of the keys: numbers by size, strings by bytes. The first use sorts the
-    /// keys. From then on the map keeps the order: 48 bytes more a key, and O(log n) more for each new or erased key.
+    /// keys. From then on the map keeps the order: 48 bytes more per key, and O(log n) more for each new or erased key.
     /// Valid until the next change of the map.
     class ordered_view {
         map const* of_;

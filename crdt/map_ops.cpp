@@ -6,7 +6,7 @@
 
 namespace dunlin {
 
-/// False if the entry would be too large, or if a node of the cluster could not read it.
+/// Returns false if the entry that erases this child would be too large, or if some node could not read that entry.
 bool map_ops::may_erase(body& x, std::uint32_t at) const {
     if (has_too_many_writers(child_, x.rows_->value(at))) return false;
     try {
@@ -138,7 +138,7 @@ std::size_t map_ops::heap_bytes(void const* v) const {
         sizeof(rows) + r->table_.heap_bytes() + r->changes.capacity() * 4 + (r->order_ ? r->order_->size() * 48 : 0);
     auto const size = r->table_.size();
     n += size * ((sizeof(header) + child_.size() + 8 + 15) / 16 * 16); // malloc adds 8 bytes and rounds up
-    // Measures fewer than 512 children, spread over all: each one is elsewhere in memory, so it costs time.
+    // Measures an evenly spread sample of fewer than 512 children, because each child costs a cache miss.
     auto const step = std::max<std::uint32_t>(size / 256, 1);
     std::size_t measured = 0, below = 0;
     for (std::uint32_t p = 0; p < size; p += step) {

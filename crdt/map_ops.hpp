@@ -87,7 +87,7 @@ public:
 private:
     static constexpr auto row_none = table<header*>::none;
     inline bool flush_child(rows& r, std::uint32_t p, delta_writer& f) const;
-    /// Calls f(child) for all children, and deletes those that are vacant then.
+    /// Calls f(child) for all children, and deletes those that are vacant afterwards.
     template <class F> static void trim(body& x, F f) {
         if (!x.rows_) return;
         for (auto p = x.rows_->table_.size(); p--;) {

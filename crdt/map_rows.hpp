@@ -1,10 +1,10 @@
 // Rows of a map: its children by key, the changes of this turn, and the fields that this program does not declare.
 //
-//   hidden    nothing in it is live: it has only a tombstone, or was created but not written
-//   counted   it was live when it was last settled, and is counted in size_
+//   hidden    nothing in the child is live: it has only a tombstone, or was created but not written
+//   counted   the child was live when it was last settled, and is counted in size_
 //   changed   changed in this turn: the child itself says whether it is live
 //
-// Private to map_ops.hpp. A child stands behind its header in one block: [header][value].
+// Private to map_ops.hpp. A child follows its header in one block of memory: [header][value].
 #pragma once
 #include "map.hpp"
 #include "type/struct.hpp"
@@ -27,7 +27,7 @@ public:
         bool kept = false; // the element was erased: that counts as a change, even if nothing is written
     };
     /// Elements that had expired when this turn began to use them. They were emptied. If nothing is written to them,
-    /// they become again what they were.
+    /// their old content is restored.
     boost::unordered_flat_map<header*, before_it_began> past_;
     bool cleared = false;
     struct by_key {
@@ -132,7 +132,8 @@ public:
         return root;
     }
     void touched(header& h) override { change(h.place); }
-    /// If an element had expired and was emptied, its own log takes the old values, so that both are undone together.
+    /// If an element had expired and was emptied, old values go into its own undo log. So the emptying and later writes
+    /// are undone together.
     undo_log* undo(header& h) override {
         auto it = past_.empty() ? past_.end() : past_.find(&h);
         return it != past_.end() ? &it->second.log : of->undo();

@@ -1,10 +1,11 @@
 // type: kind X
 // Maximum and minimum: the greatest, or the least, of all values that were written (max-register).
 //
-// Concurrent  the greater value is shown (of a minimum, the lesser one). The other one is kept. It is shown if a reset
-//             or an erase that has not seen it removes the first.
+// Concurrent  a maximum shows the greater value, a minimum the lesser one. The losing value is kept. It is shown if a
+//             reset or an erase removes the winning value without having seen the losing one.
 //
-// A value that does not exceed the present one is no change and is not sent. So it does not survive an erase either.
+// A value that does not exceed the present one is not a change and is not sent. So it does not survive a concurrent
+// erase.
 // State, size, cost, bytes and errors: register.hpp; a change costs 1 byte and the value.
 // Source  max-register as a join of values: Shapiro et al. 2011 (RR-7506); dots make it removable.
 #pragma once

@@ -7,7 +7,7 @@
 //
 // On the wire and on disk, structs and fields are identified by these names, never by position. So you can add and move
 // fields; a renamed field is a new field. Use the macros in the namespace of the struct. The compiler reports a member
-// that is no field, and a field or a base that is not listed.
+// that is not a field, and a field or a base that is not listed.
 //
 // Folder crdt/: the types that a user names, one header each. Each type has a header and a source, which can be read
 // without the others. Read next: flag.hpp, the shortest, and counter.hpp.
@@ -39,7 +39,7 @@ template <class P> constexpr named_field<P> named(char const* name, P pointer) {
 template <class... P> constexpr field_list<P...> fields(char const* public_name, named_field<P>... all) {
     return {public_name, {all...}};
 }
-/// Specialise it to list a struct's fields without a macro.
+/// Specialise this variable to list a struct's fields without a macro.
 template <class T> inline constexpr auto fields_of = nullptr;
 
 template <class T> constexpr bool is_listed = !std::is_same_v<std::remove_cv_t<decltype(fields_of<T>)>, std::nullptr_t>;
@@ -105,7 +105,7 @@ void add_members(std::vector<struct_ops::member>& to, std::string const& prefix,
 class bounded_counter;
 class expiry;
 
-/// True if T is a Field, or has one in it, also in a nested struct.
+/// True if T is a Field or contains a Field, directly or in a nested struct.
 template <class Field, class T> constexpr bool holds() {
     bool any = std::is_base_of_v<Field, T>;
     if constexpr (described<T>)

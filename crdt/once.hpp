@@ -12,13 +12,14 @@
 //           return true;
 //       });
 //
-// An id is kept for the declared time, and at most a quarter longer if accept() is called again: each accept() removes
-// the expired slices, by an ordinary erase. So all nodes keep the same ids, whatever their clocks. If a clock is wrong
-// by less than an eighth of the time, no id is forgotten too early.
-// State   a set for each slice that has ids.   Size  16 bytes; about 40 and the id an id, 200 a slice.
-// Cost    accept: up to ten table lookups; delta 5 bytes and the id, and 3 bytes a writer for an expired slice.
+// An id is kept for the declared time, and at most a quarter longer if accept() is called again. Each accept() of a new
+// id removes the expired slices by an ordinary erase, so all nodes keep the same ids, whatever their clocks say. If a
+// clock is wrong by less than an eighth of the time, no id is forgotten too early.
+// State   a set for each slice that has ids.   Size  16 bytes; per id about 40 and the id itself; 200 per slice.
+// Cost    accept: up to ten table lookups; delta 5 bytes and the id, and 3 bytes per writer for an expired slice.
 // Errors  as set.
-// Source  idempotent receiver (Hohpe, Woolf 2003). The time is the owner's (field.hpp); in a detached field it is 0.
+// Source  idempotent receiver (Hohpe, Woolf 2003). The field's owner (field.hpp) supplies the time; in a detached field
+//         it is 0.
 #pragma once
 #include "map.hpp"
 #include "set.hpp"

@@ -4,21 +4,21 @@
 //   struct room {
 //       dunlin::presence<seat> who;
 //   };
-//   room->who.announce("ada", seat{3});                     shown while this node is there, or until
+//   room->who.announce("ada", seat{3});                     shown until this node stops or fails, or until:
 //   room->who.leave("ada");
 //   for (auto [name, here] : room->who) here.value();
 //
-// Concurrent  two nodes announce one name: the later announcement is shown. The other one is shown if the node of the
-//             later one goes. To take over a name that it sees at another node, a node announces it.
+// Concurrent  if two nodes announce the same name, the later announcement is shown. If its node stops or fails, the
+//             earlier one is shown. A node can take over a name from another node by announcing that name.
 //
-// An announcement is shown while the run that made it has a lease. A run renews its lease every 20 seconds, for a
-// minute and a half; stop() ends it. To renew it, the run changes one object, for all that it has announced in the
-// space (lib/expiry/leases.hpp). So an announcement that stays sends nothing. When a node fails, all its announcements
-// end at once, on every node by its own clock. Later they are erased like elements with an expiry. If something needs a
-// deadline of its own, use a map element with an `expiry` instead.
-// State   map of names to registers as of `latest`.   Size  16 bytes; about 90 and the value a name.
+// An announcement is shown while the run that made it has a lease. A run renews its lease every 20 seconds, each time
+// for 90 seconds, and stop() ends the lease. One change of one object renews the lease for all announcements of the run
+// in the space (lib/expiry/leases.hpp). So an unchanged announcement causes no traffic of its own. When a node fails,
+// all its announcements end at once, on every node by its own clock. Later they are erased like elements with an
+// expiry. If something needs a deadline of its own, use a map element with an `expiry` instead.
+// State   a map of names to registers like `latest`.   Size  16 bytes; about 90 and the value per name.
 // Cost    an announcement: the name, 3 bytes and the value; the lease 20 bytes.   Errors  as map.
-// Source  leases: Gray, Cheriton 1989 (SOSP 12); awareness as in y-protocols, but one lease a node, not one a name.
+// Source  leases: Gray, Cheriton 1989 (SOSP 12); awareness as in y-protocols, but with a lease per node, not per name.
 #pragma once
 #include "map.hpp"
 #include "type/register.hpp"
@@ -62,7 +62,7 @@ template <class T> class presence : public map<std::string, present<T>> {
 public:
     using argument = typename names::argument;
 
-    /// Shows the name while this node is there. Call it again to change the value.
+    /// Shows the name until this node stops or fails. Call it again to change the value.
     void announce(argument name, T v) {
         names::operator[](name)->say(std::move(v));
         if (this->is_attached()) this->head().up->announced(this->head());

@@ -26,7 +26,7 @@ bool remove_wins_body::change(bytes_view element, mark to) {
 
 bool remove_wins_body::erase_bytes(bytes_view element) {
     bool was_in = change(element, removed);
-    while (was_in && contains_bytes(element)) change(element, removed); // also stored with the other sign of a zero
+    while (was_in && contains_bytes(element)) change(element, removed); // it may be stored as both 0.0 and -0.0
     return was_in;
 }
 
@@ -220,7 +220,7 @@ public:
 
     void each_slot(void const* v, slot_set& s) const override {
         auto r = at(v).rows_.get();
-        for (auto some : {r, r ? r->before.get() : nullptr}) // the coming removal names the writers of both
+        for (auto some : {r, r ? r->before.get() : nullptr}) // the next delta names writers of both tables
             for (std::uint32_t p = 0; some && p < some->elements.size(); ++p)
                 some->elements[p].payload.each([&](dot d) { s.add(d.slot()); });
     }

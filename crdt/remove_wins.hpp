@@ -7,9 +7,9 @@
 //
 // Each insert and each erase removes all dots of the element that it has seen, and adds its own. So an erased element
 // leaves a row behind (a tombstone: not live, not in digests). Without it, the erase could not win over an insert that
-// arrives later. A reset, or an erase of what contains the set, deletes all rows. That does not count as an erase of
-// their elements.
-// Size    16 bytes; an element, erased or not, about 50, and the bytes of those longer than 14.
+// arrives later. A reset deletes all rows, and so does an erase of the object or element that contains the set. Neither
+// counts as an erase of the set's elements.
+// Size    16 bytes; about 50 per element, erased or not, plus its bytes if it is longer than 14.
 // Cost    insert, erase, contains O(1), clear O(n); delta of a change 2 bytes and the element.
 // Source  remove-wins set: Bieniusa et al. 2012 (arXiv 1210.3368), section 2, and AntidoteDB (set_rw).
 #pragma once
@@ -41,7 +41,7 @@ class remove_wins_body : public field {
         std::unique_ptr<rows> before;       // the rows before a reset in this turn
         bool forgotten = false;
     };
-    std::uint32_t size_ = 0; // number of elements that are in
+    std::uint32_t size_ = 0; // number of elements in the set
     std::unique_ptr<rows> rows_;
 
     bool change(bytes_view element, mark to);
@@ -60,8 +60,8 @@ protected:
     bytes_view bytes(std::uint32_t at) const { return rows_->elements[at].key.view(); }
 
 public:
-    /// Forgets all that this node has seen: the set is empty, but unlike clear() this does not win over concurrent
-    /// inserts.
+    /// Removes all inserts and erases that this node has seen. The set is then empty. Unlike clear(), reset() does not
+    /// win over concurrent inserts.
     void reset();
     std::size_t size() const { return size_; }
     bool empty() const { return size_ == 0; }

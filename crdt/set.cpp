@@ -103,8 +103,8 @@ public:
         r.cleared = false;
         std::vector<std::uint32_t> sweep;
         std::uint64_t written = 0;
-        // The head contains the number of elements, so it is written at the end. Most turns have few: one byte is
-        // reserved.
+        // The head contains the number of elements, so it is written at the end. Most turns change few elements, so one
+        // byte is reserved for it.
         f.out.u8(0);
         if (!gone.empty()) {
             f.out.u(gone.size());
@@ -231,7 +231,7 @@ public:
 
     void each_slot(void const* v, slot_set& s) const override {
         auto r = at(v).rows_.get();
-        for (auto some : {r, r ? r->before.get() : nullptr}) // the coming removal names the writers of both
+        for (auto some : {r, r ? r->before.get() : nullptr}) // the next delta names writers of both tables
             for (std::uint32_t p = 0; some && p < some->elements.size(); ++p)
                 some->elements[p].payload.each([&](dot d) { s.add(d.slot()); });
     }

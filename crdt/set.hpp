@@ -1,19 +1,21 @@
 // type: kind S, G, W
-// Set: a set of values (observed-remove set). In set<T> an insert wins; also set<T, remove_wins>, set<T, grow_only>.
+// Set: a set of values (observed-remove set). In set<T> an insert wins. The other policies are set<T, remove_wins> and
+// set<T, grow_only>.
 //
-// Concurrent  an insert and an erase of one element: it is in; in a set<T, remove_wins> it is not. An erase removes the
-//             inserts that it has seen, and only those.
+// Concurrent  if one node inserts an element and another node erases it, the element stays in a set<T>. In a set<T,
+//             remove_wins> it is erased. An erase removes the inserts that it has seen, and only those.
 //
 //   delta := u 2 * n + cleared | [u m, m x {u writer, u number}] |
 //            n x {element, u 2 * removed + added, removed x {u writer, u number}}
 //   state := u n, n x {element, dots}, by element                                         (W: see remove_wins.hpp)
 //
-// State   one dot an element (more only after concurrent inserts); an erased element leaves nothing. This line and
+// State   one dot per element (more only after concurrent inserts); an erased element leaves nothing. This line and
 //         those below are about S and G; for W, see remove_wins.hpp.
-// Size    16 bytes; about 33 an element, and the bytes of those longer than 14.
+// Size    16 bytes; about 33 per element, plus its bytes if it is longer than 14.
 // Cost    insert, erase, contains O(1); clear O(1), O(writers) bytes; delta of a change 2 bytes and the element.
 // Errors  out_of_bound for an element above 1 MiB.
-// Source  optimised observed-remove set: Bieniusa et al. 2012 (arXiv 1210.3368), the context being the space's vector.
+// Source  optimised observed-remove set: Bieniusa et al. 2012 (arXiv 1210.3368). Its causal context is the space's
+//         version vector.
 #pragma once
 #include "bytes/value.hpp"
 #include "remove_wins.hpp"
@@ -66,7 +68,8 @@ struct add_wins {
     using body = set_body;
     static constexpr char letter = 'S';
 };
-/// Elements are erased only together with what contains the set. Inserting an element again is no change.
+/// Elements are erased only when the object or element that contains the set is erased. Inserting an element again
+/// changes nothing.
 struct grow_only {
     using body = set_body;
     static constexpr char letter = 'G';

@@ -201,7 +201,7 @@ public:
         at(v).settle();
     }
     void erase(void* v) const override { at(v).clear(); }
-    void collect(void const*, removal&) const override {} // its delta names what an erase removes
+    void collect(void const*, removal&) const override {} // the text's own delta names the erased characters
 
     void check(delta_validator& c) const override { text::body::check_delta(c); }
     void join_delta(void* v, delta_reader& a) const override {
@@ -210,7 +210,7 @@ public:
     }
     void drop(void*, removal const&) const override {}
     void join(void* v, void const* other, join_context const& j) const override {
-        if (!other || !at(other).body_) return; // all nodes have erased what the other side no longer has
+        if (!other || !at(other).body_) return; // if the other side has freed text, all nodes have erased it
         body_of(v).join(*at(other).body_, j.mine, j.table);
         free_if_vacant(v);
     }

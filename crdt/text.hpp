@@ -1,8 +1,8 @@
 // type: kind A
-// Text: what several people write together: a note, a document, a chat message that is being typed (a list CRDT).
+// Text: a string that several people edit together, such as a note, a document or a chat message (a list CRDT).
 //
-// Concurrent  what two nodes type at one place stays together, one behind the other. An erase removes exactly the
-//             characters that its node saw, so what others have typed between them stays.
+// Concurrent  if two nodes type at the same place, their texts are not interleaved. An erase removes exactly the
+//             characters that its node saw, so text that others have typed between these characters stays.
 //
 //   delta, state   those of a sequence of code points: sequence/body.hpp, sequence/state.hpp
 //
@@ -11,10 +11,10 @@
 // and undo are not part of this type; the format has room for both.
 //
 // Size    16 bytes; from the first change on about 400, the content, and 12 bytes for each place where someone typed.
-// Cost    insert, erase, read at a position O(log n), next to the last one O(1); a delta 6 to 10 bytes a keystroke,
-//         without the name of the field.
-// Bounds  2^30 code points that one writer has inserted, and in all.
-// Errors  out_of_bound for a position that is not there, not_utf8 for other bytes.
+// Cost    insert, erase, read at a position O(log n), or O(1) next to the previous access; a delta has 6 to 10 bytes
+//         per keystroke, without the name of the field.
+// Bounds  one writer can insert 2^30 code points, and a text can hold 2^30 in total.
+// Errors  out_of_bound for a position that is not there, not_utf8 for bytes that are not valid UTF-8.
 // Source  Weidner and Kleppmann, The Art of the Fugue, 2023 (arXiv 2305.00583).
 #pragma once
 #include "sequence/version.hpp"
@@ -61,25 +61,26 @@ public:
     operator std::string() const { return str(); }
     std::string slice(std::size_t at, std::size_t count = npos) const;
 
-    /// The text where it lies in memory, in pieces: for (std::string_view piece : note.pieces()). No piece ends
+    /// Returns the text in pieces, without copying it: for (std::string_view piece : note.pieces()). No piece ends
     /// inside a code point. Valid until the next change.
     class piece_range;
     piece_range pieces(std::size_t at = 0, std::size_t count = npos) const;
 
     /// The position of the next or the previous visible character, for moving a caret. A letter with an accent may be
-    /// two code points, and a flag always is. At the ends of the text, these functions return `at`.
+    /// two code points, and a flag emoji is always two. At the ends of the text, these functions return `at`.
     std::size_t next_visible(std::size_t at) const;
     std::size_t previous_visible(std::size_t at) const;
 
     /// A place between two characters that stays there when anyone edits: a caret, or an end of a selection. By default
-    /// it stays behind the character at its left, so what others type there comes behind it.
+    /// the cursor stays directly after the character on its left, so text that others type there appears after the
+    /// cursor.
     class cursor;
     enum class keeps { left, right };
     cursor hold(std::size_t at, keeps neighbour = keeps::left) const;
-    /// The position of the cursor now. If its character was erased, the position where that character was. Once
-    /// the marker of the character is freed too, the position that this function has last returned.
+    /// Returns the current position of the cursor. If its character was erased, returns the position where that
+    /// character was. If the character's marker was freed too, returns the same position as the last call.
     std::size_t position(cursor const& c) const;
-    /// Inserts at the cursor, and moves the cursor behind the inserted text.
+    /// Inserts at the cursor, and moves the cursor to the end of the inserted text.
     void insert(cursor& at, std::string_view what);
 
     /// Records which characters a user has seen. Use it to find out later what has changed, or to edit at positions of
@@ -94,10 +95,10 @@ public:
     cursor hold(version const& in, std::size_t at, keeps neighbour = keeps::left) const;
 
     /// Makes a change whose positions refer to version `in`. Erases those of the `count` characters that still exist,
-    /// and inserts behind the character that preceded them in that version. Returns the position of the inserted text.
+    /// and inserts after the character that preceded them in that version. Returns the position of the inserted text.
     std::size_t replace(version const& in, std::size_t at, std::size_t count, std::string_view what);
-    /// Version `in` after replace(), without the changes of others: `count` characters at `at` are replaced by those
-    /// that are now in [from, from + inserted). Call it after the turn of that change.
+    /// Returns version `in` with one replace() applied, but without the changes of others. The `count` characters at
+    /// `at` are replaced by those that are now in [from, from + inserted). Call it after the turn of that change.
     version seen_after(version const& in, std::size_t at, std::size_t count, std::size_t from,
                        std::size_t inserted) const {
         return in.after({at, count, inserted}, seen(), from);
@@ -131,7 +132,7 @@ static_assert(sizeof(text) == 16);
 
 class text::cursor {
     friend class text;
-    dot first_; // of the character's author; none: that one began in a turn that was not over
+    dot first_; // the first entry of the character's author; none if that entry was not sealed yet
     std::uint32_t author_, n_;
     bool is_behind_;
     mutable std::size_t last_; // the position when it was last looked up

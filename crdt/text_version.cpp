@@ -1,4 +1,4 @@
-// Places and versions of a text.
+// Cursors and versions of a text.
 #include "sequence/body.hpp"
 #include "text.hpp"
 #include "visible.hpp"
@@ -56,7 +56,7 @@ std::size_t text::next_visible(std::size_t at) const {
     for (std::size_t look = 16;; look *= 4) {
         auto next = code_points(at, look);
         auto units = first_visible(next);
-        if (units < look) return at + units; // it does not go on behind what was read
+        if (units < look) return at + units; // the visible character ends inside the part that was read
     }
 }
 
@@ -106,10 +106,10 @@ std::size_t text::replace(version const& in, std::size_t at, std::size_t count, 
     std::string const inserted(what); // `what` may be a piece of this text
     auto edits = edits_since(in);
     edits.push_back({size(), 0, 0});
-    std::vector<std::pair<std::size_t, std::size_t>> left; // of the characters to erase: positions and counts
-    std::size_t place = 0, then = 0, now = 0;              // `then` in that version is `now` in the text
+    std::vector<std::pair<std::size_t, std::size_t>> left; // the ranges to erase, as (position, count)
+    std::size_t place = 0, then = 0, now = 0;              // position `then` in `in` is `now` in the current text
     for (auto& e : edits) {
-        auto end = then + (e.at - now); // up to here both are the same
+        auto end = then + (e.at - now); // the version and the text are equal up to here
         if (at > then) place = now + std::min(at, end) - then;
         auto from = std::max(at, then), to = std::min(at + count, end);
         if (from < to) left.emplace_back(now + from - then, to - from);

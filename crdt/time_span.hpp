@@ -2,7 +2,7 @@
 //
 //   copies(2, std::chrono::hours::max())     std::chrono would overflow: to a few nanoseconds, or to a negative time
 //
-// A duration that is too long for the unit becomes the longest time of the unit, which means for ever.
+// A duration that is too long for the unit becomes Unit::max(), which means "forever".
 #pragma once
 #include <chrono>
 #include <concepts>

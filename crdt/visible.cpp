@@ -13,7 +13,7 @@ enum class break_class : std::uint8_t {
     control,
     extend,
     joiner,
-    region, // two of these are a flag
+    region, // two of these form a flag emoji
     prepend,
     spacing,
     hangul_l,

@@ -1,6 +1,6 @@
 // Visible: where one visible character ends and the next one begins (grapheme clusters of Unicode 15.0).
 //
-//   a letter and its accent: one visible character of two code points          a flag: one of two
+//   a letter with its accent, or a flag emoji: one visible character of two code points
 //
 // Source  Unicode Standard Annex #29, Unicode Text Segmentation, revision 41.
 #pragma once
@@ -9,9 +9,9 @@
 
 namespace dunlin {
 
-/// How many code points the first visible character has. `text` begins with one.
+/// Returns the number of code points in the first visible character. `text` must begin at a character boundary.
 std::size_t first_visible(std::u32string_view text);
-/// True if a visible character ends between these two, whatever stands before them.
+/// True if a visible character ends between these two code points, whatever precedes them.
 bool is_surely_between(char32_t before, char32_t after);
 
 } // namespace dunlin

@@ -20,10 +20,10 @@ public:
     write_finder(decoder& in, std::vector<std::uint32_t> const& slots, kind_registry const& kinds, std::size_t most)
         : in_(in), slots_(slots), kinds_(kinds), most_(most) {}
 
-    /// False if the state cannot be read to its end: then nothing behind it can be read either.
+    /// False if the state cannot be read to its end: then the bytes after it cannot be read either.
     bool read(std::string_view kind) {
         if (found.size() >= most_) return false;
-        if (kind.starts_with('<')) kind.remove_prefix(kind.find('>') + 1); // a named kind: use the kind behind the name
+        if (kind.starts_with('<')) kind.remove_prefix(kind.find('>') + 1); // a named kind: use the kind after the name
         switch (kind.front()) {
         case 'R':
         case 'V':
@@ -56,7 +56,7 @@ private:
         return in_.ok();
     }
 
-    /// Marks the write that the register shows; of siblings, all.
+    /// Marks the write that the register shows. For siblings, marks all writes.
     void show(char view, std::size_t from) {
         auto it = found.begin() + std::ptrdiff_t(from);
         auto is_less = [](auto& a, auto& b) { return std::tie(a.stamp, a.value) < std::tie(b.stamp, b.value); };
@@ -78,7 +78,7 @@ private:
         return in_.ok();
     }
 
-    /// Each member has its length, so one that cannot be read is passed over.
+    /// Each member is stored with its length, so a member that cannot be read is skipped.
     bool read_struct(std::string_view type) {
         for (auto n = in_.u(); n && in_.ok(); --n) {
             auto line = kinds_.find(type, in_.u32());

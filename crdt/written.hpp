@@ -1,10 +1,10 @@
-// Written: which writes a field holds, and whose they are, for people who look for the reason of a value.
+// Written: lists the writes that a field holds, and their writers. This helps to find out why a field has its value.
 //
 //   title   "Start"  by writer 3, stamp ...   shown
 //           "Home"   by writer 1, stamp ...   a concurrent write that lost
 //
-// A write that lost is known until somebody writes again. Registers know their writes, also in maps. Of counters, sets
-// and flags only the writers are known.
+// A write that lost is known until somebody writes again. Only registers keep their writes, also inside maps. For
+// counters, sets and flags, only the writers are known.
 #pragma once
 #include "type/kind_registry.hpp"
 #include <string>
@@ -15,7 +15,7 @@ namespace dunlin {
 struct written_value {
     std::vector<std::string> path; // the keys and fields below the field itself
     dot at;
-    std::uint64_t stamp = 0; // 0: this kind of field has none
+    std::uint64_t stamp = 0; // 0 if this kind of field has no stamps
     char kind = 0;           // of the value, see value.hpp
     std::string value;
     bool is_shown = false;

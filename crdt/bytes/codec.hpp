@@ -151,8 +151,8 @@ public:
         at_ += n;
         return b;
     }
-    /// Reads the number of items that follow, each of at least `least` bytes. Fails if the input is too short for so
-    /// many.
+    /// Reads the number of items that follow, each of at least `least` bytes. Fails if the input is too short for that
+    /// many items.
     std::uint64_t count(std::size_t least = 1) {
         auto n = u();
         if (n > left() / least) {

@@ -61,7 +61,7 @@ double number_of(char const* first, char const* last) {
     double d = 0;
 #ifdef __cpp_lib_to_chars
     std::from_chars(first, last, d);
-#else // libc++ 19 has it for integers only
+#else // libc++ 19 has from_chars for integers only
     std::istringstream in(std::string(first, last));
     in.imbue(std::locale::classic());
     in >> d;
@@ -235,7 +235,7 @@ std::string with_plain_zeros(char kind, bytes_view value) {
 bool value_fits(char kind, bytes_view bytes) { return bytes.size() <= value_bytes_max && !nests_too_deep(kind, bytes); }
 
 namespace {
-/// Returns false if these bytes are no list.
+/// Returns false if these bytes are not a list.
 bool list_to_json(bytes_view value, boost::json::value& out, unsigned depth) {
     decoder in(value);
     char kind = list_kind(in);

@@ -10,11 +10,12 @@
 //
 // A float is stored as a double. A std::chrono::system_clock::time_point is stored as i: nanoseconds since 1970. An
 // enum is stored as its number. Equal values have equal bytes. Bytes also sort like the values, except for v, a, lists
-// and own bytes. Tables, ties and the canonical order need this, because they only see bytes. On the wire, i, u, b and
-// d show their own end, and all others follow their length. So a node can cut out, keep and relay kinds of values that
-// it does not know. A program may read a narrower type than was written (int for a 64-bit number, a struct with fewer
-// members). Then it sees the nearest value that it can hold, and the exact bytes are kept and passed on.
-// Bounds  1 MiB a value; structs nest to depth 32.
+// and own bytes. Tables, tie-breaking and the canonical order rely on this, because they only see bytes. On the wire,
+// i, u, b and d are self-delimiting, and all other kinds have a length prefix. So a node can cut out, keep and relay
+// kinds of values that it does not know. A program may read a narrower type than was written (int for a 64-bit number,
+// a struct with fewer members). Then it sees the nearest value that it can hold, and the exact bytes are kept and
+// passed on.
+// Bounds  1 MiB per value; structs nest to depth 32.
 #pragma once
 #include "../error.hpp"
 #include "codec.hpp"
@@ -30,14 +31,14 @@
 
 namespace dunlin {
 
-class raw_value { // of a field that this program does not declare: only the bytes are known
+class raw_value { // the value of a field that this program does not declare: only the bytes are known
 public:
     std::string bytes;
 };
 
-/// How well a type could read the bytes of a value. exact; whole: members that were not written have their initial
-/// value; part: the type lacks some of it, or would write it differently; nearest: the nearest value that the type can
-/// hold; none: not at all.
+/// How well a type could read the bytes of a value. `exact`: without any difference. `whole`: all was read, and members
+/// that were not written have their initial value. `part`: the type lacks a part of the value, or would write it
+/// differently. `nearest`: the result is the nearest value that the type can hold. `none`: nothing could be read.
 enum class fit { exact, whole, part, nearest, none };
 
 /// Writes the bytes of a value so that cut_value finds their end.
@@ -51,12 +52,12 @@ std::string value_to_key(char kind, bytes_view value); // name in a JSON object:
 /// A name for JSON, which is UTF-8: the name itself, or "$bytes:" and base64. Different names stay different.
 std::string json_name(bytes_view name);
 
-/// Well-formed UTF-8: no surrogates, no longer forms than needed, nothing above U+10FFFF.
+/// Well-formed UTF-8: no surrogates, no overlong encodings, nothing above U+10FFFF.
 bool is_utf8(bytes_view b);
 
 std::uint64_t double_bits(double d);
 double bits_double(std::uint64_t bits);
-/// The number that these characters show, rounded exactly.
+/// Parses a decimal number and returns the nearest double.
 double number_of(char const* first, char const* last);
 
 /// Used for a type that cannot be a value. All members are declared, so that checked_value reports the only error.
@@ -219,8 +220,8 @@ template <raw_byte T> struct value_codec<std::vector<T>> {
 };
 
 /// An enum is stored as its number. The type of the number must be declared (enum class, or enum name : int). Otherwise
-/// a new enumerator may change it, and a number without an enumerator is no valid value. Never change the number of an
-/// enumerator.
+/// a new enumerator may change that type, and a number without an enumerator is not a valid value. Never change the
+/// number of an enumerator.
 template <class T>
     requires(std::is_enum_v<T> && requires { T{0}; })
 struct value_codec<T> {
@@ -248,7 +249,7 @@ template <has_own_bytes T> struct value_codec<T> {
             decoder in(b);
             x.decode(in);
             if (in.finished()) return bytes(x) == b ? fit::exact : fit::part;
-        } catch (...) {} // a decode may believe a wrong length, and throw
+        } catch (...) {} // a user's decode() may trust a wrong length and throw
         x = T();
         return fit::none;
     }
@@ -263,7 +264,7 @@ private:
 
 /// True if a value with these bytes is within the bounds.
 bool value_fits(char kind, bytes_view bytes);
-/// A value without a size of its own is encoded to measure it.
+/// True if x is within the bounds. Structs, alternatives, lists and types with their own bytes are encoded for this.
 template <value T> bool value_fits(T const& x) {
     constexpr char kind = value_codec<T>::kind;
     if constexpr (kind == 'v' || kind == 'a' || (kind == 'y' && !is_raw_bytes<T>)) {

@@ -37,8 +37,8 @@ struct value_codec<std::optional<T>> {
     }
 };
 
-/// Alternatives are numbered by position, from 1: add new ones at the end. If std::monostate is the first, it is 0: no
-/// value.
+/// Alternatives are numbered by position, from 1: add new ones at the end. If the first one is std::monostate, it has
+/// number 0, which means "no value".
 template <class... T> struct value_codec<std::variant<T...>> {
     using all = std::variant<T...>;
     static constexpr char kind = 'a';

@@ -3,7 +3,7 @@
 //   list := 0xFF '[' 0xFF ']', u8 kind, n x value       each as put_value writes it, up to the end
 //
 // JSON shows such bytes as a list. Other bytes are not mistaken for a list: no text contains 0xFF, and only one hash in
-// 10^11 begins like this. Bytes that are no list of T read as an empty vector: they may be damaged, or come from a
+// 10^11 begins like this. Bytes that are not a list of T read as an empty vector: they may be damaged, or come from a
 // program with another element type. The exact bytes are kept and passed on.
 //
 // Bounds  1 MiB of bytes, as any value; 64 MiB in memory; 32 levels.
@@ -15,7 +15,7 @@ namespace dunlin {
 constexpr std::size_t list_memory_max = std::size_t(64) << 20;
 
 void open_list(encoder& out, char kind);
-/// The kind of the elements that follow; 0: this is no list.
+/// Reads the start of a list and returns the kind of its elements. Returns 0 if the bytes are not a list.
 char list_kind(decoder& in);
 /// True if a value nests too deep. A struct can contain a list of itself, so malicious bytes could nest without end.
 bool nests_too_deep(char kind, bytes_view value, unsigned depth = 0);

@@ -9,7 +9,7 @@
 
 namespace dunlin {
 
-/// The members of a struct by name, each with its bytes as they are in the struct.
+/// For each member of a struct: its name, and its encoded bytes (name, kind and value).
 using named_bytes = std::vector<std::pair<bytes_view, std::string>>;
 void put_members(encoder& out, named_bytes& members); // sorts them
 

@@ -6,7 +6,7 @@
 //
 // Entries apply in order, so a vector has no gaps, and one number for each writer is enough (version vector, Parker et
 // al. 1983). A removal has the same form, but only for the writers concerned.
-// Size: 8 bytes a writer. 2^44 entries a writer (five centuries at a thousand a second).
+// Size: 8 bytes per writer. A writer can make 2^44 entries (five centuries at a thousand per second).
 //
 // Folder crdt/causal/: names of changes, and what a node has seen of them. Read next: dots.hpp (what a change removes),
 // writer.hpp (who makes changes) and stamp.hpp (clocks).

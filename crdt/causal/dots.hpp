@@ -1,13 +1,13 @@
 // Dot sets and removals: a dot set holds the changes that keep a thing alive; a removal names those that a change
 // removes.
 //
-//   dot_set   at most one dot a writer; one dot stands inline, more in a sorted array; 8 bytes
+//   dot_set   at most one dot per writer; a single dot is stored inline, several in a sorted array; 8 bytes
 //   removal   for each writer concerned the greatest dot removed ("up to")
 //
 // Why "up to" removes exactly the right dots: let d = (w, s) be a live dot, with s at most the removal's number for w.
-// The remover had seen d, because a vector has no gaps. If d was live there, it is rightly removed. If not, an earlier
-// entry had removed it, and causal order has applied that entry here too. A dot that the remover had not seen has a
-// greater number and survives: add wins.
+// The remover had seen d, because a vector has no gaps. If d was live at the remover, removing it is correct. If not,
+// an earlier entry had removed d, and causal order has applied that entry here too. A dot that the remover had not seen
+// has a greater number and survives: add wins.
 // Source: optimised observed-remove set, Bieniusa et al. 2012 (arXiv 1210.3368); the context is the space's vector.
 #pragma once
 #include "dot.hpp"

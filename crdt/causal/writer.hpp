@@ -1,11 +1,11 @@
 // Writers: the ids of writers, and the small numbers (slots) that stand for them in memory.
 //
 //   writer_id := node id 16 | run 4 | nonce 4          24 bytes, one run of one node, never used again
-//   slot      := the number of a writer in one space of one process; never leaves it
+//   slot      := the number of a writer in one space of one process; never sent or stored
 //
 // While a process runs, its table only grows, up to 2^19 writers. When it is full, `intern` returns `none`, and
 // whatever names the new writer is refused. Entries of other nodes are refused a little earlier (foreign_max).
-// Source: shared decision "a writer is one run of a node"; cf. Riak's actor epochs.
+// Source: a writer is one run of a node, similar to Riak's actor epochs.
 #pragma once
 #include <array>
 #include <boost/unordered/unordered_flat_map.hpp>
@@ -52,7 +52,7 @@ public:
 
     /// The writer's slot, a new one if it has none. `none` when the table is full.
     std::uint32_t intern(writer_id const& w);
-    /// For a writer that another node names: `none` if the remaining room is for our own runs.
+    /// Like intern(), for a writer that another node names. Returns `none` if only the slots for our own runs are left.
     std::uint32_t intern_foreign(writer_id const& w) { return ids_.size() < foreign_max ? intern(w) : find(w); }
     std::uint32_t find(writer_id const& w) const;
     /// True if there is room for all these writers. Known ones need no room.

@@ -19,7 +19,7 @@ std::string number_text(double d) {
                              plain ? std::chars_format::fixed : std::chars_format::scientific)
                    .ptr;
     std::string text(digits, end);
-    if (!plain) { // 1e+21 and 1e-07 are 1e21 and 1e-7
+    if (!plain) { // shortens 1e+21 to 1e21, and 1e-07 to 1e-7
         auto at = text.find('e') + 1;
         if (text[at] == '+') text.erase(at, 1);
         if (text[at] == '-') ++at;

@@ -10,12 +10,12 @@ namespace {
 using boost::json::string_view;
 using boost::system::error_code;
 
-/// Builds the value. All functions return true: go on.
+/// Builds the JSON value. All functions return true, which tells the parser to continue.
 struct builder {
     static constexpr std::size_t max_object_size = std::size_t(-1), max_array_size = std::size_t(-1),
                                  max_key_size = std::size_t(-1), max_string_size = std::size_t(-1);
     boost::json::value_stack made{};
-    std::string digits{}; // of a number whose text comes in parts
+    std::string digits{}; // collects the text of a number that arrives in parts
 
     bool on_document_begin(error_code&) { return true; }
     bool on_document_end(error_code&) { return true; }

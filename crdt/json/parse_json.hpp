@@ -1,5 +1,5 @@
-// Parse JSON: as boost::json::parse, but doubles are rounded exactly. So what dunlin has printed is read back as the
-// same value.
+// Parse JSON: like boost::json::parse, but doubles are rounded exactly. So a number that dunlin has printed is read
+// back as the same value.
 #pragma once
 #include <boost/json/value.hpp>
 #include <boost/system/error_code.hpp>
@@ -7,7 +7,7 @@
 
 namespace dunlin {
 
-/// Null if `ec` is set. Nests to depth 32.
+/// On an error, sets `ec` and returns null. Values may be nested up to 32 levels deep.
 boost::json::value parse_json(std::string_view text, boost::system::error_code& ec);
 
 } // namespace dunlin

@@ -82,7 +82,7 @@ std::string list_of(char kind, std::optional<bytes_view> one = {}) {
     return out.take();
 }
 
-/// The kinds that JSON shows like this.
+/// Returns the kinds of values whose JSON form can look like `from`.
 std::string_view kinds_like(boost::json::value const& from) {
     if (from.is_null()) return "a";
     if (from.is_bool()) return "ba";
@@ -93,7 +93,7 @@ std::string_view kinds_like(boost::json::value const& from) {
     return plain_bytes(from) ? "ysa" : "va";
 }
 
-/// The only kind that can be meant, as far as the value itself shows. 0: there are several.
+/// Infers the kind from the JSON value alone. Returns 0 if the value is ambiguous.
 char only_kind(boost::json::value const& from) {
     auto whole = from.if_int64();
     if (whole) return *whole < 0 ? 'i' : char(0);
@@ -153,7 +153,7 @@ class reader {
         return out.take();
     }
 
-    /// The kind of a value whose type does not say it: the first that the type can hold.
+    /// Chooses the kind of a value if no sample value gives it: the first possible kind that the type can hold.
     char kind_of(boost::json::value const& from, test const& holds, holds_value const& as) {
         if (!holds) return only_kind(from);
         for (char kind : kinds_like(from)) {
@@ -211,8 +211,8 @@ class reader {
                      ", as no program has told it: ask a node whose program declares it");
     }
 
-    /// The kind of the elements that a type can hold. 0: it holds no list. If it seems to hold lists of any kind, it is
-    /// a type of plain bytes.
+    /// Returns the kind of the elements if the type is a list, otherwise 0. A type that accepts lists of several kinds
+    /// holds plain bytes, so the result is 0 too.
     char only_element(test const& holds) {
         char found = 0;
         for (char kind : all_kinds) {
@@ -231,7 +231,7 @@ class reader {
         if (!kind && !holds && !all->empty()) kind = only_kind(all->front());
         if (!kind && holds) kind = only_element(holds);
         if (!kind) return unclear(from, holds, "the elements");
-        // Simple elements are only tested all together: there may be many.
+        // Simple elements are tested only as a whole list, not one by one, because there may be many.
         bool simple = bytes_view("iubds").find(kind) != bytes_view::npos;
         test fits;
         if (holds && !simple) fits = [&](bytes_view value) { return passes(holds, list_of(kind, value)); };
@@ -298,7 +298,7 @@ public:
     }
 };
 
-/// The number that a key shows; null: none.
+/// Parses a map key as a number. Returns null if the key is not a number.
 boost::json::value number_in(std::string_view name) {
     std::int64_t whole = 0;
     std::uint64_t large = 0;

@@ -1,4 +1,4 @@
-// Value from JSON: the bytes of a value (value.hpp), read from what value_to_json shows.
+// Value from JSON: the bytes of a value (value.hpp), read from the JSON that value_to_json writes.
 //
 //   i, u   a whole number                  b  true, false           d  a number, "NaN", "Infinity", "-Infinity"
 //   s      a string                        v  an object             a  null, or the value of one alternative
@@ -6,7 +6,7 @@
 //
 // JSON has fewer types than values have: 5 may be i, u or d. Kinds of members, elements and alternatives come from a
 // value of the same type, or from the type itself. If neither is known, only values that allow one kind are accepted.
-// Bounds  1 MiB a value; 32 levels; 64 MiB are looked at while the alternatives of one value are tried.
+// Bounds  1 MiB per value; 32 levels; at most 256 MiB are examined while the alternatives of one value are tried.
 #pragma once
 #include "../bytes/value.hpp"
 #include <functional>
@@ -26,10 +26,10 @@ std::optional<std::string> value_from_json(char kind, boost::json::value const& 
                                            std::string& problem);
 /// The reverse of value_to_key.
 std::optional<std::string> value_from_key(char kind, std::string_view name, std::string& problem);
-/// The reverse of json_name. Nothing: this is not a name that json_name gives.
+/// The reverse of json_name. Returns nullopt if "$bytes:" is not followed by valid base64.
 std::optional<std::string> bytes_of_name(std::string_view name);
 
-/// A value for an error message: JSON that is cut if it is long.
+/// Returns the value as JSON text for an error message. Long text is shortened.
 std::string short_json(boost::json::value const& v);
 
 } // namespace dunlin
