@@ -7,7 +7,7 @@
 //     <= upto and none of later rows. After a crash the reader replays only rows > upto.
 // Numbers of spaces, types and writers are those of store_names.hpp: small, persistent, private to one file.
 //
-// Bounds   a log write 64 MiB, a state 512 MiB, a key 4 KiB, meta and space rows 64 MiB; more is refused (too_large).
+// Bounds   a log write or meta row 64 MiB, a state or space row 512 MiB, a key 4 KiB; more is refused (too_large).
 #pragma once
 #include "../../crdt/bytes/codec.hpp"
 #include "../../net/system/crypto.hpp"
