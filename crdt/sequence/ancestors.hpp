@@ -18,7 +18,8 @@ class ancestors {
 
     jump jump_of(unit_id x) const { return x == edge ? jump() : jumps_.at(x); }
 
-    /// Gives a jump to x and to its ancestors. If two jumps of equal length follow the parent, it goes over both.
+    /// Gives a jump to x and to its ancestors. If the parent's jump and the jump after it have equal length, the new
+    /// jump goes to the end of both. Otherwise it goes to the parent.
     void add(std::vector<author> const& authors, unit_id x) {
         std::vector<unit_id> path;
         for (; x != edge && jumps_.try_emplace(x).second; x = parent(authors, x)) path.push_back(x);
@@ -31,7 +32,7 @@ class ancestors {
     }
 
 public:
-    /// The insertion with the unit on which x hangs, or `edge`.
+    /// The insertion that contains the unit on which x hangs, or `edge`.
     static unit_id parent(std::vector<author> const& authors, unit_id x) {
         auto holder = authors[x.author].remembered(x.n).holder();
         return holder == edge ? edge : unit_id{holder.author, authors[holder.author].remembered(holder.n).n};

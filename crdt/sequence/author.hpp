@@ -2,11 +2,12 @@
 //
 //   author     (writer, number of its first entry in this sequence). So the ids of one author follow each other,
 //              whatever else the writer does, and a sequence that is erased and made anew never repeats an id.
-//   insertion  units that were typed one after the other: the neighbours that the first one had when it was inserted
-//   batch      entries that inserted equally many units each: which entry inserted which unit
+//   insertion  units that were typed one after the other; records the original neighbours of the first unit
+//   batch      consecutive entries that each inserted the same number of units; records which entry inserted which unit
 //
-// Only a change that is made without knowing a unit needs the unit's neighbours. So insertions and batches are dropped
-// when every node has them (collect.hpp). The last insertion of each author stays: the next delta may continue it.
+// A unit's neighbours are needed only to place insertions that are concurrent with it. So insertions and batches are
+// dropped when every node has them (collect.hpp). The last insertion of each author stays, because the next delta may
+// continue it.
 #pragma once
 #include "../causal/dot.hpp"
 #include "unit.hpp"
@@ -17,11 +18,11 @@
 namespace dunlin::sequence {
 
 struct insertion {
-    std::uint32_t n; // of its first unit; it goes up to the next insertion
+    std::uint32_t n; // number of the first unit; the insertion ends where the next one begins
     unit_id left, right;
-    bool under_right; // the unit at the right was itself inserted right behind the one at the left
+    bool under_right; // `right` was itself inserted directly behind `left`
 
-    /// The unit on which it hangs (integrate.hpp).
+    /// The unit on which this insertion hangs: its parent in the tree of integrate.hpp.
     unit_id holder() const { return under_right ? right : left; }
 };
 
@@ -38,7 +39,7 @@ struct erasure {
     std::uint64_t number; // of the first entry
     unit_id first;
     std::uint32_t units;
-    std::int32_t step; // 0: in one entry; 1, -1: one unit an entry, forwards or backwards
+    std::int32_t step; // 0: in one entry; 1, -1: one unit per entry, forwards or backwards
 
     bool join(erasure const& next);
     erasure cut(std::uint64_t up_to);
@@ -51,11 +52,11 @@ struct eraser {
 
 class author {
 public:
-    dot first;                       //  none, until the first turn in which it writes is over
-    std::uint32_t end = 0;           // its next unit
+    dot first;                       // the author's first entry; empty until its first turn is sealed
+    std::uint32_t end = 0;           // the number of its next unit
     std::uint32_t common = 0;        // every node has the units below this number
     std::uint32_t covered = 0;       // a delta has covered the units below this number; not a part of the state
-    mutable std::uint32_t index = 0; // in the delta or the state that is being written
+    mutable std::uint32_t index = 0; // the author's index in the delta or state that is being written
     std::vector<insertion> insertions;
     std::vector<batch> batches;
 
@@ -67,7 +68,7 @@ public:
                                    [](std::uint32_t x, insertion const& i) { return x < i.n; });
         return at == insertions.begin() ? nullptr : &at[-1];
     }
-    /// The insertion of a unit. If it is not remembered: one without neighbours, that begins with this unit.
+    /// The insertion of a unit. If it is not remembered, returns one that begins at n and has no neighbours.
     insertion remembered(std::uint32_t n) const {
         auto i = find(n);
         return i ? *i : insertion{n, edge, edge, false};
@@ -78,7 +79,7 @@ public:
         if (!i) return {n, edge, edge, false};
         return i->n == n ? *i : insertion{n, {self, n - 1}, i->right, false};
     }
-    /// An entry has inserted these units.
+    /// Records that the entry `number` has inserted `units` units, beginning with unit n.
     void add_batch(std::uint64_t number, std::uint32_t n, std::uint32_t units) {
         if (!batches.empty()) {
             auto& last = batches.back();
@@ -87,7 +88,7 @@ public:
         }
         batches.push_back({number, n, units});
     }
-    /// Adds the part of a batch that begins with unit `from`, after all that is there. `behind`: where the batch ends.
+    /// Appends the part of batch b that begins with unit `from`. `behind` is the first unit after the batch.
     void add_later(batch b, std::uint32_t behind, std::uint32_t from) {
         if (behind <= from) return;
         if (b.n < from) {
@@ -102,32 +103,32 @@ public:
         }
         batches.push_back(b);
     }
-    /// The entries up to `number` have inserted exactly the units below the result.
+    /// Returns how many units the author has inserted in its entries up to and including `number`.
     std::uint32_t through(std::uint64_t number) const {
         auto at = std::upper_bound(batches.begin(), batches.end(), number,
                                    [](std::uint64_t x, batch const& b) { return x < b.number; });
         if (number < first.number()) return 0;
-        if (at == batches.begin()) return batches.empty() ? end : at->n; // no batch: every node has all of them
+        if (at == batches.begin()) return batches.empty() ? end : at->n; // no batch: every node has these units
         auto limit = at == batches.end() ? end : at->n;
         auto& b = at[-1];
         auto units = (number - b.number + 1) * b.units;
         return units < limit - b.n ? b.n + std::uint32_t(units) : limit;
     }
-    /// Called when every node has the units up to here. Forgets the data that is only needed to place concurrent units.
+    /// Called when every node has the units below `up_to`. Forgets the data that only serves to place concurrent units.
     void forget(std::uint32_t up_to);
     std::size_t heap_bytes() const {
         return insertions.capacity() * sizeof(insertion) + batches.capacity() * sizeof(batch);
     }
 };
 
-/// Finds an author by its first entry, also where there are thousands.
+/// Finds an author by its first entry, quickly even if there are thousands of authors.
 class author_index {
-    static constexpr std::uint32_t recent = 16; // so many are compared one by one: the latest are the most likely
+    static constexpr std::uint32_t recent = 16; // the latest authors match most often, so they are compared one by one
     struct hash {
         std::size_t operator()(dot d) const noexcept { return d.slot() * std::size_t(0x9E3779B97F4A7C15) ^ d.number(); }
     };
     boost::unordered_flat_map<dot, std::uint32_t, hash> known_;
-    std::uint32_t count_ = 0; // these authors are in `known_`, if they have a first entry
+    std::uint32_t count_ = 0; // the first count_ authors are in `known_`, if they have a first entry
 
 public:
     static constexpr std::uint32_t none = ~std::uint32_t(0);
@@ -141,7 +142,7 @@ public:
         auto at = known_.find(first);
         return at == known_.end() ? none : at->second;
     }
-    /// The own author has written its first entry.
+    /// Call this when this node's own author has written its first entry.
     void named(std::uint32_t author, dot first) {
         if (author < count_) known_.emplace(first, author);
     }

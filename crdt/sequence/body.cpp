@@ -83,7 +83,8 @@ template <class C> std::uint32_t body<C>::insert_some(std::uint32_t position, pi
     return size.units;
 }
 
-/// The next unit is sent to other nodes as if it stood before the first unit that is not settled.
+/// Skips the settled markers from `after` on. The delta names the first unit behind them as the right neighbour of the
+/// new unit.
 template <class C> typename body<C>::settled_run body<C>::skip_settled(place after) {
     auto const first = after.span().at(after.offset);
     if (shortcuts_ && shortcuts_->runs.contains(first)) return shortcuts_->runs.at(first);
@@ -143,7 +144,7 @@ template <class C> void body<C>::rollback() {
             me.end -= now;
         }
         auto first = me.insertions.begin() + turn_->insertions;
-        for (auto& i : std::vector<insertion>(first, me.insertions.end())) // what was there leans as before
+        for (auto& i : std::vector<insertion>(first, me.insertions.end())) // restores span::leans of older units
             if (i.under_right) tree::lean(tree_.find(i.right), true);
         me.insertions.erase(first, me.insertions.end());
     }
@@ -193,7 +194,8 @@ template <class C> eraser& body<C>::eraser_of(std::uint32_t slot) {
 template <class C> void body<C>::note_erased(std::uint32_t slot, erasure const& x) {
     auto& all = eraser_of(slot).fresh;
     all.push_back(x);
-    while (all.size() > 1 && all[all.size() - 2].join(all.back())) all.pop_back(); // so it is the same after a join
+    // Merges as far as possible, so that deltas and a join of states give the same list.
+    while (all.size() > 1 && all[all.size() - 2].join(all.back())) all.pop_back();
 }
 
 template <class C> void body<C>::decode(dunlin::state_reader& l, char kind) {

@@ -1,32 +1,35 @@
-// Body: the state of a sequence that several writers edit: a list CRDT whose ids are kept (Fugue).
+// Body: the state of a sequence that several writers edit: a list CRDT in which units keep their ids (Fugue).
 //
-// Concurrent  units that two writers insert at one place stay together: what one has typed is not interleaved with what
-//             the other has. An erase removes exactly the units that it names.
+// Concurrent  if two writers insert at the same place, the units of each writer stay together. They are not
+//             interleaved. An erase removes exactly the units that it names.
 //
-// Each unit remembers its neighbours when it was inserted, until every node has it (author.hpp). Another node finds its
-// place from these two alone (integrate.hpp). An erased unit leaves a marker of its id, and no content.
+// Each unit remembers the two neighbours that it had when it was inserted, until every node has the unit (author.hpp).
+// Another node needs only these two neighbours to place the unit (integrate.hpp). An erased unit leaves a marker, which
+// has its id but no content.
 //
 //   delta   := u 8 * n + 4 * inserts + 2 * others + own | [own: u first] | [others: u k, k x {u writer, u number}]
 //              | [inserts: u n of the first new unit] | n x op
-//   first   := the entry in which the author began here; 0: this one
+//   first   := the number of the author's first entry in this sequence; 0: the entry that contains this delta
 //   op      := u 16 * units + 4 * how + kind | [kind 0: id] | [kind 1, 2; how < 3: id left, id right]
 //              | [how 2: u m, m x id] | [kind 1: content]
-//   kind    := 0 erases these units | 1 inserts them | 2 inserts them as erased: it was done in the same turn
-//   how     := 0 | 1 the right unit had been inserted right behind the left one | 2 skips settled markers (collect.hpp)
-//              | 3 behind the author's last unit, with the same unit at the right
-//   id      := u author | [author > 0: i n less that of the id before]     0 none, 1 own, k + 1 the k-th of the others
-//   content := UTF-8 of so many code points | units x cell                                                 cell.hpp
+//   kind    := 0 erases these units | 1 inserts them | 2 inserts them as erased (inserted and erased in one turn)
+//   how     := 0 | 1 the right unit had been inserted directly behind the left one
+//              | 2 skips settled markers (collect.hpp)
+//              | 3 behind the author's last unit, with the same right neighbour as that unit
+//   id      := u author | [author > 0: i n minus n of the previous id]     0 none, 1 own, k + 1 the k-th of the others
+//   content := UTF-8 of `units` code points | units x cell                                                 cell.hpp
 //
-// Room for formatting and undo: a mark begins and ends beside a unit, and `name` gives each unit a name that all nodes
-// know. To undo an erase is to insert the same content between the same neighbours. Kind 3 is free.
+// The design allows formatting and undo to be added. A formatting range can begin and end beside a unit, and `name`
+// gives each unit a name that all nodes know. An erase can be undone by inserting the same content between the same
+// neighbours. Kind 3 is unused.
 //
-// Size    12 bytes a span of units that were typed together, 20 for each time that somebody began to type elsewhere.
-// Cost    insert, erase O(log n), next to the last one O(1); a delta of one typed letter 6 to 10 bytes.
+// Size    12 bytes per span of units that were typed together, and 20 each time that somebody types at a new place.
+// Cost    insert, erase: O(log n), or O(1) next to the last edit. The delta of one typed letter has 6 to 10 bytes.
 //         A unit of another node that competes with others for its place: at most O(log^2 n) look-ups, amortised.
 // Source  Weidner and Kleppmann, The Art of the Fugue, 2023 (arXiv 2305.00583).
 //
 // Folder crdt/sequence/: a list or text that several writers edit. Read next: unit.hpp (what a sequence consists of),
-// tree.hpp (how it lies in memory) and integrate.hpp (the place of a unit from another node).
+// tree.hpp (its layout in memory) and integrate.hpp (the place of a unit from another node).
 #pragma once
 #include "../type/ops_context.hpp"
 #include "ancestors.hpp"
@@ -47,7 +50,7 @@ struct range {
     std::uint32_t units;
 };
 
-/// Stands for the kind of a list's values where they need no check.
+/// Pass this as the kind of a list's values if the values need no check.
 constexpr char any_value = '?';
 
 template <class Content> class body {
@@ -68,19 +71,22 @@ public:
     void insert(std::uint32_t position, piece const* from, std::size_t pieces);
     void erase(std::uint32_t position, std::uint32_t units);
 
-    /// A place beside a unit, which stays there when others edit. The start and the end are beside `edge`.
+    /// A place beside a unit. It stays beside that unit when others edit. Anchors at the start and at the end of the
+    /// sequence use `edge` as their unit.
     struct anchor {
         unit_id beside;
         bool is_behind;
         bool operator==(anchor const&) const = default;
     };
-    /// Between two units: stays behind the left one, or before the right one.
+    /// Makes an anchor between two units. It stays behind the left unit if `behind_left`, else before the right unit.
     anchor hold(std::uint32_t position, bool behind_left) const;
-    /// The position of the anchor now, or where its unit was if that is erased. Nothing if the marker is gone too.
+    /// The current position of the anchor. If its unit is erased: the position where the unit was. Empty if the marker
+    /// of the unit is gone too.
     std::optional<std::uint32_t> position(anchor const& a) const;
-    /// The name of a unit on all nodes: its author's first entry here, and n. No dot before that turn is over.
+    /// The name of a unit on all nodes: its author's first entry in this sequence, and n. The dot is empty until the
+    /// author's first turn is sealed.
     std::pair<dot, std::uint32_t> name(unit_id x) const { return {authors_[x.author].first, x.n}; }
-    /// The first entry of the own author, or none.
+    /// The first entry of this node's own author, or an empty dot.
     dot own_first_entry() const { return me_ == none ? dot() : authors_[me_].first; }
     std::optional<unit_id> find(dot author, std::uint32_t n) const;
     version seen() const;
@@ -118,37 +124,37 @@ public:
         if (x.author == me_) unused_.push_back(x);
     }
     bool is_before(unit_id x, unit_id y) const { return tree::is_before(tree_.find(x), tree_.find(y)); }
-    /// While this is set, `join_delta` appends the units that the delta erases.
+    /// While `ranges` is not null, `join_delta` appends to it the units that the delta erases.
     void tell_erased(std::vector<range>* ranges) { erased_ = ranges; }
 
-    /// True if nothing is there, not even a marker.
+    /// True if the sequence holds nothing, not even a marker.
     bool is_vacant() const { return !has_changed() && tree_.begin().at->spans.empty(); }
 
     bool has_changed() const { return turn_ && !turn_->is_empty(); }
-    /// Writes what has changed since the last time. False, and nothing written, if nothing has.
+    /// Writes the changes since the last flush. If there are none, writes nothing and returns false.
     bool flush(dunlin::delta_writer& f);
     /// An upper limit for the bytes that flush would write.
     std::size_t weigh() const;
-    /// Call this when a user gets the ids of units: those of the running turn must then not be given out again.
+    /// Call this when a user gets the ids of units. The ids of the running turn must then not be reused.
     void keep_new_ids() const {
         if (has_changed()) turn_->has_given_ids = true;
     }
-    /// True if all that was inserted since the last flush was erased again, nobody has its ids, and nothing else has
+    /// True if all units inserted since the last flush were erased again, nobody has their ids, and nothing else has
     /// changed.
     bool is_undone() const;
     /// Undoes what has changed since the last flush.
     void rollback();
 
-    /// `kind`: of a list's values; 0 if its elements are fields.
+    /// `kind` is the kind of a list's values, or 0 if its elements are fields.
     static void check_delta(delta_validator& c, char kind = any_value);
     void join_delta(dunlin::delta_reader& a);
 
-    /// Joins another state. `mine`: what this side has seen.
+    /// Joins another state. `mine` is the version vector of this side.
     void join(body const& other, version_vector const& mine, writers const* table);
 
-    /// Frees what no node needs any more (collect.hpp), between two turns. `stable`: the entries that have reached all
-    /// nodes that can still write. `settled`: the entries that each of these nodes has announced as stable, after its
-    /// earlier entries.
+    /// Frees data that no node needs any more (collect.hpp). Call it between two turns. `stable`: the entries that have
+    /// reached all nodes that can still write. `settled`: the entries that each of these nodes has announced as stable,
+    /// after its earlier entries.
     void collect(version_vector const& stable, version_vector const& settled);
 
     /// Call this only between two turns.
@@ -168,7 +174,7 @@ private:
     /// Settled markers that stand side by side.
     struct settled_run {
         unit_id right = edge;         // the first unit behind them
-        std::vector<unit_id> markers; // the latest one of each author
+        std::vector<unit_id> markers; // for each author, the marker with the greatest n
     };
     /// The results of long walks, so that no walk is repeated. Valid until the next collection.
     struct shortcuts {
@@ -176,12 +182,12 @@ private:
         boost::unordered_flat_map<unit_id, settled_run, id_hash> runs; // by their first marker
         std::size_t heap_bytes() const;
     };
-    static constexpr std::uint32_t short_walk = 8; // so many steps need no shortcut
+    static constexpr std::uint32_t short_walk = 8; // walks of up to this many steps get no shortcut
 
     /// What has changed since the last flush.
     struct turn {
         std::uint32_t begin = none;   // the first new unit of the own author
-        std::uint32_t insertions = 0; // that the own author had before
+        std::uint32_t insertions = 0; // how many insertions the own author had before this turn
         buffer<piece> typed;          // the content of all new units, in the order of their ids
         struct skip : settled_run {
             std::uint32_t n; // of the insertion
@@ -189,14 +195,14 @@ private:
         std::vector<skip> skips;        // in the order of n
         std::vector<range> erased;      // in the order of the calls
         buffer<piece> removed;          // their content, for rollback
-        std::vector<range> gone, holes; // only used by flush: of erased, the old ones and the new ones
-        bool was_cleared = false;       // at some time everything was erased
+        std::vector<range> gone, holes; // flush splits `erased` into older units (gone) and this turn's units (holes)
+        bool was_cleared = false;       // at some point in this turn, all units were erased
         bool has_given_ids = false;     // see keep_new_ids()
         turn() = default;
         turn(turn const&) = delete;
         ~turn() { clear(); }
         bool is_empty() const { return begin == none && erased.empty(); }
-        /// What the insertion that begins with unit n has skipped; or null.
+        /// The settled markers that were skipped by the insertion that begins with unit n. Null if there are none.
         skip const* skipped_by(std::uint32_t n) const {
             auto at = std::partition_point(skips.begin(), skips.end(), [n](auto& s) { return s.n < n; });
             return at == skips.end() || at->n != n ? nullptr : &*at;
@@ -207,15 +213,15 @@ private:
             from.erase(0, pieces);
         }
     };
-    /// A piece of a delta. The authors are numbers in authors_.
+    /// One operation of a delta. Authors are given as indices into authors_.
     struct op {
         enum kind_of : std::uint8_t { erases, inserts, inserts_erased };
         kind_of kind = erases;
-        bool follows = false; // the unit before it, with the same neighbour at the right
+        bool follows = false; // continues the author's last unit, with the same right neighbour
         range what{edge, 0};
         unit_id left = edge, right = edge;
         bool under_right = false;
-        std::vector<unit_id> covered{}; // the author knew these, and all that their authors had inserted before
+        std::vector<unit_id> covered{}; // the author knew these units, and all earlier units of their authors
         piece const* content = nullptr;
         std::uint32_t pieces = 0;
     };
@@ -279,7 +285,7 @@ private:
     mutable author_index by_first_;
     std::vector<eraser> erasers_; // in the order of their slots
     std::uint32_t me_ = none;     // the own author
-    bool is_typing_ = false;      // nothing has changed since the last own insertion
+    bool is_typing_ = false;      // nothing has changed since this node's last insertion
     bool has_collected_ = false;  // an author has units that are known to be stable
     std::unique_ptr<turn> turn_;
     std::unique_ptr<shortcuts> shortcuts_;

@@ -5,7 +5,7 @@
 //                    them, and free() to release them
 //   none             the element's content is kept elsewhere (crdt/list.hpp)
 //
-// On the wire and in states: u 0 for none, else u size + 1, and the bytes.
+// On the wire and in states: u 0 for none; otherwise u size + 1, followed by the bytes.
 #pragma once
 #include "../bytes/codec.hpp"
 #include "unit.hpp"
@@ -32,11 +32,11 @@ class cell {
 
 public:
     cell() = default;
-    /// Long bytes are not copied: call `keep` for that.
+    /// More than 15 bytes are not copied: call `keep` to copy them.
     explicit cell(bytes_view b) {
         if (b.size() <= inline_max) {
             tag_ = std::uint8_t(b.size() + 1);
-            if (!b.empty()) std::memcpy(bytes_, b.data(), b.size()); // empty: there may be no pointer
+            if (!b.empty()) std::memcpy(bytes_, b.data(), b.size()); // an empty view may have a null pointer
             return;
         }
         auto n = std::uint32_t(b.size());
@@ -45,7 +45,7 @@ public:
         point_to(b.data());
     }
     bool is_none() const { return tag_ == 0; }
-    /// Short bytes are in the cell itself.
+    /// For up to 15 bytes, the view points into the cell itself.
     bytes_view view() const {
         if (tag_ == is_long) return {pointer(), long_size()};
         return {bytes_, tag_ ? tag_ - 1u : 0u};

@@ -1,18 +1,17 @@
 // Collect: decides when the markers of erased units are freed. Only body.cpp includes this.
 //
-// A marker may go when no node can refer to it any more. Two vectors say when:
-//   stable   every node that can still write has these entries. So whatever comes now was made knowing them
-//   settled  every such node has said that these are stable for it
+// A marker can be freed when no node can refer to it any more. Two version vectors decide this:
+//   stable   every node that can still write has these entries. So the author of every later delta knew them
+//   settled  every such node has announced that these entries are stable
 //
 //   entry of   stable                                            settled
 //   insertion  its neighbours are forgotten, because nothing
 //              can be concurrent to it any more
-//   erase      the marker is settled: a new unit names the       the marker goes, unless a unit that is not stable
-//              first neighbour behind it instead                 names it as its neighbour
+//   erase      the marker is settled: a new unit names the       the marker is freed, unless a unit that is not
+//              first neighbour behind it instead                 stable names it as its neighbour
 //
-// So when a marker goes, every node has stopped naming it, and all that named it before has arrived. Each part is
-// needed: without any one of them some histories end differently on different nodes
-// (tests/crdt/sequence_model_test.cpp).
+// So when a marker is freed, no node names it in new deltas, and all earlier deltas that named it have arrived. Each of
+// these rules is needed. Without any one of them, nodes diverge in some histories (tests/crdt/sequence_model_test.cpp).
 //
 // A list may show a unit again that was erased (crdt/list.hpp). The unit may then be erased once more, and its marker
 // is settled when all these erases are stable.
@@ -41,7 +40,7 @@ inline bool erasure::join(erasure const& next) {
     return true;
 }
 
-/// Cuts off the part that the entries up to this one have erased.
+/// Removes and returns the part that was erased by the entries up to `up_to`.
 inline erasure erasure::cut(std::uint64_t up_to) {
     auto done = *this;
     if (step && up_to - number + 1 < units) done.units = std::uint32_t(up_to - number + 1);
@@ -81,7 +80,7 @@ template <class C> void body<C>::collect(version_vector const& stable, version_v
             has_collected_ = true;
         }
         bool is_gone = a.end && a.common == a.end && !tree_.find({std::uint32_t(&a - authors_.data()), a.end - 1});
-        if (is_gone) a.insertions.clear(); // nobody can continue it
+        if (is_gone) a.insertions.clear(); // no delta can continue the last insertion
     }
     bool any = false;
     auto const later = erased_later(stable);
@@ -93,7 +92,8 @@ template <class C> void body<C>::collect(version_vector const& stable, version_v
         auto const named = named_units();
         for (auto& e : erasers_) remove_settled(e, settled[e.slot], named);
     }
-    std::erase_if(erasers_, [](auto& e) { return e.fresh.empty() && e.settled.empty(); }); // a state has none of these
+    // An encoded state must not contain empty erasers.
+    std::erase_if(erasers_, [](auto& e) { return e.fresh.empty() && e.settled.empty(); });
     if (any) free_spare_memory();
 }
 
@@ -113,7 +113,7 @@ template <class C> void body<C>::free_spare_memory() {
     tree_.free_index();
 }
 
-/// In a list, the units of erases that are not stable. Sorted.
+/// The sorted ids of the units whose erase is not stable yet. Only for lists; empty for a text.
 template <class C> std::vector<std::uint64_t> body<C>::erased_later(version_vector const& stable) const {
     std::vector<std::uint64_t> all;
     if constexpr (!std::is_same_v<C, cells>) return all;
@@ -127,7 +127,7 @@ template <class C> std::vector<std::uint64_t> body<C>::erased_later(version_vect
     return all;
 }
 
-/// The same as in settle, for a list: leaves out what is shown again, or was erased later too.
+/// The part of `settle` for lists. Skips units that are shown again, or that also have an erase that is not stable.
 template <class C> void body<C>::settle_each(eraser& e, erasure done, std::vector<std::uint64_t> const& later) {
     while (done.units) {
         auto one = done;
@@ -146,7 +146,7 @@ template <class C> void body<C>::settle_each(eraser& e, erasure done, std::vecto
     }
 }
 
-/// Marks what these entries have erased as settled.
+/// Marks as settled the units that this writer has erased in its entries up to `up_to`.
 template <class C> void body<C>::settle(eraser& e, std::uint64_t up_to, std::vector<std::uint64_t> const& later) {
     auto at = e.fresh.begin();
     for (; at != e.fresh.end() && at->number <= up_to; ++at) {

@@ -3,10 +3,10 @@
 //   v := seven bits a byte, the low ones first; the high bit says that more follow
 //   w := v 2 * x, or v -2 * x - 1 for negative x
 //
-// A state names units by their numbers, and most of these numbers can be expected (state.hpp has the columns):
-//   landmarks   a unit with which an insertion begins is named by the place of that insertion in the author's list
-//   outline     text is typed into other text. So behind an insertion, the one goes on that it had interrupted
-//   free_entry  an entry that has erased something has mostly inserted nothing
+// A state names units by their numbers, and most of these numbers can be predicted (state.hpp has the columns):
+//   landmarks   the first unit of an insertion is named by the index of that insertion in the author's list
+//   outline     text is typed into other text. So where an insertion ends, the interrupted insertion usually continues
+//   free_entry  an entry that has erased something has usually inserted nothing
 #pragma once
 #include "../bytes/codec.hpp"
 #include "author.hpp"
@@ -41,7 +41,7 @@ inline std::uint64_t take_v(decoder& in) {
 }
 inline std::int64_t take_w(decoder& in) { return unfolded(take_v(in)); }
 
-/// Cuts off the bytes of so many numbers.
+/// Takes the bytes of the next `count` numbers from `in`, and returns a decoder for them.
 inline decoder take_column(decoder& in, std::uint64_t count) {
     auto from = in.position();
     std::size_t size = 0;
@@ -66,8 +66,8 @@ public:
         auto place = at - all_->begin();
         return folded(place - std::exchange(next_, place + 1)) << 1;
     }
-    /// The unit with this name. `insertion`: the one that begins with it, or null. Nothing, if `name` gives no such
-    /// number, or if this insertion was found before.
+    /// `find` returns the unit with this name, and the insertion that begins with that unit (or null). The result is
+    /// empty if `name()` never returns this number, or if this insertion was found before.
     struct found {
         std::uint32_t n;
         dunlin::sequence::insertion const* insertion;
@@ -93,7 +93,7 @@ public:
     void pass(std::uint32_t behind) { behind_ = behind; }
 };
 
-/// The authors of units, in the order of the units.
+/// Writes the authors of a series of units, with run-length encoding.
 class author_runs {
     encoder runs_;
     std::uint64_t count_ = 0;
@@ -150,12 +150,12 @@ public:
 };
 
 struct placed_span : span {
-    insertion const* in; // that has its first unit; null if it is forgotten
+    insertion const* in; // the insertion that contains the span's first unit; null if it is forgotten
 };
 
-/// Goes through the spans of a document, and knows where the next one probably begins.
+/// Goes through the spans of a document, and predicts where the next span begins.
 class outline {
-    struct rest { // of an insertion: its units from n on
+    struct rest { // the rest of an insertion: its units from n on
         std::uint32_t author, n, end;
         insertion const* in;
         bool is_empty() const { return n >= end; }
@@ -176,12 +176,12 @@ public:
     explicit outline(std::vector<author> const& authors) : authors_(authors) {
         for (auto& a : authors) named_.emplace_back(a);
     }
-    /// The first unit of the next span, or `edge`.
+    /// The predicted first unit of the next span, or `edge` if there is no prediction.
     unit_id expected() const {
         if (!now_.is_empty()) return {now_.author, now_.n};
         return interrupted_.empty() ? edge : unit_id{interrupted_.back().author, interrupted_.back().n};
     }
-    /// The span begins where it is expected.
+    /// Call this if the next span begins at expected().
     void go_on() {
         if (!now_.is_empty()) return;
         now_ = interrupted_.back();
@@ -192,7 +192,7 @@ public:
         begin(first, authors_[first.author].find(first.n));
         return named_[first.author].name(first.n);
     }
-    /// The unit for this number, or `edge` if `name` does not give it.
+    /// The unit for this number, or `edge` if `name()` never returns this number.
     unit_id find(std::uint32_t author, std::uint64_t name) {
         auto x = named_[author].find(name);
         if (!x || expected() == unit_id{author, x->n}) return edge;
@@ -201,7 +201,7 @@ public:
         return {author, x->n};
     }
     insertion const* in() const { return now_.in; }
-    /// The length of the span if it ends together with its insertion; 0 if that is forgotten.
+    /// The length of the span if it ends together with its insertion; 0 if the insertion is forgotten.
     std::uint32_t left() const { return now_.is_empty() ? 0 : now_.end - now_.n; }
     /// Moves past a span of this length.
     void pass(std::uint32_t units) {
@@ -214,7 +214,7 @@ public:
         auto in = authors_[now_.author].find(now_.n);
         if (in && in->n < now_.n) begin({now_.author, now_.n}, in);
     }
-    /// True if certainly no unit was found twice.
+    /// True if it is certain that no unit was found twice. If false, the caller must check.
     bool is_sure() const { return is_sure_; }
 };
 
@@ -245,7 +245,7 @@ private:
     std::vector<range> all_;
 };
 
-/// The entries of a writer that have inserted nothing, one after the other.
+/// Predicts the entry number of a writer's next erasure: the writer's next entry that has inserted nothing.
 class free_entry {
     std::span<inserting_entries::range const> inserting_;
     std::uint64_t next_ = 0;

@@ -117,7 +117,7 @@ public:
     }
 };
 
-/// Divides what was erased into old units and those of this turn, and joins neighbours.
+/// Divides the erased ranges into older units (`gone`) and units of this turn (`holes`). Merges adjacent ranges.
 template <class C> void body<C>::sort_erased() {
     auto& t = *turn_;
     t.gone.clear();
@@ -164,7 +164,8 @@ template <class C> void body<C>::join_gone() {
 }
 
 template <class C> bool body<C>::is_undone() const {
-    if (!turn_ || turn_->begin == none || turn_->removed.empty()) return false; // empty: a part was sent already
+    // `removed` is also empty after a part of the turn was sent (keep_rest).
+    if (!turn_ || turn_->begin == none || turn_->removed.empty()) return false;
     if (turn_->has_given_ids) return false;
     auto left = authors_[me_].end - turn_->begin;
     for (auto& r : turn_->erased) {
@@ -242,7 +243,7 @@ template <class C> bool body<C>::flush(dunlin::delta_writer& f) {
         w.id(r.first);
         note_erased(f.at.slot(), {f.at.number(), r.first, r.units, 0});
     }
-    // Even a full delta gets one new unit: the ids above are relative to it.
+    // Even a full delta gets one new unit: the ids that were written above are relative to that unit.
     auto next = t.begin == none ? none : write_inserted(w, f.at);
     w.finish(t.begin);
     if (t.begin != none) authors_[me_].add_batch(f.at.number(), t.begin, next - t.begin);

@@ -4,7 +4,8 @@
 
 namespace dunlin::sequence {
 
-/// Calls v.own(first), v.other(writer, first), which give an author a number, v.next(n), and v.apply(op) for each op.
+/// Parses a delta for a visitor v. v.own(first) and v.other(writer, first) return the number of an author. v.next(n)
+/// gets the number of the first new unit. v.apply(op) is called for each op.
 template <class C> struct body<C>::delta_reader {
     decoder& in;
     std::uint32_t own = none;
@@ -110,7 +111,7 @@ template <class C> void body<C>::join_delta(dunlin::delta_reader& a) {
         }
         void next(std::uint32_t n) {
             auto& end = of.authors_[me].end;
-            if (n >= end) begin = end = n; // no node still has the units that are missing below n
+            if (n >= end) begin = end = n; // if units below n are missing here, all nodes have freed them
         }
         void apply(op& o) {
             if (o.kind != op::erases && begin == none) return;

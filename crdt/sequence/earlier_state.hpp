@@ -4,10 +4,10 @@
 //   state      := bytes content | u a, a x author | u s, s x v {4 * units + state} | runs | s x w {n, see below}
 //                 | a x starts | a x insertions | a x batches | u e, e x erased
 //   runs       := {u author, u spans} until each span has an author
-//   n          is written less the end of the author's span before it
-//   batches    := u k, k x {v number, v n, v units}                    number and n less those of the one before
+//   n          is written as the difference from the end of the author's previous span
+//   batches    := u k, k x {v number, v n, v units}                    number, n: differences from the previous batch
 //   settled, fresh := u k | k x v number | k x u author | k x w n | k x v {4 * units + step + 1}
-//                                                                      number and n less those of the one before
+//                                                                      number, n: differences from the previous erasure
 //   the rest   state.hpp
 #pragma once
 #include "state_reader.hpp"

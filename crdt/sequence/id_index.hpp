@@ -1,10 +1,10 @@
-// Id index: in which leaf of a sequence's tree a unit is.
+// Id index: finds the leaf of a sequence's tree that contains a unit.
 //
 //   author -> pages of 1,024 ids -> blocks of 16 ids -> one leaf, or a leaf for each id
 //
 // A look-up is a few array reads, whatever the size. Consecutive ids are mostly in one leaf, so a block is mostly a
 // single number. For an id that does not exist, or no longer exists, the result has no meaning.
-// Size    0.3 bytes an id where people type, 4.3 bytes an id in random order.
+// Size    0.3 bytes per id for typed text, 4.3 bytes per id for insertions at random places.
 #pragma once
 #include "unit.hpp"
 #include <array>
@@ -15,11 +15,11 @@ namespace dunlin::sequence {
 
 class id_index {
     static constexpr std::uint32_t block = 16, blocks = 64, page_ids = block * blocks, split = std::uint32_t(1) << 31;
-    using page = std::array<std::uint32_t, blocks>; // a leaf; or `split` and a number in mixed_
+    using page = std::array<std::uint32_t, blocks>; // each block: a leaf number, or `split` plus an index in mixed_
 
     std::vector<std::vector<std::unique_ptr<page>>> authors_;
     std::vector<std::array<std::uint32_t, block>> mixed_;
-    std::vector<std::uint32_t> unused_; // in mixed_
+    std::vector<std::uint32_t> unused_; // free indices in mixed_
 
     page& page_of(std::uint32_t author, std::uint32_t n, std::uint32_t leaf);
     void set_some(std::uint32_t& entry, std::uint32_t from, std::uint32_t to, std::uint32_t leaf);
@@ -27,7 +27,7 @@ class id_index {
 public:
     static constexpr std::uint32_t none = split - 1;
 
-    /// The leaf that `set` has named last, or `none`, or any leaf if the unit does not exist.
+    /// The leaf that was last set for this unit. If the unit does not exist, the result is `none` or an arbitrary leaf.
     std::uint32_t find(unit_id id) const {
         if (id.author >= authors_.size() || id.n / page_ids >= authors_[id.author].size()) return none;
         auto& p = authors_[id.author][id.n / page_ids];

@@ -1,16 +1,20 @@
 // Integrate: how a unit of another node finds its place (Fugue). Only body.cpp includes this.
 //
-// The units form a tree. Let L and R be the neighbours that an author saw when it inserted x. If R had been inserted
-// right behind L, x hangs on R and stands before it; if not, x hangs on L and stands behind it. What hangs on the same
-// unit at the same side is in the order of the authors. So what one author types at a place stays together.
+// The units form a tree, in which each unit hangs on its parent. Let L and R be the neighbours that an author saw when
+// it inserted x. If R had been inserted directly behind L, x hangs on R and stands before R. Otherwise x hangs on L and
+// stands behind L. Units that hang on the same side of the same unit are sorted by author. So the text that one author
+// types at one place stays together.
 //
-// If L and R are neighbours here too, x goes between them. If not, everything in this gap was inserted concurrently. A
-// unit y in the gap stands with the unit on which it hangs, if that is in the gap too. If not:
+// If L and R are also neighbours on this node, x goes between them. Otherwise all units in the gap between them were
+// inserted concurrently with x. If the parent of a unit y in the gap is also in the gap, y is on the same side of x as
+// its parent. If the parent is outside the gap:
 //   y hangs on the same unit as x, at the same side     the order of the authors decides
 //   y hangs on L, and x on R                            x comes later
-//   y hangs on R, and x on L; or on a unit left of L    x comes first
-// So all units before x come first, and the place of x is found by bisection, however much is in the gap. Nothing
-// walks along the gap: `tree::first_old` finds its end, and `ancestors` the unit with which y stands.
+//   y hangs on R, and x on L                            x comes first
+//   y hangs on a unit left of L                         x comes first
+// So the units that belong before x form a prefix of the gap, and a binary search finds the place of x. No code walks
+// along the gap, however long it is. `tree::first_old` finds its end, and `ancestors` finds the highest ancestor of y
+// in the gap.
 #pragma once
 #include "body.hpp"
 #include "nodes.hpp"
@@ -29,7 +33,7 @@ template <class C> bool body<C>::is_less(std::uint32_t a, std::uint32_t b, write
     return table->id(x.slot()) < table->id(y.slot());
 }
 
-/// The units that a delta covers are old from now on.
+/// A delta has covered `last` and all earlier units of its author. Marks these units as old (author::old_end).
 template <class C> void body<C>::note_covered(unit_id last) {
     if (last == edge) return;
     auto& a = authors_[last.author];
@@ -55,8 +59,8 @@ template <class C> typename body<C>::place body<C>::first_known(place const& aft
     return {};
 }
 
-/// The first unit from `after` on that the author of x must have known. Makes it the right neighbour of x. A malicious
-/// delta can name a right neighbour that stands on the left: that counts as none.
+/// Finds the first unit from `after` on that the author of x must have known, and makes it the right neighbour of x. A
+/// malicious delta can name a right neighbour that stands on the left. Such a neighbour is ignored.
 template <class C>
 typename body<C>::place body<C>::find_right(place const& after, insertion& x, std::vector<unit_id> const& covered) {
     auto named = x.right == edge || !after ? place{} : tree_.find(x.right);
@@ -68,7 +72,8 @@ typename body<C>::place body<C>::find_right(place const& after, insertion& x, st
     return known;
 }
 
-/// Says which units in a gap stand before the new unit x. A unit stands there together with the one on which it hangs.
+/// Decides which units in a gap stand before the new unit x. A unit is on the same side of x as its parent, if the
+/// parent is in the gap too.
 template <class C> class body<C>::gap {
     body& of_;
     std::uint32_t author_;
@@ -83,7 +88,7 @@ template <class C> class body<C>::gap {
     }
     bool is_author_before(unit_id u) const { return !of_.is_less(author_, u.author, table_); }
 
-    /// From an insertion that begins in the gap to its highest ancestor that does.
+    /// u is an insertion that begins in the gap. Returns its highest ancestor that also begins in the gap.
     unit_id climb(unit_id u) {
         for (std::uint32_t n = 0; n < short_walk; ++n) {
             auto parent = ancestors::parent(of_.authors_, u);
@@ -92,7 +97,7 @@ template <class C> class body<C>::gap {
         }
         return of_.use_shortcuts().above.highest(of_.authors_, u, [this](unit_id y) { return has(y); });
     }
-    /// For a unit in the gap whose insertion begins left of the gap.
+    /// True if u stands before x. Only for a unit u in the gap whose insertion begins left of the gap.
     bool is_rest_before(unit_id u) const {
         auto first = of_.authors_[u.author].remembered(u.n).n;
         bool is_on_left = x_.left.author == u.author && x_.left.n >= first && x_.left.n < u.n;
@@ -125,7 +130,7 @@ body<C>::place_of(std::uint32_t author, insertion& x, std::vector<unit_id> const
 
     auto const right = find_right(after, x, covered);
     if (after == right) return from;
-    // Mostly nothing in the gap hangs on the same unit as x. The unit beside that one shows it.
+    // Usually no unit in the gap has the same parent as x. To detect this, check the unit next to that parent.
     auto const end = right ? right : tree_.end();
     auto first = after.span().at(after.offset), last = tree::unit_before(end);
     if (authors_[first.author].alone(first.author, first.n).left != x.left) return from;
@@ -140,7 +145,7 @@ body<C>::place_of(std::uint32_t author, insertion& x, std::vector<unit_id> const
     });
 }
 
-/// True if this unit stands behind the span of the cursor.
+/// True if x directly follows the span of the cursor.
 template <class C> bool body<C>::is_next(unit_id x) const {
     auto next = tree_.behind_cursor();
     return next ? next.span().at(0) == x : x == edge;

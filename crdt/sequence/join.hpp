@@ -1,4 +1,4 @@
-// Join: two whole states become one, as if the changes of the other had come as deltas. Only body.cpp includes this.
+// Join: merges another whole state into a body, as if its changes had come as deltas. Only body.cpp includes this.
 //
 // First, units that only the other state has are inserted like the units of a delta, each after its neighbours. Then
 // the erases that only the other state has are applied. If the other side has seen a unit but no longer has its marker,
@@ -15,8 +15,8 @@ template <class C> class body<C>::joiner {
     version_vector const& mine_;
     writers const* table_;
     struct progress {
-        std::uint32_t here; // the author in to_
-        std::uint32_t next; // its first unit that is not integrated
+        std::uint32_t here; // the author's index in to_
+        std::uint32_t next; // the author's first unit that is not integrated yet
         bool is_open = false;
     };
     std::vector<progress> authors_; // by their number in from_
@@ -24,7 +24,8 @@ template <class C> class body<C>::joiner {
     bool is_there(unit_id x) const { return x == edge || x.n < authors_[x.author].next; }
     unit_id here(unit_id x) const { return x == edge ? edge : unit_id{authors_[x.author].here, x.n}; }
 
-    /// A neighbour may be gone here. Then everything up to the next unit that is still there is known to the author.
+    /// Translates the right neighbour x to its id in to_. If to_ does not have x any more, returns the next unit that
+    /// to_ still has. The author knew all units up to that one.
     unit_id right_of(unit_id x) const {
         for (auto at = x == edge ? place{} : from_.tree_.find(x); at; at = tree::next(at)) {
             auto id = at.span().at(at.offset);
@@ -32,13 +33,13 @@ template <class C> class body<C>::joiner {
         }
         return edge;
     }
-    /// Integrates the next units of an author. Returns a unit that has to come first, or edge.
+    /// Integrates the next units of an author. If another unit must be integrated first, returns it; else `edge`.
     unit_id step(std::uint32_t author) {
         auto& p = authors_[author];
         auto& its = from_.authors_[author];
         auto& me = to_.authors_[p.here];
         auto at = from_.tree_.find({author, p.next});
-        if (!at) { // erased, and known to everybody
+        if (!at) { // the unit was erased, and all nodes know that
             me.end = std::max(me.end, ++p.next);
             return edge;
         }
@@ -68,7 +69,7 @@ template <class C> class body<C>::joiner {
         return edge;
     }
     void integrate_all() {
-        std::vector<unit_id> left; // integrate that author up to and with this unit
+        std::vector<unit_id> left; // a stack; for each id, integrate its author's units up to and including it
         for (std::uint32_t a = 0; a < authors_.size(); ++a) {
             if (authors_[a].next >= from_.authors_[a].end) continue;
             left.push_back({a, from_.authors_[a].end - 1});

@@ -6,7 +6,7 @@
 
 namespace dunlin::sequence {
 
-/// Calls f(inner) for each inner node, the upper ones first. f may delete it.
+/// Calls f(inner) for each inner node, parents before their children. f may delete the node.
 template <class C> template <class F> void tree<C>::each_inner(F f) const {
     std::vector<inner*> left;
     if (root_ != first_ && root_) left.push_back(static_cast<inner*>(root_));
@@ -48,7 +48,7 @@ template <class C> typename tree<C>::leaf* tree<C>::add_leaf(leaf* after) {
 
 // ---- nodes ----------------------------------------------------------------------------------------------------------
 
-/// The number of spans that stay. If there is too much content, cuts a span in two.
+/// Returns how many spans stay in a leaf that is being split. If the leaf has too much content, may cut a span in two.
 template <class C> std::uint32_t tree<C>::cut_of(leaf& l, bool at_end) {
     auto count = l.spans.size();
     if (l.content.size() <= C::leaf_pieces) return at_end ? count - 2 : count / 2;
@@ -116,7 +116,7 @@ template <class C> void tree<C>::insert_child(inner* p, std::uint32_t at, node* 
 template <class C> void tree<C>::remove_child(inner* p, std::uint32_t at) {
     --p->count;
     for (auto n = at; n < p->count; ++n) p->put(n, p->children[n + 1], p->held(n + 1));
-    if (p->count == 0) { // never the root: that has at least two children
+    if (p->count == 0) { // p is not the root, because the root has at least two children
         remove_child(p->parent, p->slot);
         delete p;
         return;
@@ -145,7 +145,7 @@ template <class C> void tree<C>::drop_leaf(leaf& l) {
     delete &l;
 }
 
-/// Joins a leaf with few spans and the next one, if both together are small.
+/// Merges a leaf that has few spans with the next leaf, if the result is small.
 template <class C> void tree<C>::join_small(leaf& l) {
     if (!l.next) return;
     auto& q = *l.next;
@@ -201,7 +201,7 @@ template <class C> template <class F> typename tree<C>::place tree<C>::first_old
 
 // ---- building, measuring, checking ----------------------------------------------------------------------------------
 
-/// Makes a tree from its spans in document order. Their content must stay until the builder is gone.
+/// Makes a tree from its spans in document order. Their content must stay valid until the builder is destroyed.
 template <class C> class tree<C>::builder {
     static constexpr std::uint32_t spans_max = leaf_spans * 7 / 8, pieces_max = C::leaf_pieces * 7 / 8;
     tree& to_;

@@ -3,24 +3,24 @@
 //   state      := bytes content | u8 255 | u a, a x author | a x starts | a x batches | u s, spans
 //                 | a x insertions | u e, e x erased
 //   author     := u writer, u number, u end, u common                  sorted
-//   starts     := u k, k x v {n less that of the one before}           of the insertions that are remembered
-//   batches    := u k | k x v landmark | k x v units | k x w {number less the expected one}
-//   spans      := s x v {0: as expected; or landmark + 1} | authors of those that are not
+//   starts     := u k, k x v {n minus the previous n}                  of the insertions that are remembered
+//   batches    := u k | k x v landmark | k x v units | k x w {number minus the expected one}
+//   spans      := s x v {0: as expected; or landmark + 1} | authors of the spans that are not as expected
 //                 | s x v {4 * units + state}                          units 0: up to the end of its insertion
 //   authors    := u r, r x {v author, v how many}
 //   insertions := k x {u how, [how & 1: id left], [how & 2: id right]} how & 4: under_right is not as guessed
-//   id         := u 0 | u author + 1, w {n of the insertion less its n}
+//   id         := u 0 | u author + 1, w {n of the insertion minus n of this id}
 //   erased     := u writer, settled, fresh
-//   settled, fresh := u k | k x v {4 * units + step + 1} | authors | k x w {number less the expected one}
-//                     | k x w {n less that of the one before}
+//   settled, fresh := u k | k x v {4 * units + step + 1} | authors | k x w {number minus the expected one}
+//                     | k x w {n minus the previous n}
 //   v, w, landmark, and what is expected: columns.hpp
 //
-// The content comes first, and can be read alone. Numbers of one sort stand together, so they compress well. What an
-// insertion had at its left and right is mostly what stands beside it now, without the units that came later: then it
-// takes one byte (guess). A state without the byte 255 is of an earlier form (earlier_state.hpp); that
-// of an empty sequence is still written so, as four zeros.
+// The content comes first, and can be read alone. Numbers of one sort stand together, so they compress well. The
+// original neighbours of an insertion are usually the nearest older units on its left and right. In that case the
+// insertion takes one byte (see `guess`). A state without the byte 255 has an earlier form (earlier_state.hpp). The
+// state of an empty sequence is still written in that form, as four zeros.
 //
-// A state for digests has only what is shown (ops_context.hpp):
+// A state for digests has only the shown units (ops_context.hpp):
 //   digest     := bytes content | {writer, u number, u n, u units} for each run of ids
 #pragma once
 #include "body.hpp"
@@ -43,7 +43,7 @@ template <class C> std::vector<std::uint32_t> body<C>::sorted_authors(dunlin::st
     return order;
 }
 
-/// The spans in document order; those of two leaves are joined where their ids follow each other.
+/// The spans in document order. Spans of neighbouring leaves are merged if their ids are consecutive.
 template <class C> std::vector<placed_span> body<C>::all_spans() const {
     std::vector<placed_span> all;
     for (auto l = tree_.first(); l; l = l->next)
@@ -55,13 +55,13 @@ template <class C> std::vector<placed_span> body<C>::all_spans() const {
     return all;
 }
 
-/// Guesses what was left and right of the first unit of each insertion: the nearest units that are older. Within one
-/// author, a greater n is later; units of others count as older.
+/// Guesses the original neighbours of the first unit of each insertion: the nearest older units. Among the units of one
+/// author, a smaller n is older. Units of other authors always count as older.
 template <class C> class body<C>::guess {
     struct piece_of {
         unit_id first;
         std::uint32_t units;
-        insertion const* begins; // the insertion that begins with it, or null
+        insertion const* begins; // the insertion that begins with `first`, or null
 
         bool is_later_than(piece_of const& o) const { return first.author == o.first.author && first.n > o.first.n; }
         bool is_earlier_than(piece_of const& o) const { return first.author == o.first.author && first.n < o.first.n; }
@@ -70,13 +70,13 @@ template <class C> class body<C>::guess {
 public:
     struct neighbours {
         unit_id left = edge, right = edge;
-        insertion const* right_begins = nullptr; // the insertion that begins with the right one
+        insertion const* right_begins = nullptr; // the insertion that begins with `right`
     };
 
 private:
     std::vector<author> const& authors_;
     std::vector<std::vector<neighbours>> results_; // of each author's insertions
-    std::vector<piece_of> lefts_, rights_;         // that may be a left neighbour; that have no right one yet
+    std::vector<piece_of> lefts_, rights_;         // possible left neighbours; pieces without a right neighbour yet
 
     neighbours& result_of(piece_of const& p) {
         return results_[p.first.author][std::size_t(p.begins - authors_[p.first.author].insertions.data())];
@@ -112,9 +112,9 @@ public:
             }
         }
     }
-    /// Of the k-th insertion of an author.
+    /// The guessed neighbours of the k-th insertion of an author.
     neighbours const& operator()(std::uint32_t author, std::size_t k) const { return results_[author][k]; }
-    /// Whether R had been inserted right behind L, as far as it is remembered.
+    /// Guesses `under_right` from the remembered insertions: was the right neighbour inserted directly behind the left?
     bool is_under(std::uint32_t author, std::size_t k) const {
         auto& x = authors_[author].insertions[k];
         auto& g = results_[author][k];

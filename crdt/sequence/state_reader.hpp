@@ -80,7 +80,7 @@ template <class C> struct body<C>::state_reader {
         if (in.ok() && !way.is_sure()) check_ids(spans);
         return spans;
     }
-    /// No unit may be there twice.
+    /// Fails if a unit occurs in two spans.
     void check_ids(std::vector<placed_span> const& spans) {
         std::vector<std::pair<std::uint64_t, std::uint32_t>> ids;
         ids.reserve(spans.size());
@@ -116,7 +116,7 @@ template <class C> struct body<C>::state_reader {
             for (auto [one, bit] : {std::pair(&x.left, 1u), std::pair(&x.right, 2u)}) {
                 if (!(how & bit)) continue;
                 auto its = id(x.n);
-                if (its == *one) in.fail(); // it could have been guessed
+                if (its == *one) in.fail(); // `encode` never writes an id that equals the guess
                 *one = its;
             }
             x.under_right = how & 4;
@@ -192,7 +192,7 @@ template <class C> struct body<C>::state_reader {
         auto [content, left] = all;
         std::uint64_t shown = 0;
         for (auto& s : spans) shown += s.shown();
-        bool is_even = shown == left; // one piece a unit
+        bool is_even = shown == left; // each unit has exactly one piece
         auto before = edge;
         typename tree::builder leaves(to.tree_);
         for (auto& s : spans) {

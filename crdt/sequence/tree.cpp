@@ -105,8 +105,8 @@ template <class C> typename tree<C>::place tree<C>::behind(std::uint32_t positio
 
 // ---- changes --------------------------------------------------------------------------------------------------------
 
-/// Replaces units of one span by `middle`, which may be empty, and joins it with its neighbours where their ids follow
-/// each other. The cursor is at that span, and afterwards at the first one that was touched.
+/// Replaces units of one span by `middle`, which may be empty. Merges neighbouring spans whose ids are consecutive. The
+/// cursor must be at the span of `from`. Afterwards it is at the first span that was touched.
 template <class C> void tree<C>::rewrite(leaf& l, place const& from, std::uint32_t units, span middle) {
     auto spans = l.spans.data();
     auto first = from.index, behind = first + 1;
@@ -198,7 +198,7 @@ template <class C> void tree<C>::hide(place const& from, std::uint32_t units, bu
     auto begin = offset_of(l, before_ + from.offset);
     auto pieces = l.held.bytes ? C::pieces(l.content.data() + begin, l.content.size() - begin, units) : units;
     shrink(l.held.bytes ? C::measure(l.content.data() + begin, pieces) : extent{units, 0, 0});
-    if (copy) // its owner changes
+    if (copy) // `copy` now owns the content
         copy->insert(copy->size(), l.content.data() + begin, pieces);
     else
         C::free(l.content.data() + begin, pieces);

@@ -1,15 +1,16 @@
 // Tree: the units of a sequence in document order, as a B+tree of spans.
 //
-//   inner   up to 32 children, with what is shown below each one
-//   leaf    up to 64 spans, and the content of those that are shown, in one piece
+//   inner   up to 32 children, with the amount of shown content below each child
+//   leaf    up to 64 spans, and the content of the shown spans in one contiguous buffer
 //
-// Content lies where it is shown. So a span needs no pointer to it, a leaf is read in one go, and what is erased is
-// gone at once. The cursor remembers the leaf and the span of the last access, and what has changed there. The nodes
-// above learn it only when the cursor leaves the leaf. So typing costs a few comparisons and one small memmove.
+// Each leaf stores its content in document order. So a span needs no pointer to its content, a leaf is read in one
+// pass, and erased content is freed at once. The cursor remembers the leaf and the span of the last access, and by how
+// much the counts of that leaf have changed. The nodes above are updated only when the cursor leaves the leaf. So
+// typing costs a few comparisons and one small memmove.
 //
 // Leaves grow first and are split afterwards. So when a leaf is split, all counts above it are right.
-// Cost    every operation O(log n); where the last one was, O(1).
-// Size    12 bytes a span and the content, both with a third of room to grow; 90 bytes a leaf.
+// Cost    every operation O(log n); O(1) at the place of the previous operation.
+// Size    12 bytes per span, plus the content, both with a third of spare capacity; 90 bytes per leaf.
 #pragma once
 #include "buffer.hpp"
 #include "id_index.hpp"
@@ -25,24 +26,24 @@ template <class Content> class tree {
 public:
     using piece = typename Content::piece;
     static constexpr std::uint32_t leaf_spans = 64, fanout = 32;
-    /// Insert at most so many pieces at a time.
+    /// The greatest number of pieces that one call may insert.
     static constexpr std::uint32_t chunk = Content::leaf_pieces / 4;
 
     struct inner;
     struct node {
         inner* parent = nullptr;
-        std::uint32_t slot = 0; // in the parent
-        bool is_young = false;  // `first_old` has found nothing below it
+        std::uint32_t slot = 0; // index among the children of the parent
+        bool is_young = false;  // `first_old` has found no old unit below this node
     };
     struct leaf : node {
         leaf* previous = nullptr;
         leaf* next = nullptr;
-        std::uint32_t number = 0; // in leaves_
+        std::uint32_t number = 0; // index in leaves_
         extent held;
         buffer<span> spans;
         buffer<piece> content;
     };
-    /// Between two units: behind `offset` units of a span.
+    /// A place between two units: behind the first `offset` units of a span.
     struct place {
         leaf* at;
         std::uint32_t index, offset;
@@ -70,7 +71,7 @@ public:
     }
     /// The place before this unit. Null if the unit is not in the tree.
     place find(unit_id id) const;
-    /// To the beginning of the next span. Null behind the last one.
+    /// The beginning of the next span. Null if p is in the last span.
     static place next(place p) {
         if (p.index + 1 < p.at->spans.size()) return {p.at, p.index + 1, 0};
         return {p.at->next, 0, 0};
@@ -88,14 +89,14 @@ public:
         auto& s = l->spans[p.index ? p.index - 1 : l->spans.size() - 1];
         return s.at(s.length - 1);
     }
-    /// The beginning of the span after the cursor's one. Null at the end.
+    /// The beginning of the span that follows the cursor's span. Null at the end.
     place behind_cursor() const { return next({at_, index_, 0}); }
-    /// The same place, before the unit that follows. Null at the end.
+    /// The same place, expressed within the span of the unit that follows it. Null at the end.
     static place forward(place p) { return p.at->spans.empty() ? place{} : p.offset < p.span().length ? p : next(p); }
     /// True if a is before b. Both are places before a unit.
     static bool is_before(place const& a, place const& b);
-    /// The first span of which `is_before(place)` is false; null if there is none. It must be true for all spans before
-    /// that one, and false for all behind it.
+    /// Binary search: the first span for which `is_before(place)` is false, or null if there is none. The predicate
+    /// must be true for all spans before that span, and false for all spans behind it.
     template <class F> place first_not(F is_before) const {
         auto first_leaf = [](node* n, bool is_leaf) {
             while (!is_leaf) {
@@ -127,8 +128,9 @@ public:
         }
         return low < l->spans.size() ? place{l, low, 0} : place{l->next, 0, 0};
     }
-    /// The first span from a place on whose first unit `is_old(id)`; null if there is none. Later calls pass over the
-    /// nodes in which this one finds nothing. So a new unit must not be old, and if a unit becomes old, call `age`.
+    /// The first span, starting at `from`, whose first unit satisfies `is_old(id)`. Null if there is none. Later calls
+    /// skip the nodes in which this call finds nothing. So a new unit must not be old, and you must call `age` when a
+    /// unit becomes old.
     template <class F> place first_old(place const& from, F is_old); // nodes.hpp
     static void age(leaf& l) {
         for (node* n = &l; n; n = n->parent) n->is_young = false;
@@ -136,7 +138,7 @@ public:
     void age_all() {
         for (auto l = first_; l; l = l->next) age(*l);
     }
-    /// The pieces of its leaf before this place.
+    /// The number of pieces that the leaf of p holds before p.
     static std::uint32_t content_before(place const& p) {
         std::uint32_t units = p.span().is_shown() ? p.offset : 0;
         for (std::uint32_t n = 0; n < p.index; ++n) units += p.at->spans[n].shown();
@@ -144,11 +146,11 @@ public:
     }
     /// How much is shown before this place.
     extent shown_before(place const& p) const;
-    /// The shown unit for an offset in UTF-8 or UTF-16; an offset inside a unit gives that unit.
+    /// Converts an offset in UTF-8 or UTF-16 to the position of a shown unit. An offset inside a unit gives that unit.
     enum class measured_in { utf8, utf16 };
     std::uint32_t position_of(std::uint32_t offset, measured_in in) const;
     extent extent_before(std::uint32_t position) const { return shown_before(behind(position)); }
-    /// Calls f(pieces, how many) for the content of these units, where it lies: once for each leaf.
+    /// Calls f(pieces, count) for the content of these units, once for each leaf. The content is not copied.
     template <class F> void read(std::uint32_t position, std::uint32_t units, F f) const {
         if (units == 0) return;
         leaf const* l = behind(position + 1).at;
@@ -160,10 +162,11 @@ public:
         }
     }
 
-    /// Inserts units, with their content if they are shown; at most a chunk of it. Moves the cursor there.
+    /// Inserts units, and their content if they are shown (at most `chunk` pieces). Moves the cursor to them.
     void insert(place const& to, span const& fresh, piece const* from, std::uint32_t pieces, extent const& size);
-    /// Typing: if the unit before `fresh` is the last one of the cursor's span, appends to that span, and returns true.
-    /// The caller knows that nothing stands between them. `position`: where they have to be, or `anywhere`.
+    /// `extend` is the fast path for typing. If the id before `fresh` is the last unit of the cursor's span, it appends
+    /// the new units to that span and returns true. The caller must know that no unit belongs in between. `position` is
+    /// the position that the new units must get, or `anywhere`.
     static constexpr std::uint32_t anywhere = ~std::uint32_t(0);
     bool extend(std::uint32_t position, unit_id fresh, piece const* from, std::uint32_t pieces, extent const& size) {
         if (index_ >= at_->spans.size() || at_->content.size() + pieces > Content::leaf_pieces) return false;
@@ -196,19 +199,19 @@ public:
         Content::keep(&one, 1);
     }
 
-    /// Says whether the unit behind `p` was inserted right behind the one before it.
+    /// Records whether the unit behind `p` was inserted directly behind the unit before `p`.
     static void lean(place const& p, bool it_does) {
         if (p && p.offset == 0) p.at->spans[p.index].leans(it_does);
     }
 
     class builder; // nodes.hpp
 
-    /// The index of ids grows with all ids there ever were. It is made again when it is needed.
+    /// Frees the index of ids, which grows with every id that was ever used. It is rebuilt when it is needed.
     void free_index() { where_.reset(); }
     std::size_t heap_bytes() const;
-    /// For tests: aborts if anything does not fit together.
+    /// For tests: aborts if the tree is inconsistent.
     void check() const;
-    /// For tests: at how many units, spans and nodes the searches for neighbours have looked.
+    /// For tests: the number of units, spans and nodes that the searches for neighbours have visited.
     std::uint32_t steps() const { return steps_; }
     void count_step() const { ++steps_; }
 
@@ -253,20 +256,20 @@ private:
     leaf* last_ = nullptr;
     extent total_;
     mutable std::uint32_t steps_ = 0;
-    // The cursor: its leaf, the shown units before it, a span in it, the shown units of the leaf before that span.
-    // Reading moves it too.
+    // The cursor. at_ is its leaf, and start_ counts the shown units before that leaf. index_ is a span of the leaf,
+    // and before_ counts the shown units of the leaf before that span. Reading also moves the cursor.
     mutable leaf* at_ = nullptr;
     mutable std::uint32_t start_ = 0, index_ = 0, before_ = 0;
-    mutable extent pending_; // what the nodes above at_ do not know yet
+    mutable extent pending_; // changes in at_ that are not yet counted in the nodes above it
     std::vector<leaf*> leaves_;
-    std::vector<std::uint32_t> unused_;       // numbers in leaves_
+    std::vector<std::uint32_t> unused_;       // free indices in leaves_
     mutable std::unique_ptr<id_index> where_; // made when it is first needed
 };
 
 template <class Content> struct tree<Content>::inner : node {
     bool above_leaves = true;
     std::uint32_t count = 0;
-    // One more than allowed: a node is split when it is too large.
+    // The arrays have room for one extra child, because a node is split only after it has become too large.
     std::array<std::uint32_t, fanout + 1> units, bytes, wide;
     std::array<node*, fanout + 1> children;
 

@@ -1,10 +1,10 @@
 // Units: what a sequence consists of, and how their content is kept.
 //
-//   unit      one code point of a text, or one element of a list; it has an id for ever
+//   unit      one code point of a text, or one element of a list; its id never changes
 //   unit_id   (author, n): the n-th unit that this author has inserted
 //   span      units in document order whose ids follow each other, all in the same state: 12 bytes
 //
-// The content of a leaf consists of pieces: bytes of UTF-8 for code_points, one cell an element for lists (cell.hpp).
+// The content of a leaf consists of pieces: bytes of UTF-8 for code_points, one cell per element for lists (cell.hpp).
 // Only units that are shown have content.
 #pragma once
 #include <bit>
@@ -24,17 +24,17 @@ struct id_hash {
         return std::hash<std::uint64_t>()(std::uint64_t(x.author) << 32 | x.n);
     }
 };
-/// Left of the first unit, and right of the last one.
+/// Stands for both ends of a sequence: the left neighbour of the first unit, and the right neighbour of the last.
 constexpr unit_id edge{~std::uint32_t(0), 0};
 
-/// shown; erased; settled: erased, and every node has been told that every node knows it (collect.hpp).
+/// `settled` means that the unit is erased, and that the erase is stable: every node has it (collect.hpp).
 enum class state : std::uint32_t { shown, erased, settled };
 
 struct span {
     static constexpr std::uint32_t authors_max = std::uint32_t(1) << 29;
     static constexpr std::uint32_t state_mask = 3, leaning = 4;
 
-    std::uint32_t n, length, word; // word: the author, leaning, the state
+    std::uint32_t n, length, word; // `word` packs the author, the bit `leaning` and the state
 
     span() = default;
     span(unit_id first, std::uint32_t units, state s, bool leans)
@@ -46,7 +46,8 @@ struct span {
     unit_id at(std::uint32_t offset) const { return {author(), n + offset}; }
     bool has(unit_id id) const { return id.author == author() && id.n - n < length; }
     bool continues(span const& next) const { return (word | leaning) == (next.word | leaning) && n + length == next.n; }
-    /// True if its first unit was inserted right behind the unit that is before it now. All others always were.
+    /// True if the span's first unit was inserted directly behind the unit that is now before it. For the other units
+    /// of a span, this is always true.
     bool leans() const { return word & leaning; }
     void leans(bool it_does) { word = (word & ~leaning) | it_does * leaning; }
 
@@ -65,15 +66,16 @@ struct span {
 };
 static_assert(sizeof(span) == 12);
 
-/// How much is shown. Offsets in UTF-8 are units + bytes, in UTF-16 units + wide.
+/// An amount of shown content. Its length is units + bytes in UTF-8, and units + wide in UTF-16.
 struct extent {
     std::uint32_t units = 0;
-    std::uint32_t bytes = 0; // of UTF-8, beyond one for each unit
+    std::uint32_t bytes = 0; // UTF-8 bytes, not counting the first byte of each unit
     std::uint32_t wide = 0;  // units that take two places in UTF-16
 
     extent& operator+=(extent const& x) {
         units += x.units;
-        if (x.bytes | x.wide) [[unlikely]] { // three additions at once would wait for the single ones before them
+        // Without this branch, one combined addition of all three would wait for earlier additions to single members.
+        if (x.bytes | x.wide) [[unlikely]] {
             bytes += x.bytes;
             wide += x.wide;
         }
@@ -101,7 +103,7 @@ struct code_points {
         if (bytes == 1) return {1, 0, 0};
         return measure_all(from, bytes);
     }
-    /// The bytes of the first `units` code points.
+    /// The number of bytes in the first `units` code points.
     static std::uint32_t pieces(char const* from, std::uint32_t bytes, std::uint32_t units) {
         std::uint32_t at = 0;
         for (; at + 8 <= bytes; at += 8) {
@@ -115,7 +117,8 @@ struct code_points {
             if ((std::uint8_t(from[at]) & 0xC0) != 0x80 && units-- == 0) break;
         return at;
     }
-    /// The bytes of exactly so many code points, which other bytes may follow. 0, if there are not so many.
+    /// The number of bytes in exactly `units` code points. Other bytes may follow them. 0 if there are fewer code
+    /// points.
     static std::uint32_t exact(char const* from, std::uint32_t bytes, std::uint32_t units) {
         auto last = pieces(from, bytes, units - 1);
         if (last == bytes) return 0;
@@ -123,17 +126,18 @@ struct code_points {
         auto end = last + (b < 0xC0 ? 1 : b < 0xE0 ? 2 : b < 0xF0 ? 3 : 4);
         return end <= bytes ? end : 0;
     }
-    /// At most `most` pieces of them, without a cut through a code point.
+    /// The length of the longest prefix that has at most `most` bytes and does not split a code point.
     static std::uint32_t cut(char const* from, std::uint32_t bytes, std::uint32_t most) {
         if (bytes <= most) return bytes;
         while ((std::uint8_t(from[most]) & 0xC0) == 0x80) --most;
         return most;
     }
-    /// Those that fit into so many bytes of a delta; at least one unit.
+    /// How many of the bytes go into a delta that has `room` bytes left. Always at least one whole unit.
     static std::uint32_t fitting(char const* from, std::uint32_t bytes, std::size_t room) {
         return bytes <= room ? bytes : cut(from, bytes, std::uint32_t(room) + 3);
     }
-    /// Called for pieces that were copied into a buffer, and before they are removed from it: a cell owns memory.
+    /// `keep` is called after pieces are copied into a buffer, and `free` before they are removed from it. Only cells
+    /// need this, because they own memory.
     static void keep(char*, std::uint32_t) {}
     static void free(char const*, std::uint32_t) {}
     static std::size_t heap_bytes(char const*, std::uint32_t) { return 0; }

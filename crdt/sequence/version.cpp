@@ -11,7 +11,7 @@ struct compared_part {
     bool is_common;
 };
 
-/// Cuts the runs into parts that the others have too, and parts that they lack.
+/// Cuts `runs` into parts that are also in `others`, and parts that are not.
 std::vector<compared_part> compare_runs(std::span<version::run const> runs, std::span<version::run const> others) {
     std::vector<version::run> sorted(others.begin(), others.end());
     auto is_before = [](auto& a, auto& b) { return std::tie(a.author, a.n) < std::tie(b.author, b.n); };
@@ -54,7 +54,7 @@ version::run version::from(std::size_t position) const {
     return {r->author, r->n + std::uint32_t(position), r->length - std::uint32_t(position)};
 }
 
-/// The runs, with the indices that their authors have in another list. Appends authors that are missing there.
+/// Returns the runs, with each author given as an index into `authors`. Appends missing authors to `authors`.
 std::vector<version::run> version::runs_among(std::vector<dot>& authors) const {
     constexpr auto unknown = ~std::uint32_t(0);
     std::vector<std::uint32_t> indices(authors_.size(), unknown);
@@ -87,7 +87,7 @@ std::vector<edit> version::edits_to(version const& later) const {
             e.erased += x++->length;
         } else if (y != fresh.end() && !y->is_common) {
             e.inserted += y++->length;
-        } else { // both stand before the same unit
+        } else { // x and y are at the same unit, which both versions have
             if (e.erased || e.inserted) all.push_back(e);
             auto same = std::min(x->length, y->length);
             e = {e.at + e.inserted + same, 0, 0};

@@ -1,7 +1,7 @@
 // Version: which units of a sequence were shown at some moment, in their order.
 //
-// The order of two units never changes. So what is in two versions is in the same order in both, and the rest was
-// erased or inserted.
+// The order of two units never changes. So the units that two versions share have the same order in both. All other
+// units were erased or inserted.
 // Size    12 bytes for each run of units that were inserted together.
 // Cost    edits_to: O(r log r) for r runs between the first and the last difference, and O(1) for each other run.
 #pragma once
@@ -24,8 +24,8 @@ public:
         bool operator==(run const&) const = default;
     };
 
-    version() = default; // of an empty sequence
-    /// `authors`: the first entry of each; none for an author whose first turn is not over.
+    version() = default; // the version of an empty sequence
+    /// `authors`: the first entry of each author. The dot is empty if the author's first turn is not sealed yet.
     explicit version(std::vector<dot> authors) : authors_(std::move(authors)) {}
     void append(run r);
     bool operator==(version const&) const = default;

@@ -1,7 +1,8 @@
 // Applying: a named operation (operation.hpp) on its way through structs and maps to the field that it changes.
 //
-//   struct: takes the next name for a field ──▶ map: takes the next name for a key ──▶ field: chooses, reads the
-//   argument, and then asks for its own value by reach()
+//   a struct    takes the next name of the path as the name of a field
+//   a map       takes the next name of the path as a key
+//   the field   chooses the operation, reads the argument, and only then gets its own value from reach()
 //
 // So everything is checked before anything is created or changed. All functions that fail throw bad_operation.
 #pragma once
@@ -16,7 +17,7 @@ namespace dunlin {
 
 class kind_registry;
 
-/// What a C++ type tells of its values. `Access` is value_access or ephemeral_access.
+/// The hint that a C++ type gives for reading its values from JSON. `Access` is value_access or ephemeral_access.
 template <class Access> value_hint hint_of(Access const& access) {
     if (!access.is_declared) return {};
     auto any = ::operator new(access.size);
@@ -33,7 +34,7 @@ template <class Access> value_hint hint_of(Access const& access) {
 
 class applying {
     operation const& what_;
-    std::size_t done_ = 0; // names of the path that were taken
+    std::size_t done_ = 0; // how many names of the path were taken
     std::function<void*()> reach_;
 
     std::string place(std::size_t names) const;
@@ -47,14 +48,14 @@ public:
     bool at_end() const { return done_ == what_.path.size(); }
     /// Takes the next name of the path.
     std::string const& next() { return what_.path[done_++]; }
-    /// What is applied from now on is at below(value).
+    /// Goes down one level: from now on, reach() returns below(value) instead of value.
     template <class F> void go_on(F below) {
         reach_ = [above = std::move(reach_), below = std::move(below)] { return below(above()); };
     }
     /// The value to change. Creates the elements of maps above it that are missing, so call it after all checks.
     void* reach() const { return reach_(); }
 
-    /// The place of the operation's name in this list. `type` is for the error, such as "a counter".
+    /// The index of the operation's name in `names`. `type` is for the error message, such as "a counter".
     std::size_t choose(char const* type, std::initializer_list<char const*> names) const;
     boost::json::value const& argument() const { return what_.argument; }
     void no_argument() const;
@@ -63,7 +64,7 @@ public:
     /// The argument, or another value, as the bytes of a value.
     std::string value(char kind, value_hint const& of = {}) const { return value(kind, what_.argument, of); }
     std::string value(char kind, boost::json::value const& from, value_hint const& of) const;
-    /// An element of a set or a key of a map, as these store it.
+    /// An element of a set or a key of a map, in the form in which sets and maps store it.
     std::string element(char kind, boost::json::value const& from, bytes_view like) const;
     /// A key of a map, from the name that JSON shows for it.
     std::string key(char kind, std::string_view name) const;

@@ -2,9 +2,9 @@
 //
 //   bag["x"].insert(1)      scores["ann"].value()       the same as with an arrow: bag["x"]->insert(1)
 //
-// C++ cannot forward every call after a dot. So this file lists the methods of all field types once; an element has
-// those that its field has. A method that only reads does not create the child. For a struct of the user, use the
-// arrow.
+// C++ cannot overload the dot operator. So this file lists the methods of all field types once, and an element offers
+// the methods that its field has. A method that only reads does not create the child. If the child is a user's struct,
+// use the arrow.
 #pragma once
 #include "field.hpp"
 #include <concepts>

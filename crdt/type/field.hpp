@@ -4,7 +4,7 @@
 //   [header 16 bytes][struct: field field field ...]      an object's struct, or a map child's
 //        ^ up              | link: offset back to the header : 16 | number of the member : 10 | flags : 6
 //        |                 v
-//      owner <--- touched(header), once a turn and struct
+//      owner <--- touched(header), once per turn and struct
 //
 // A field stores no pointer: its four bytes `link_` lead back to the header before its struct. The flag `quiet` means
 // that there is nothing to report: the field is detached (a local variable, a unit test), or has already reported a
@@ -63,19 +63,20 @@ public:
 };
 using undo_log = std::vector<std::unique_ptr<undo_step>>;
 
-/// What is above a struct: an object, or a map.
+/// The owner of a struct: the object, map or list that contains it.
 class owner {
 public:
     /// Called at the struct's first change in a turn. May throw `overloaded`; then nothing has changed.
     virtual void touched(header& of) = 0;
     /// Where to save old values; null unless an `atomic` is running.
     virtual undo_log* undo(header& of) = 0;
-    /// Fields of the struct that this program does not declare. If there are none: null, or with `make` an empty list.
+    /// Fields of the struct that this program does not declare. If there are none, returns null, or an empty list
+    /// if `make` is true.
     virtual undeclared_fields* unknown(header& of, bool make) = 0;
-    /// A bounded counter in the struct has too few rights on this node, or more than it needs: they should be moved.
+    /// A bounded counter in the struct has too few rights on this node, or more than it needs. Rights should be moved.
     virtual void rights_changed(header&) {}
-    /// If the struct is an element of a map: returns the outermost map above it, and gives the type of that map's
-    /// elements and the path from there to `inside`, a field of the struct. For an object: null.
+    /// If the struct is an element of a map, returns the outermost map above it. Sets `child` to the type of that map's
+    /// elements, and `path` to the path from there to `inside`, a field of the struct. An object returns null.
     virtual map_body* outermost(header&, void const* /*inside*/, encoder& /*path*/, type_ops const*& /*child*/) {
         return nullptr;
     }
@@ -92,7 +93,7 @@ public:
     virtual void changes_sequence(header&) {}
     /// The ids of the writers in the struct; null if they are not known. Elements of lists are named by them.
     virtual writers const* writer_ids(header&) { return nullptr; }
-    /// How long the keys and the names of elements above the struct are together, in the path to an ephemeral.
+    /// The bytes that all keys and element names above the struct add to the path of an ephemeral.
     virtual std::size_t path_bytes(header&) { return 0; }
 
 protected:
@@ -130,7 +131,7 @@ protected:
         touch_first();
         return true;
     }
-    /// The same, for texts and lists: throws if a node of the cluster cannot read them.
+    /// Like touch(), for texts and lists. Throws if a node of the cluster cannot read them.
     bool touch_sequence() {
         if (link_ & quiet) return false;
         head().up->changes_sequence(head());
@@ -160,7 +161,7 @@ public:
     void settle() {
         if (link_ & attached) link_ &= ~quiet;
     }
-    /// Reports a change although the field itself stays as it is: its struct is erased.
+    /// Reports a change although the field itself stays as it is. Used when its struct is erased.
     void report() { touch(); }
 
 private:

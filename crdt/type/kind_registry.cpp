@@ -24,7 +24,7 @@ std::string_view cut_name(std::string_view& kind) {
     if (!name.empty()) kind.remove_prefix(end + 1);
     return name;
 }
-/// Nodes only join fields of these kinds. The other kinds need more: deadlines, leases, rights, ephemerals.
+/// True for kinds that a node only has to join. The other kinds need more: deadlines, leases, rights, ephemerals.
 bool may_stand_behind_a_name(std::string_view kind) {
     return !kind.empty() && std::string_view("RXNVSGWM").find(kind[0]) != std::string_view::npos;
 }
@@ -33,7 +33,7 @@ bool may_stand_behind_a_name(std::string_view kind) {
 std::unique_ptr<type_ops const> later_kind(std::string_view name, std::unique_ptr<type_ops const> behind) {
     require(!name.empty() && name.find('>') == name.npos && may_stand_behind_a_name(behind->kind()),
             "a later kind has a name, and stands for a register, a set or a map: see crdt/type/later_kind.hpp");
-    // Operations are made without const, and nobody has seen these yet.
+    // The cast is safe: the object was not created const, and no other code has seen it yet.
     const_cast<std::string&>(behind->kind()).insert(0, "<" + std::string(name) + ">");
     return behind;
 }
@@ -79,7 +79,7 @@ type_ops const* kind_registry::kind(std::string_view text) {
     while (!fresh_.empty()) {
         kinds_.erase(fresh_.back());
         fresh_.pop_back();
-    } // otherwise a peer could fill the memory with them
+    } // without this, a peer could fill the memory with parts of invalid kinds
     return nullptr;
 }
 
@@ -90,7 +90,7 @@ static type_ops const* fixed_type(std::string_view kind, unsigned depth) {
     return kind.starts_with('B') && !depth ? &bounded_counter::of() : nullptr; // not allowed below a map
 }
 
-/// A type whose parameter is a kind of value; null: there is none with this letter.
+/// Makes a type whose parameter is a kind of value. Null if no such type has this letter.
 static std::unique_ptr<type_ops const> make_type_of_values(char letter, char value) {
     auto undeclared = [](auto access) {
         access.is_declared = false;

@@ -4,7 +4,7 @@
 //
 // A kind gives the type of a field and of its values. That is enough to check, join, erase, store and show the field
 // without its C++ type. Two kinds under one name are two fields: both are kept, and an alarm reports it.
-// Bounds  65,536 lines, kinds of 256 bytes, nesting of depth 32; add answers false beyond.
+// Bounds  65,536 lines, kinds of 256 bytes, nesting of depth 32; beyond these, add returns false.
 #pragma once
 #include "type_ops.hpp"
 #include <boost/unordered/unordered_flat_map.hpp>

@@ -3,15 +3,15 @@
 //   later  := '<' name '>' behind                                    <list>MuRs
 //   behind := R value | X value | N value | V value | S value | G value | W value | M value kind
 //
-// A program that does not know the name treats the field as the kind behind it. So deltas, states, digests, erases and
-// bounds are the same on all nodes, and older programs need no new code. To add a kind, follow the rules in
+// A program that does not know the name treats the field as the kind that follows the name. So deltas, states, digests,
+// erases and bounds are the same on all nodes, and older programs need no new code. To add a kind, follow the rules in
 // docs/wire.md, "Kinds of later releases".
 #pragma once
 #include "type_ops.hpp"
 
 namespace dunlin {
 
-/// Takes the operations that were just made for the kind behind the name, and puts `<name>` before its kind.
+/// Puts `<name>` before the kind of `behind`, and returns `behind`. These operations must be newly made.
 std::unique_ptr<type_ops const> later_kind(std::string_view name, std::unique_ptr<type_ops const> behind);
 
 } // namespace dunlin

@@ -1,9 +1,9 @@
-// Operation: a change of a field that is given by name, with an argument in JSON. type_ops::apply makes it.
+// Operation: a change of a field, given by a name and an argument in JSON. type_ops::apply performs it.
 //
 //   {{"score"}, "add", 5}                        path, name, argument
 //   {{"bag", "sword", "runes"}, "insert", "fire"}    from a field through maps: a key, a field of a struct, a key
 //
-// As text, an operation looks like one of a JSON Patch (RFC 6902), and its path is a JSON Pointer (RFC 6901):
+// As text, an operation has the form used in JSON Patch (RFC 6902), and its path is a JSON Pointer (RFC 6901):
 //   {"op":"add","path":"/score","value":5}       in a name, ~1 stands for a slash and ~0 for ~
 // The names of fields and keys, and the arguments, are those that to_json shows. docs/changes_by_name.md lists what
 // each type can do.

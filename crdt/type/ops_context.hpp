@@ -1,7 +1,7 @@
 // Contexts: what the operations of a type get when they write, read or join a value. There is one for each direction.
 //
 //   delta_writer      this turn's change -> delta      the entry's dot, stamp, table of writers
-//   delta_validator   a delta, looked at only          the number of writers in the table, the depth
+//   delta_validator   checks a delta, changes nothing  the number of writers in the table, the depth
 //   delta_reader      delta -> state                   the same as delta_writer, after delta_validator
 //   state_writer      state -> bytes                   the state's table of writers; live_only for digests
 //   state_reader      bytes -> state                   likewise
@@ -37,7 +37,7 @@ public:
     std::span<std::uint32_t const> slots() const { return slots_; }
 };
 
-/// What a turn sends separately from its entry: the value of an ephemeral (ephemeral.hpp), or that it was reset.
+/// An update that a turn sends separately from its entry: the new value of an ephemeral (ephemeral.hpp), or its reset.
 struct ephemeral_update {
     std::uint32_t field = 0; // id of the field in the object
     std::string below;       // the path from that field on (type_ops.hpp)
@@ -52,13 +52,14 @@ struct delta_writer {
     dot at;
     std::uint64_t stamp;
     bool erased = false; // a removal further up covers all dots from before this turn
-    /// Limits of an entry. When it is full, sets and maps stop between two elements and set `more`: marks are left.
+    /// Limits of an entry. When the entry is full, sets and maps stop between two elements and set `more`. The
+    /// remaining elements stay marked as changed.
     std::size_t full_at_bytes = ~std::size_t(0), full_at_writers = ~std::size_t(0);
     bool more = false;
     std::vector<ephemeral_update>* ephemerals = nullptr; // null: ephemerals are not sent
     encoder path{}; // path to the value being flushed, if that value may contain ephemerals (type_ops.hpp)
-    std::size_t removed_before = 0; // see put_part_of(); the next entry begins with the same number
-    std::size_t tombstones = 0;     // that counters have made
+    std::size_t removed_before = 0; // dots that put_part_of() has written already; carried over to the next entry
+    std::size_t tombstones = 0;     // how many tombstones the counters have made
 
     bool full() const { return out.size() >= full_at_bytes || table.slots().size() >= full_at_writers; }
     std::uint32_t self() const { return at.slot(); }
@@ -69,21 +70,21 @@ struct delta_writer {
     void put(removal const& r) {
         for (auto d : r) put(d);
     }
-    /// For the removal of all that is in a struct, a set or a map. True: it names too many writers for one entry, and a
-    /// whole delta with a part of them was written. The caller then changes nothing, and is flushed again. False:
-    /// `gone` is what is left to write.
+    /// Used to remove the whole content of a struct, a set or a map. If `gone` names too many writers for one entry,
+    /// writes a complete delta with some of them and returns true. The caller must then change nothing, and is flushed
+    /// again. Otherwise returns false, and `gone` holds the dots that the caller still has to write.
     bool put_part_of(removal& gone) { return gone.size() > full_at_writers && put_next_part(gone); }
     bool put_next_part(removal& gone);
 };
 
 struct delta_validator {
     decoder& in;
-    std::size_t writers;  // in the entry's table
+    std::size_t writers;  // the number of writers in the entry's table
     std::uint64_t number; // number of the entry; the author's earlier dots have lower numbers
     unsigned depth = 0;
     kind_registry const* kinds = nullptr; // names and types of the fields of structs
-    /// For each index, the greatest number that the author had seen. An author cannot remove what was written later. If
-    /// a delta did, the result would depend on which entry comes first, so it is refused. Null: not checked.
+    /// For each writer index, the greatest entry number that the author had seen. A delta that removes a later write is
+    /// refused, because the result would depend on which entry arrives first. If null, this is not checked.
     std::uint64_t const* seen = nullptr;
 
     bool may_name(std::uint64_t index, std::uint64_t n) const {
@@ -109,8 +110,8 @@ struct delta_reader {
     std::uint64_t stamp;
     std::uint32_t self;
     kind_registry const* kinds = nullptr;
-    writers const* table = nullptr; // of the slots; null if no runs can be folded, and nothing is a text
-    std::size_t* tombstones = nullptr; // counters add how many they make
+    writers const* table = nullptr; // maps slots to writer ids; may be null without texts and folded runs
+    std::size_t* tombstones = nullptr; // counters add the number of tombstones that they make
 
     dot pair() {
         auto index = in.u();
@@ -127,12 +128,12 @@ struct delta_reader {
 struct state_writer {
     encoder& out;
     boost::unordered_flat_map<std::uint32_t, std::uint32_t> const& indices; // slot -> index, in order of writer ids
-    writers const* full = nullptr; // for digests: writers by their full ids, without tombstones
-    bool is_copy = false;          // a copy for the program itself: maps without expired elements
+    writers const* full = nullptr; // set for digests: writers are named by full ids, and tombstones are left out
+    bool is_copy = false;          // a copy for the program itself: maps leave out expired elements
 
     bool live_only() const { return full; }
     std::uint32_t index(std::uint32_t slot) const;
-    /// Writes the writer as this state names it.
+    /// Writes the name of a writer: its index in the table, or its full id in a digest.
     void name(std::uint32_t slot);
     /// Writes the dots sorted by index, so that equal sets have equal bytes.
     void dots(dot_set const& d);
@@ -144,7 +145,7 @@ struct state_reader {
     std::uint32_t self;
     kind_registry const* kinds = nullptr;
     unsigned depth = 0;
-    bool is_copy = false; // a copy for the program itself: without fields that it does not declare
+    bool is_copy = false; // a copy for the program itself: undeclared fields are skipped
 
     dot one() {
         auto index = in.u();
@@ -165,7 +166,7 @@ struct join_context {
     writers const* table = nullptr; // maps slots to writer ids; needed to join texts
 };
 
-/// The slots that something uses, for the table of a state.
+/// A set of slots, such as those that a value uses. The table of writers of a state is made from it.
 class slot_set {
     std::vector<std::uint64_t> bits_;
 
@@ -181,8 +182,8 @@ public:
     }
 };
 
-/// Closed runs. A counter keeps one sum for the closed runs of a node. A node that resets it now has seen all of these
-/// runs, or has nothing of any.
+/// The closed runs to fold. A counter keeps one sum for all closed runs of a node. A node that resets the counter now
+/// has seen either all of these runs or nothing of them.
 struct folded_runs {
     slot_set runs;
     writers const& table;
@@ -192,7 +193,7 @@ struct folded_runs {
 /// tombstone that is still marked, if its writer has seen it: that writer will never add to the cancelled sum again.
 struct tombstone_walk {
     slot_set const* seen_by = nullptr; // null: this is the first walk
-    std::size_t found = 0;             // marked, or freed
+    std::size_t found = 0;             // how many tombstones were marked or freed
 };
 
 } // namespace dunlin

@@ -1,12 +1,12 @@
 // Register: keeps the writes that no other write has replaced. Base of `latest`, `maximum`, `minimum`, `siblings`,
 // `joined`, `expiry` and `presence`.
 //
-//   writes    dot -> value, at most one a writer; one of them is shown, the others lie beside it
+//   writes    dot -> value, at most one per writer; one write is shown, the others are kept beside it
 //
-// Concurrent  all writes are kept until a write that has seen them replaces them, by their dots. If the shown write is
-//             removed, another one is shown. A node that had forgotten the others would then be empty, and would differ
-//             from nodes with the same vector. The view decides which write is shown, and which new values are written
-//             at all:
+// Concurrent  all writes are kept until a write that has seen them replaces them. It names them by their dots. If
+//             the shown write is removed, another one is shown. On a node that had dropped the other writes, the
+//             register would then be empty, unlike on nodes with the same version vector. The view decides which write
+//             is shown, and which new values are written at all:
 //
 //   latest     shows the greatest (stamp, bytes); writes every value
 //   maximum    shows the greatest bytes; writes only a greater value        minimum   the same with the least
@@ -18,7 +18,7 @@
 //   state := u n, n x {u writer, u number, [R, P: u stamp], value}
 //
 // Bytes sort like the values, so no view needs to know T.
-// Size    24 bytes and the value; 48 and the bytes for each write beside it, and 88 for the first.
+// Size    24 bytes plus the value. Each write that is not shown takes 48 plus its bytes, and the first one adds 88.
 // Cost    O(1) and the value's assignment; O(n) with n concurrent writes.
 // Errors  out_of_bound above 1 MiB.   Source  multi-value register: Shapiro et al. 2011 (RR-7506).
 #pragma once
@@ -47,15 +47,15 @@ struct value_access {
     void (*put)(void const* v, encoder& out);
     fit (*get)(void* v, bytes_view bytes); // no bytes give T()
     void (*reset)(void* v);
-    /// For `joined`: true if this program can read these bytes whole. Then the next join contains them, and replaces
-    /// them. Null: each write replaces all that it has seen.
+    /// For `joined`: true if this program can read these bytes completely. Then the next join contains their value, and
+    /// replaces their write. If `holds` is null, each write replaces all writes that it has seen.
     bool (*holds)(bytes_view bytes) = nullptr;
     void (*join)(void* v, bytes_view bytes) = nullptr; // for `joined`: joins a value to the present one
     bool is_declared = true;                           // false: a raw_value, of a type that this program does not know
 };
 std::unique_ptr<type_ops const> make_register_ops(value_access const& access, register_view view);
 
-/// Everything of a register except the shown value. The derived class, the face, has that.
+/// All parts of a register except the shown value. The derived class, which is called the face, holds that value.
 class register_body : public field {
     friend class register_ops;
     struct write {
@@ -72,8 +72,8 @@ class register_body : public field {
     };
     enum class change : std::uint32_t { none, written, added, erased }; // some CPUs store a single byte more slowly
     change change_ = change::none;
-    dot at_; // of the write that is shown; none: empty
-    union {  // few registers keep something beside, so the pointer takes the place of the stamp
+    dot at_; // the dot of the shown write; empty if the register is empty
+    union {  // few registers need a kept_beside, so the pointer shares its memory with the stamp
         std::uint64_t stamp_ = 0;
         kept_beside* beside_;
     };
@@ -108,7 +108,7 @@ protected:
     std::int64_t lease_ms(dot of, std::uint64_t stamp) const {
         return is_attached() ? head().up->lease_ms(head(), of.slot(), stamp) : never_ms;
     }
-    /// Writes the present value again, by the entry that is being made.
+    /// Writes the present value again, in the entry that is being made.
     void say_again() {
         if (!pending() && at_) change_ = change::written;
     }
@@ -124,15 +124,16 @@ protected:
         value = std::move(with);
         change_ = change::written;
     }
-    /// The same, but writes that the face could not read whole are kept, unless the register was reset in this turn.
+    /// Like write_to, but keeps the writes that the face could not read completely, unless the register was reset in
+    /// this turn.
     template <class T> void add_to(T& value, T&& with) {
         bool adds = change_ == change::none || change_ == change::added;
         write_to(value, std::move(with));
         if (adds) change_ = change::added;
     }
     bool shows_all() const { return pending() || !beside() || beside_->losers.empty(); }
-    /// Only if !shows_all(). Copies `shown`, calls f(copy, bytes) for each write that is kept beside it, and keeps the
-    /// result until one of them changes.
+    /// Call this only if !shows_all(). Copies `shown`, and calls f(copy, bytes) for each write that is not shown. The
+    /// result is cached until one of the writes changes.
     template <class T, class F> T const& together(T const& shown, F f) const {
         auto& kept = beside_->together;
         if (!kept) {

@@ -59,7 +59,7 @@ void register_ops::apply(applying& a) const {
         write(v, value);
 }
 
-/// As register_body::write_to, for bytes that the type can hold.
+/// Like register_body::write_to, but takes bytes. The type must be able to hold them.
 void register_ops::write(void* v, bytes_view value) const {
     auto& x = at(v);
     if (x.touch())

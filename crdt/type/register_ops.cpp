@@ -165,8 +165,8 @@ std::size_t register_ops::heap_bytes(void const* v) const {
     return n;
 }
 
-/// Takes out the writes of other writers that a joined value does not contain whole, so that it does not replace
-/// them.
+/// Takes out and returns the writes of other writers that a `joined` value does not contain completely. The new write
+/// must not replace them.
 std::vector<register_body::write> register_ops::not_held(body& x, std::uint32_t self) const {
     std::vector<body::write> all;
     auto stays = [&](dot d, bytes_view value) { return d.slot() != self && access_.holds && !access_.holds(value); };
@@ -184,7 +184,7 @@ std::vector<register_body::write> register_ops::not_held(body& x, std::uint32_t 
     return all;
 }
 
-/// The longest lease of all runs that have announced it.
+/// The latest end of a lease among all runs that have announced this presence.
 std::int64_t register_ops::lease_ms(body const& x, deadline_setters* set_by) {
     if (x.pending()) return never_ms;
     auto longest = x.at_;
@@ -247,7 +247,8 @@ std::vector<register_body::write> register_ops::writes(void const* v) const {
     return all;
 }
 
-/// Adds several writes, at most one a writer. Of each writer the later write is kept, and the best of all is shown.
+/// Adds several writes, at most one per writer. Keeps the later write of each writer, and shows the write that wins
+/// over all others (see `beats`).
 void register_ops::take(void* v, std::vector<body::write>&& more) const {
     auto& x = at(v);
     boost::unordered_flat_map<std::uint32_t, std::size_t> by_slot;

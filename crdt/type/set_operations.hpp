@@ -44,7 +44,7 @@ private:
         for (auto& one : *list) all.insert(a.element(kind, one, like));
         return all;
     }
-    /// Erases what is not in `wanted`, and inserts what is missing. What stays is not changed.
+    /// Erases the elements that are not in `wanted`, and inserts the missing ones. The other elements are not changed.
     template <class Set> static void become(Set set, bytes const& wanted) {
         auto& x = set();
         std::vector<std::string> others;

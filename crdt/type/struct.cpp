@@ -18,7 +18,7 @@ struct_ops::struct_ops(std::string name, std::size_t size, void (*maker)(void*),
         may_end_ = may_end_ || m.type->may_end();
         may_forget_ = may_forget_ || m.type->may_forget();
     }
-    std::uint32_t marks = 0; // bits that other members set, too
+    std::uint32_t marks = 0; // the bits of members that are not purely ephemeral
     for (auto& m : members_) {
         (m.type->ephemerals() == ephemerals_in::all ? ephemeral_marks_ : marks) |= header::bit(m.number);
         if (m.type->ephemerals() != ephemerals_in::nothing) ephemeral_members_ |= bit(m.number);
@@ -88,7 +88,7 @@ void struct_ops::end(void* v, expiry_walk& e) const {
 
 void struct_ops::begin_anew(void* v) const {
     erase(v);
-    // never() is written explicitly: a node for which the old deadline has not passed may write that one again.
+    // never() is written explicitly: a node for which the old deadline has not passed may write that deadline again.
     each(v, [](type_ops const& p, void* x) {
         if (is_deadline(p)) static_cast<expiry*>(x)->never();
     });

@@ -6,8 +6,8 @@
 //
 // In memory, a struct always follows a header: [header][struct]. A struct inside a struct is flattened: its members
 // become members of the outer one, called "outer.inner". Members that the program does not declare are in the owner's
-// undeclared fields, and take part in everything. Empty members are not encoded, so adding one to a program changes no
-// state.
+// undeclared fields. They are joined, stored and erased like the others. Empty members are not encoded, so adding a
+// member to a program changes no state.
 //
 // struct.cpp has turns, deltas and deadlines. See also struct_state.cpp, struct_json.cpp and struct_ephemerals.cpp.
 #pragma once
@@ -25,7 +25,7 @@ public:
         std::uint32_t id;
         std::size_t offset;
         type_ops const* type;
-        unsigned number; // in order of declaration: the bit of `dirty`
+        unsigned number; // position in the declaration; selects the bit in `dirty`
     };
     /// A type without members of its own: all fields are undeclared.
     explicit struct_ops(std::string name);
@@ -79,8 +79,8 @@ public:
     /// The bit of a member in the masks for watches. Members from number 62 on share one bit.
     static std::uint64_t bit(unsigned number) { return std::uint64_t(1) << (number < 62 ? number : 62); }
     std::uint64_t touched_by(bytes_view delta) const;
-    /// These three return: the bits of `dirty` that only ephemerals set; the members that may contain ephemerals, as a
-    /// mask for watches; the member with this id, if it may contain ephemerals.
+    /// ephemeral_marks: the bits of `dirty` that only ephemerals set. ephemeral_members: the members that may contain
+    /// ephemerals, as a mask for watches. ephemeral_at: the member with this id, if it may contain ephemerals.
     std::uint32_t ephemeral_marks() const { return ephemeral_marks_; }
     std::uint64_t ephemeral_members() const { return ephemeral_members_; }
     member const* ephemeral_at(std::uint32_t id) const;

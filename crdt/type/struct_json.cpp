@@ -23,10 +23,10 @@ void struct_ops::to_json(void const* v, boost::json::value& out) const {
         }
 }
 
-/// Names a field as to_json does: an undeclared one also by its kind if another field has the same name. `outer.inner`
-/// may be one name of the path, or two.
+/// Fields have the same names as in to_json. An undeclared field is called `name:kind` if another field has the same
+/// name. `outer.inner` may be one name of the path, or two.
 void struct_ops::apply(applying& a) const {
-    // By name; filled when a name is that of no member.
+    // The undeclared fields by name. Filled only when a name matches no declared member.
     std::map<std::string, std::pair<std::uint32_t, kind_registry::line const*>> undeclared;
     auto list_undeclared = [&] {
         std::map<std::string, int> named; // how many fields have this name

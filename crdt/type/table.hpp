@@ -1,12 +1,12 @@
 // Table: a dense hash table from keys, which are bytes, to a small payload. Sets and maps are built on it.
 //
-//   rows      [key 16 | payload 8] ...      in no order; the last row moves into a hole
+//   rows      [key 16 | payload 8] ...      in no order; the last row replaces an erased row
 //   index     hash of the key -> position in rows
 //
 // A key of up to 14 bytes is stored inline, a longer one on the heap. Each row has a mark of two bits for the owner of
 // the table. Positions are valid until the next erase.
-// Size    24 bytes a row and up to 3 in reserve, 6 to 12 of index, the bytes of long keys. A table that is less than a
-//         quarter full gives its memory back.
+// Size    per row 24 bytes, up to 3 of spare capacity, 6 to 12 of index, and the bytes of a long key. A table that is
+//         less than a quarter full gives its memory back.
 // Cost    O(1), amortised.
 #pragma once
 #include "../bytes/codec.hpp"
@@ -26,7 +26,7 @@ namespace dunlin {
 
 std::uint64_t hash_bytes(bytes_view b);
 
-class short_bytes { // bytes, and two bits of mark
+class short_bytes { // a string of bytes with a mark of two bits
     static constexpr std::uint8_t on_heap = 15, length_bits = 15;
     char raw_[16] = {}; // [tag][up to 14 bytes] or [15][...][u32 length at 4][pointer at 8]
 
@@ -81,8 +81,8 @@ public:
 /// stored in this form.
 std::string with_plain_zeros(char kind, bytes_view value);
 
-/// The keys that contain a -0.0. Older releases have stored some, and they stay as they are. They are found by the same
-/// key with 0.0.
+/// The keys that contain a -0.0. Older releases have stored such keys, and they stay unchanged. A look-up of the same
+/// key with 0.0 finds them.
 class minus_zeros {
     char kind_; // of the keys' values
     std::map<std::string, std::set<std::string>, std::less<>> by_plain_;
@@ -97,7 +97,8 @@ public:
     std::set<std::string> const& of(bytes_view plain) const;
 };
 
-/// Removes the first n from the positions that a turn has changed. After a large turn, the list gives its memory back.
+/// Removes the first n items from `changed`, the positions that a turn has changed. After a large turn, the vector
+/// frees its memory.
 inline void drop_positions(std::vector<std::uint32_t>& changed, std::size_t n) {
     if (n == changed.size() && changed.capacity() > 256)
         changed = std::vector<std::uint32_t>();
@@ -145,7 +146,7 @@ public:
         for (auto& other : zeros_->of(key))
             if (auto at = other == key ? none : find(other); at != none) f(at);
     }
-    /// The first of these keys that is_wanted accepts; else the key itself, if it is there.
+    /// The position of the first key of each_alike that is_wanted accepts. If there is no such key, returns find(key).
     template <class F> std::uint32_t find_alike(bytes_view key, F is_wanted) const {
         auto own = find(key);
         if (!zeros_ || (own != none && is_wanted(own))) return own;
@@ -155,7 +156,7 @@ public:
         });
         return found == none ? own : found;
     }
-    /// The last row moves to this position. So to erase several positions, begin with the greatest.
+    /// Erases a row, and moves the last row to its position. So to erase several positions, begin with the greatest.
     void erase(std::uint32_t at) {
         auto last = size() - 1;
         if (zeros_) zeros_->erase(rows_[at].key.view());
@@ -172,7 +173,7 @@ public:
         }
     }
     bool has_alikes() const { return bool(zeros_); }
-    /// Like insert, but takes the row that find_alike finds.
+    /// Like insert, but returns the row that find_alike finds, if there is one.
     template <class F> std::pair<std::uint32_t, bool> insert_alike(bytes_view key, F is_wanted) {
         auto at = zeros_ ? find_alike(key, is_wanted) : none;
         return at == none ? insert(key) : std::pair(at, false);

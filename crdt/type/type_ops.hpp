@@ -12,7 +12,7 @@
 //         | A                        text
 //         | E i                      expiry
 //         | P value                  presence, of one name
-//         | T value                  ephemeral: in no delta and no state; nor is a map of these
+//         | T value                  ephemeral; deltas and states contain neither ephemerals nor maps of them
 //         | S value | G value | W value   set: add wins, grow-only, remove wins
 //         | M value kind             map: key, child
 //         | L value | L kind         list of values, of fields
@@ -22,14 +22,14 @@
 // Rules for a new type:
 //   - A delta names removals before additions.
 //   - If flush returns false, it has written nothing.
-//   - join_delta is called only after check has passed, and never while marks are set.
+//   - join_delta is called only after check has passed, and never while marks of a turn are set (field.hpp).
 //   - Equal states encode to equal bytes, whatever slots the writers have.
 //   - A tombstone (a counter's cancelled slots, a disable, an erased element) is not live, and live_only leaves it out.
 //
 // The values of ephemerals (ephemeral.hpp) are sent separately: no entry and no state contains them. Each is named by a
-// path from its object, which depends on the types that it goes through:
+// path that starts at its object. Each struct, map or list on the way adds one part to the path:
 //   path    := id 4, below        below := nothing | bytes key, below | element, below | id 4, below
-//   element := writer id 24, number 8, n 4     of a list: its first unit, as all nodes call it (list_ephemerals.cpp)
+//   element := writer id 24, number 8, n 4     of a list: the global name of its first unit (list_ephemerals.cpp)
 //
 // Folder crdt/type/: what all types share: the operations of a type, its fields, structs of fields. Read next:
 // field.hpp (what a user holds), struct.hpp (several fields) and kind_registry.hpp (types that this program does not
@@ -58,28 +58,29 @@ constexpr std::int64_t never_ms = std::numeric_limits<std::int64_t>::max();
 /// All writes that have set the same deadline. They are all listed, so that every node chooses the same write.
 using deadline_setters = std::vector<dot>;
 
-/// A walk over the elements of maps and lists that have deadlines (expiry.hpp). Those whose time has come are removed
-/// by an ordinary erase.
+/// A walk over the elements of maps and lists that have deadlines (expiry.hpp). An element that is due is removed by an
+/// ordinary erase.
 struct expiry_walk {
     std::int64_t since_ms, now_ms;
-    /// When this node is to erase an element with this deadline, which these writes have set.
+    /// Returns the time at which this node should erase an element, given its deadline and the writes that set it.
     std::function<std::int64_t(std::int64_t deadline_ms, deadline_setters const&, bool by_lease)>
         goes_at_ms; // null: nothing is erased, only next_ms is found
     std::size_t erase_max;
     std::size_t looked = 0, erased = 0;
     deadline_setters set_by{};
-    bool expired = false;            // some expired in (since_ms, now_ms]
+    bool expired = false;            // an element expired in (since_ms, now_ms]
     std::int64_t next_ms = never_ms; // when the next element expires, or is to be erased
     std::int64_t leases_from_ms =
-        std::numeric_limits<std::int64_t>::min(); // elements that end by a lease are not visited before
+        std::numeric_limits<std::int64_t>::min(); // no lease counts as ended before this time
 };
 
-/// How much of a type consists of ephemerals. A map of them is `all`; a struct is at most `some`.
+/// How much of a type consists of ephemerals. A map of ephemerals is `all`; a struct is at most `some`.
 enum class ephemerals_in : std::uint8_t { nothing, some, all };
 
-/// What a space knows of one ephemeral, passed down to it. Without a value, it was reset or is not known any more.
+/// The state of one ephemeral, which the space passes down to the field. If `value` is empty, the ephemeral was reset
+/// or is not known any more.
 struct showing {
-    decoder& below; // the path from here on
+    decoder& below; // the rest of the path
     std::optional<bytes_view> value;
     std::uint64_t stamp;
     std::int64_t told_ms;
@@ -89,18 +90,20 @@ class type_ops {
 public:
     virtual ~type_ops() = default;
 
-    /// Of a described struct: itself. Of a map: the described struct below it, at any depth. Else null.
+    /// A described struct returns itself. A map or a list returns the described struct below it, at any depth. Null if
+    /// there is no such struct.
     virtual struct_ops const* nested() const { return nullptr; }
 
     ephemerals_in ephemerals() const { return ephemerals_in_; }
     /// True for a struct that has only ephemerals. Ephemerals alone do not make a struct exist.
     virtual bool is_ephemeral_alone() const { return false; }
-    /// The ephemeral that a path from here names. Null if there is none: other nodes may send any path.
+    /// The ephemeral that the path `below` names. Null if there is none, which can happen because other nodes may send
+    /// any path.
     virtual ephemeral_ops const* ephemeral_at(decoder& /*below*/, unsigned /*depth*/ = 0) const { return nullptr; }
     /// True if an ephemeral in the value is set. Then the value stays in memory, even if it holds nothing else.
     virtual bool holds_ephemeral(void const*) const { return false; }
-    /// Shows the value of an ephemeral that was received. This is no change. Only for a path that ephemeral_at accepts,
-    /// and never while marks are set.
+    /// Shows the received value of an ephemeral. This does not count as a change. Call it only with a path that
+    /// ephemeral_at accepts, and never while marks are set.
     virtual void show(void*, showing const&) const {}
     /// A change that resets the ephemerals in the value, and nothing else.
     virtual void drop_ephemerals(void*) const {}
@@ -139,8 +142,8 @@ public:
     virtual void erase(void* v) const = 0;
     /// False if something in the value cannot be erased, because other nodes may have rights to spend it.
     virtual bool may_erase(void const*) const { return true; }
-    /// Adds all settled dots, also those of tombstones, for a removal of everything. Counters add none: they cancel
-    /// sums.
+    /// Adds to `r` all dots from before this turn, also those of tombstones, so that `r` removes everything. Counters
+    /// add no dots, because they cancel sums instead.
     virtual void collect(void const* v, removal& r) const = 0;
 
     /// Reads one delta and changes nothing. c.in fails if the delta is malformed.
@@ -150,14 +153,15 @@ public:
     /// If `other` is null, the other side has nothing.
     virtual void join(void* v, void const* other, join_context const& j) const = 0;
 
-    /// Counters replace what these closed runs have added by one sum for each node, and free their tombstones. No marks
-    /// are set. Two states are joined only when both have folded the same runs.
+    /// Counters replace the additions of these closed runs by one sum for each node, and free the tombstones of these
+    /// runs. Call it only while no marks are set. Two states are joined only when both have folded the same runs.
     virtual void fold(void*, folded_runs const&) const {}
     /// Marks or frees the tombstones of counters, between two turns. Afterwards the value may be vacant.
     virtual void sweep(void*, tombstone_walk&) const {}
 
-    /// True if a text or a list in the value has elements. While the cluster has a node that cannot read these types,
-    /// the value cannot be erased: call changes_sequence() of its owner first, so that nothing is half erased.
+    /// True if a text or a list in the value has elements. Such a value cannot be erased while the cluster has a node
+    /// that cannot read these types. So call changes_sequence() of its owner first; otherwise the value could be half
+    /// erased.
     virtual bool holds_sequence(void const*) const { return false; }
 
     /// True if this type, or a type below it, keeps markers of erased elements until every node knows of the erase.
@@ -203,16 +207,17 @@ std::string json_text(type_ops const& p, void const* v);
 template <class Out>
 concept text_stream = std::derived_from<Out, std::basic_ostream<char, typename Out::traits_type>>;
 
-/// A field whose value has a << that is visible here. Not for enums: their << may be elsewhere, and here they would
-/// print as numbers.
+/// A field whose value has an operator<< that is visible here. Enums are excluded: their operator<< may be declared
+/// elsewhere, and here they would print as numbers.
 template <class F>
 concept prints_as_value = std::derived_from<F, field> && requires(std::ostream& out, F const& f) {
     requires !std::is_enum_v<std::remove_cvref_t<decltype(f.value())>>;
     out << f.value();
 } && !requires(F const& f) { f.values(); };
 
-/// A field prints like its value. If it has no single value (set, map, siblings), or one without <<, it prints its
-/// JSON. A program can have a << of its own, for a field or for its value: it is a better match than these two.
+/// A field prints like its value. It prints as JSON if it has no single value (set, map, siblings), or if the value has
+/// no operator<<. A program can define its own operator<< for a field or for its value. The compiler prefers that
+/// operator to the two below.
 template <text_stream Out, prints_as_value F>
 std::basic_ostream<char, typename Out::traits_type>& operator<<(Out& out, F const& f) {
     return out << f.value();
@@ -241,7 +246,7 @@ template <int = 0> std::ostream& operator<<(std::ostream& out, shown_field const
     return out;
 }
 
-/// An upper limit for the bytes of a removal of everything that is settled here: one dot a writer.
+/// An upper limit for the bytes of a removal of everything that the value held before this turn: one dot per writer.
 inline std::size_t removal_bytes(type_ops const& p, void const* v) {
     slot_set used;
     p.each_slot(v, used);

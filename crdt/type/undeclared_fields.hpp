@@ -1,8 +1,8 @@
 // Undeclared fields: fields of a struct that only other programs declare. This program keeps, joins, stores and relays
 // them like its own.
 //
-// Their types come from the schema (crdt/type/kind_registry.hpp): the ordinary field types, over values that stay
-// bytes. Operations by name (operation.hpp) change them, and so does an erase of the whole struct.
+// Their types come from the schema (crdt/type/kind_registry.hpp): they are the ordinary field types, but keep their
+// values as bytes. Operations by name (operation.hpp) change these fields, and so does an erase of the whole struct.
 //
 //   [header][value]      each field has a block of its own; its first change in a turn is passed on to the struct
 #pragma once
@@ -20,7 +20,7 @@ public:
         void* value;
         header& head() const { return static_cast<header*>(value)[-1]; }
     };
-    /// `of`: the header of their struct. Null: they are detached, and only shown.
+    /// `of` is the header of their struct. If it is null, the fields are detached and can only be read.
     explicit undeclared_fields(header* of = nullptr) : of_(of) {}
     undeclared_fields(undeclared_fields const&) = delete;
     undeclared_fields& operator=(undeclared_fields const&) = delete;
@@ -40,7 +40,7 @@ public:
         auto it = std::lower_bound(items_.begin(), items_.end(), id, [](item const& x, auto i) { return x.id < i; });
         return it != items_.end() && it->id == id ? &*it : nullptr;
     }
-    /// The turn is over: undoes what is left of it.
+    /// Undoes the changes of this turn that were not flushed.
     void rollback() {
         for (auto& x : items_) {
             x.type->rollback(x.value);
