@@ -40,7 +40,7 @@ key_source key_of(std::vector<std::string>& words) {
 }
 
 namespace {
-/// Of a link that was not made: the address, and which key was used if that is the reason.
+/// Adds the address to the error of a failed connection. If the key is the cause, also says which key was used.
 boost::system::error_code about_link(boost::system::error_code ec, std::string const& address, key_source const& key) {
     constexpr dunlin::net_error of_keys[] = {dunlin::net_error::wrong_key, dunlin::net_error::peer_without_key,
                                              dunlin::net_error::key_missing, dunlin::net_error::insecure_not_loopback};
@@ -58,7 +58,7 @@ void ask_on(std::string const& address, key_source const& source, std::vector<st
     dunlin::machine_chance chance;
     dunlin::tcp_transport transport;
     dunlin::seams world{clock, chance, transport};
-    (void)dunlin::parse_address(address); // before the key is looked at
+    (void)dunlin::parse_address(address); // report a bad address before a bad key
     auto key = source.read();
     auto failed = std::make_exception_ptr(boost::system::system_error(make_error_code(dunlin::net_error::timed_out)));
     auto identity = dunlin::identity::make(chance);

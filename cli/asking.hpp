@@ -1,4 +1,4 @@
-// Asking: how the program `dunlin` reaches a node, with the key that its user names, and shows the answer.
+// Asking: the program `dunlin` connects to a node with the key that the user names, and shows the node's answer.
 #pragma once
 #include <dunlin/net/key.hpp>
 #include <dunlin/net/mesh/tool.hpp>
@@ -14,22 +14,22 @@ struct wrong_arguments {
 };
 
 struct key_source {
-    std::string option, file; // where the file was named; empty: nowhere
+    std::string option, file; // the option or variable that named the key file; `file` is empty if none did
 
     std::string text() const;
     std::optional<dunlin::cluster_key> read() const;
 };
-/// Takes --key-file FILE out of the arguments; else the environment's.
+/// Removes `--key-file FILE` from the arguments and returns it. Without this option, uses DUNLIN_KEY_FILE.
 key_source key_of(std::vector<std::string>& words);
 
-/// The node's answer. Gives up after a minute, since a node that hangs does not say so. Throws system_error, which
-/// names the address or the key.
+/// Asks the node and returns its answer. Gives up after a minute, in case the node hangs. Throws system_error, whose
+/// message names the address or the key.
 dunlin::tool_reply ask(std::string const& address, key_source const& source, std::vector<std::string> words);
-/// Asks one question after the other, with the same limit for each: see dunlin::ask_on.
+/// Asks one question after the other, and waits at most a minute for each: see dunlin::ask_on.
 void ask_on(std::string const& address, key_source const& source, std::vector<std::string> words,
             std::function<std::vector<std::string>(dunlin::tool_reply const&)> next);
 
-/// Prints the answer, or on standard error what is wrong with `asked`. Returns the exit status.
+/// Prints the answer. If it is an error, prints it to standard error after `asked`. Returns the exit status.
 int print(dunlin::tool_reply const& answer, std::string const& asked);
 
 } // namespace cli

@@ -1,6 +1,7 @@
-// The program `dunlin`: makes keys, and asks running nodes. It is no member: what it changes a node changes for it.
+// The program `dunlin`: makes keys, and asks running nodes. It is not a member of the cluster: to change something, it
+// asks a node to make the change.
 //
-// Exit status: 0 done; 1 the world said no (nobody answers, another key, no such object); 2 wrong arguments.
+// Exit status: 0 done; 1 the command failed (no answer, wrong key, no such object); 2 wrong arguments.
 #include "asking.hpp"
 #include "objects.hpp"
 #include <dunlin/lib/schema/schema.hpp>
@@ -70,7 +71,7 @@ constexpr command commands[] = {{"key", "new, and perhaps a FILE for it", 1, 2},
                                 {"set", "ADDRESS TYPE KEY PATH OPERATION, and perhaps a VALUE", 4, 10'000},
                                 {"remove", "ADDRESS MEMBER", 2}};
 
-/// Throws unless it is a command with as many arguments as that takes.
+/// Throws unless `words` is a known command with the right number of arguments.
 void check(std::vector<std::string> const& words) {
     if (words.empty()) throw wrong_arguments{"name a command"};
     for (auto& c : commands) {
@@ -107,7 +108,7 @@ int main(int argc, char** argv) {
     } catch (wrong_arguments const& e) {
         std::cerr << "dunlin: " << dunlin::printable(e.what) << "\n" << (argc > 1 ? "Try `dunlin help`.\n" : usage);
         return 2;
-    } catch (boost::system::system_error const& e) { // its what() would add the place in the source
+    } catch (boost::system::system_error const& e) { // e.what() is not used: it would add the source location
         auto subject = dunlin::subject_of(e);
         auto error = subject.empty() ? e.code() : dunlin::explained(e.code(), "'" + dunlin::printable(subject) + "'");
         std::cerr << "dunlin: " << error.message() << "\n";

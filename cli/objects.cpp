@@ -15,7 +15,7 @@ namespace {
 
 std::string text_of(object_name const& o) { return o.address + ", " + dunlin::printable(o.type + " '" + o.key + "'"); }
 
-/// A word that is no JSON is a string.
+/// Parses the word as JSON. If it is not valid JSON, it is taken as a string.
 boost::json::value value_of(std::string const& word) {
     boost::system::error_code no_json;
     auto value = dunlin::parse_json(word, no_json);
@@ -25,7 +25,7 @@ boost::json::value value_of(std::string const& word) {
 std::string operations(std::vector<std::string> const& words) {
     if (words.size() == 1 && (words[0].starts_with('[') || words[0].starts_with('{'))) return words[0];
     boost::json::array all;
-    for (std::size_t k = 0; k < words.size(); ++k) { // at the path of the next operation
+    for (std::size_t k = 0; k < words.size(); ++k) { // words[k] is the path of the next operation
         auto end = std::min(std::size_t(std::find(words.begin() + std::ptrdiff_t(k), words.end(), ",") - words.begin()),
                             words.size());
         if (end - k < 2 || end - k > 3 || end + 1 == words.size())
@@ -39,7 +39,7 @@ std::string operations(std::vector<std::string> const& words) {
     return dunlin::json_text(std::move(all));
 }
 
-/// Says which release the node lacks, where the answer is that it does not know the question.
+/// Prints the answer. If the node does not know the command, explains that the node has an older release.
 int print_new(dunlin::tool_reply answer, object_name const& o, char const* command) {
     if (answer.failed && answer.text == dunlin::unknown_question)
         answer.text = "this node is of an older release, which does not know `dunlin " + std::string(command) + "`";

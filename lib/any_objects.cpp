@@ -26,7 +26,7 @@ any_ref::~any_ref() {
     if (type_) space_->unpin(get());
 }
 
-/// Looks the object up each time: it is made anew when the program begins to use its type.
+/// Looks the object up on each call, because the object is recreated when the program begins to use its type.
 object& any_ref::get() const {
     auto o = space_->find(*type_, key_);
     require(o, "an object left the memory although a ref held it");
@@ -123,7 +123,7 @@ std::vector<std::string> any_objects::spaces(node const& n) {
 }
 
 namespace {
-/// The type, also if only the schema names it. Else null, and an error that says so.
+/// Returns the type, even if only the schema knows it. If the type is unknown, returns null and sets `ec`.
 object_type* known_type(space_body& in, std::string const& name, boost::system::error_code& ec) {
     auto& types = in.types();
     if (types.find(name) || types.kinds().knows(name)) return &types.named(name);
@@ -131,7 +131,7 @@ object_type* known_type(space_body& in, std::string const& name, boost::system::
     return nullptr;
 }
 
-/// All types of objects. The schema also names structs that are only elements of maps.
+/// Returns the names of all object types. Leaves out structs of the schema that are only elements of maps.
 std::vector<std::string> names_of(type_registry const& types) {
     std::set<std::string> names, elements;
     types.kinds().each([&](std::string const& type, auto&, auto&) { names.insert(type); });
@@ -144,7 +144,8 @@ std::vector<std::string> names_of(type_registry const& types) {
     return {names.begin(), names.end()};
 }
 
-/// Calls f on the executor of the space, when it is synced or the deadline has passed; or f gets an error.
+/// Calls f on the executor of the space when the space is synced or the deadline has passed. If the node cannot start,
+/// f receives the error.
 template <class F> void when_ready(dunlin::space const& s, F f) {
     s.when_synced([to = s.executor(), f = std::move(f)](boost::system::error_code failed) {
         boost::asio::post(to, [f, failed] { f(failed); });

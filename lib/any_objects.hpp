@@ -10,9 +10,9 @@
 // docs/changes_by_name.md lists the operations of each type. Types and spaces whose names begin with `dunlin` belong to
 // dunlin: they can be read and watched, but not changed.
 // Threads the executor of the space.
-// Errors  open, list: unknown_type, and those of space::open. Changes: bad_operation (a wrong name, path or value; its
-//         text says what is possible), read_only, too_few_rights (a bounded counter), and those of all changes. The
-//         text for people is subject_of(error) in net/explain.hpp.
+// Errors  open, list: unknown_type, and the errors of space::open. Changes: bad_operation (a wrong name, path or
+//         value; the message says what is allowed), read_only, too_few_rights (a bounded counter), and the errors that
+//         any change can have. subject_of(error) in net/explain.hpp returns the message for people.
 #pragma once
 #include "../crdt/type/operation.hpp"
 #include "node.hpp"
@@ -22,7 +22,7 @@ namespace dunlin {
 class any_ref;
 
 struct changed_object {
-    std::string key;     // empty: more objects than the watch can remember (1,024), so list them
+    std::string key;     // empty: more objects changed than the watch can remember (1,024); call list() then
     bool erased = false; // with an empty key: at least one object was erased, so list() no longer shows it
 };
 
@@ -66,7 +66,7 @@ public:
     any_ref& operator=(any_ref other) noexcept;
     ~any_ref();
 
-    /// True if this ref holds an object. It may still not exist: see exists().
+    /// True if this ref holds an object. The object may still not exist: see exists().
     explicit operator bool() const { return type_; }
     std::string const& type() const;
     std::string const& key() const { return key_; }
@@ -75,8 +75,8 @@ public:
     /// The object as JSON, in one line, as `dunlin get` shows it.
     std::string json() const;
 
-    /// Makes all of these changes as one `atomic`, or none of them if one throws. The receipt waits for the disk or for
-    /// other nodes. Do not call it inside an atomic: use change().
+    /// Applies all operations as one `atomic`. If one of them throws, none is applied. Use the receipt to wait for the
+    /// disk or for other nodes. Inside an atomic, call change() instead.
     receipt apply(std::span<operation const> all) const;
     /// Makes one change, as a call on a field would. Use it inside space::atomic to change several objects at once.
     void change(operation const& one) const;
@@ -95,7 +95,7 @@ class any_type_watch {
 public:
     any_type_watch(std::shared_ptr<space_body> space, object_type& type, object_watch::when w);
 
-    /// Waits for a change that was made after the watch. The result is empty when the node has stopped.
+    /// Waits for a change that was made after the watch was created. The result is empty when the node has stopped.
     template <class Token = default_token> auto next(Token&& token = Token()) {
         return wait_for<void(boost::system::error_code, std::optional<changed_object>)>(std::forward<Token>(token),
                                                                                         waiting());
@@ -119,7 +119,7 @@ class any_objects {
 
 public:
     explicit any_objects(dunlin::space s) : space_(std::move(s)) {}
-    /// The space with this name, if the node has it: also one whose name begins with `dunlin`. Creates none.
+    /// Returns the space with this name if the node has it. The name may begin with `dunlin`. Never creates a space.
     static std::optional<any_objects> find(node const& n, std::string const& space) { return find(n.body(), space); }
     static std::optional<any_objects> find(std::shared_ptr<node_body> const& n, std::string const& space);
     /// The names of all spaces that the node has.
@@ -136,11 +136,12 @@ public:
     any_ref local(std::string_view type, std::string_view key) const;
     /// Watches all objects of a type, from now on. Throws unknown_type.
     any_type_watch watch(std::string const& type, object_watch::when w = object_watch::when::applied) const;
-    /// The fields of a type, also of one that is only an element of maps. Empty: the type is not known.
+    /// Returns the fields of a type, or nothing if the type is unknown. Also works for types that are only map
+    /// elements.
     std::vector<any_field> fields(std::string const& type) const;
 
-    /// One page of the keys of the live objects of a type, as space::list. Begin with page_cursor(); the answer has the
-    /// cursor for the next page, whose `end` says that there is none.
+    /// Returns one page of the keys of the live objects of a type, like space::list. Pass page_cursor() for the first
+    /// page. The result contains the cursor for the next page. Its `end` is true if there are no more pages.
     template <class Token = default_token>
     auto list(std::string type, page_cursor cursor, std::size_t limit, Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, listed_keys)>(std::forward<Token>(token),

@@ -6,9 +6,9 @@
 //   auto alice = co_await node.open<player>("alice");     loads or creates the object; may wait for disk and peers
 //   alice->score += 10;                                   changes memory; dunlin saves the change and sends it to peers
 //
-// Folder lib/: what a service uses: nodes, spaces, objects, watches, queries, options. In this folder are the classes
-// that a service uses. Each has a folder or a class that does its work: node.hpp goes on in node/node_body.hpp,
-// space.hpp in space/space_body.hpp, query.hpp in index/indexes.hpp.
+// Folder lib/: what a service uses: nodes, spaces, objects, watches, queries, options. These public classes are
+// implemented in subfolders: node.hpp in node/node_body.hpp, space.hpp in space/space_body.hpp, query.hpp in
+// index/indexes.hpp.
 #pragma once
 #include "../crdt/bounded_counter.hpp"
 #include "../crdt/counter.hpp"
@@ -31,6 +31,6 @@
 #include "node.hpp"
 #include "query.hpp"
 
-// Part of the interface: programs may use these headers without including them.
+// These includes are part of the interface: a program that includes dunlin.hpp does not need to repeat them.
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <set>

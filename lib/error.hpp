@@ -2,7 +2,7 @@
 // as_tuple they are returned.
 //
 // When a deadline passes, nothing is undone: the change is kept, and will still be saved and sent to the peers. The
-// only exception is spend(): it has not happened, and will not happen later.
+// only exception is spend(): after a timeout nothing was spent, and nothing will be spent later.
 #pragma once
 #include <boost/system/error_code.hpp>
 #include <boost/system/system_error.hpp>
@@ -18,7 +18,7 @@ enum class node_errc {
     bad_name,         // not 1 to 512 bytes of UTF-8, or reserved
     turn_too_large,   // the changes of one atomic() do not fit into an entry
     refused_listen,   // listening beyond loopback needs a key
-    unsaved,          // the file failed: the change may be on disk or not; it is kept in memory and sent to the peers
+    unsaved,          // the file failed, so the change may not be on disk; it stays in memory and is sent to peers
     bad_option,       // an option cannot be understood
     rights_elsewhere, // erase() of an object whose bounded counters other nodes may still spend
     removed,          // this node was removed from its cluster while it was away
@@ -27,7 +27,7 @@ enum class node_errc {
     forked,           // the node was created before fork(), and does not work in the child process
     unknown_type,     // no program of the cluster has declared a type with this name
     not_indexed,      // no program on this node has queried the objects in the order of this field
-    read_only,        // a type or a space of dunlin itself, which programs can only read
+    read_only,        // the type or space belongs to dunlin itself: programs can only read it
     older_member,     // a node of the cluster has an older release, and cannot read this kind of field
 };
 

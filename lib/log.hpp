@@ -1,4 +1,4 @@
-// Log: what a node tells the people who run it. `node.on_log` sets who receives it.
+// Log: the messages of a node for its operators. `node.on_log` sets the handler that receives them.
 //
 //   node.on_log([](dunlin::severity s, std::string const& text, dunlin::log_fields const& fields) { ... });
 //   node.on_log(dunlin::log_to_standard_error);
@@ -9,9 +9,9 @@
 //   field      value
 //   time       2026-12-18T19:32:07Z
 //   node       where the node can be found: its address, else its data file or its name
-//   kind       of an alarm: file, link, clock, entry, membership, setting; of all else: event
+//   kind       for an alarm: file, link, clock, entry, membership or setting; otherwise: event
 //   times      how often this has occurred since it was last logged, if more than once
-//   peer, address, run, file        of some events
+//   peer, address, run, file        only in some events
 #pragma once
 #include <cstdint>
 #include <functional>
@@ -23,7 +23,7 @@ namespace dunlin {
 
 enum class severity {
     note,    // nothing to do
-    warning, // the node goes on without something, and tries again
+    warning, // something has failed; the node continues and tries again
     error,   // a person has to do something
 };
 

@@ -19,7 +19,7 @@ std::string escaped(std::string const& value) {
     return out;
 }
 
-/// Prometheus' text format, version 0.0.4. A family is a metric with all its labels: its samples follow each other.
+/// Prometheus' text format, version 0.0.4. A family is all samples of one metric. They must be written together.
 class exposition {
     std::string name_;
 

@@ -4,7 +4,7 @@
 //   /livez     live_answer(node.readiness())
 //   /readyz    ready_answer(node.readiness())
 //
-// Names of spaces and peers come from users. In labels they are escaped; those that are not UTF-8 are shown in base64.
+// Names of spaces and peers come from users. In labels they are escaped, or shown in base64 if they are not UTF-8.
 #pragma once
 #include "stats.hpp"
 
@@ -18,7 +18,7 @@ struct probe_answer {
     bool ok = false; // HTTP status 200, or else 503
     std::string text;
 };
-/// A node is live until it has stopped. A restart would not help one that is not ready.
+/// A node counts as live until it has stopped, even if it is not ready: a restart would not make it ready.
 probe_answer live_answer(readiness r);
 probe_answer ready_answer(readiness r);
 

@@ -1,12 +1,12 @@
 // Node: one participant of a cluster. It owns its file, its links and its spaces.
 //
-//   dunlin::node node{executor};                                        in memory, listens to nobody
+//   dunlin::node node{executor};                                        in memory, opens no port
 //   dunlin::node node{executor, dunlin::options().data("game.db")};     one SQLite file
 //
 // A node runs on the executor that it is given. Only one thread at a time may run there: use a strand, or an io_context
 // that one thread runs. dunlin itself starts only one thread, for SQLite. `stop()` saves everything and closes the
-// links and the file. The destructor alone is like a crash: only what was already saved is kept.
-// Errors  each call reports its own. Problems that belong to no call go to on_alarm.
+// links and the file. Destroying a node without stop() is like a crash: changes that were not saved yet are lost.
+// Errors  each call reports its own errors. Problems that do not belong to any call are reported to on_alarm.
 #pragma once
 #include "../crdt/causal/writer.hpp"
 #include "error.hpp"
@@ -21,7 +21,7 @@ namespace dunlin {
 class store_runner;
 struct identity;
 
-/// What a simulator replaces. Other programs do not need it.
+/// The parts of a node's environment that a simulator replaces. Other programs do not need this struct.
 struct surroundings {
     dunlin::seams seams;
     std::string vfs;                                                           // SQLite VFS name; empty: the default
@@ -29,7 +29,7 @@ struct surroundings {
     std::function<dunlin::identity(std::string const& data)> identity;         // empty: FILE.identity
     std::string cluster_key;                                                   // key text; empty: options.key_file
     std::function<void(std::string const& data)> new_identity =
-        {};                                    // called if the node was removed: `identity` must then change its result
+        {};                                    // called if the node was removed: `identity` must then return a new one
     std::uint32_t run = 0;                     // number of this run; 0: taken from the clock
     std::size_t closes_runs = 0;               // close ended runs when there are this many; 0: the default
     std::chrono::milliseconds closes_every{0}; // fewer runs are closed after this time
@@ -57,7 +57,7 @@ public:
     }
 
     ///@{
-    /// The space with this name. To run it on an executor of its own, name it with that executor before start().
+    /// Returns the space with this name. To run a space on its own executor, pass that executor here before start().
     dunlin::space space(std::string const& name) const;
     dunlin::space space(std::string const& name, any_io_executor executor) const;
     ///@}
@@ -96,16 +96,17 @@ public:
     std::string address() const;
     /// The state of the node as JSON: its spaces with their version vectors and memory, its roster and its links.
     std::string status() const;
-    /// Sets the handler for problems that belong to no call: a damaged row, a clock far off, a disk that fails. It runs
-    /// on the node's executor. Without a handler, alarms are written to standard error, one line each.
+    /// Sets the handler for problems that belong to no call: a damaged row, a very wrong clock, a disk that fails. It
+    /// runs on the node's executor. Without a handler, alarms are written to standard error, one line each.
     void on_alarm(std::function<void(std::string const&)> handler);
     /// Sets the handler for alarms and events, with their fields: see log.hpp. Repeated messages are logged less and
-    /// less often. The handler runs on the node's executor. Without it, alarms are reported only as on_alarm describes.
+    /// less often. The handler runs on the node's executor. Without a handler, alarms are reported only as on_alarm
+    /// describes.
     void on_log(log_handler handler);
-    /// The present figures of the node, about its activity and its health: see stats.hpp.
+    /// Returns the current statistics about the activity and health of the node: see stats.hpp.
     node_stats stats() const;
-    /// Ready: the file is open, and the node has heard from the cluster or waited for sync_deadline. Peers that are
-    /// lost later do not change this.
+    /// The node is ready when its file is open and it has heard from the cluster or waited for sync_deadline. It stays
+    /// ready if it loses its peers later.
     dunlin::readiness readiness() const;
     /// For tools and tests.
     std::shared_ptr<node_body> const& body() const { return body_; }

@@ -32,8 +32,8 @@ public:
         return *this;
     }
     /// Addresses of members of the cluster, separated by commas or spaces. Another call adds more. It is enough if one
-    /// of them can be reached. A host name may stand for several nodes, and also for this one: so all nodes can have
-    /// the same setting.
+    /// of them can be reached. A host name may stand for several nodes, including this node. So all nodes can use the
+    /// same setting.
     options& join(std::string const& addresses);
     /// The file with the cluster's key, made by `dunlin key new`. Needed to listen beyond loopback.
     options& key_file(std::string path) {
@@ -72,7 +72,7 @@ public:
     static options from_env();
 
     ///@{
-    /// What was set, or the default.
+    /// Each getter returns the value that was set, or the default.
     std::string const& data() const { return data_; }
     std::string const& listen() const { return listen_; }
     std::string const& announce() const { return announce_; }

@@ -8,7 +8,7 @@
 namespace dunlin {
 
 std::string object_json(object const& o) {
-    unsigned char memory[4096]; // enough for most objects: many are shown in a second
+    unsigned char memory[4096]; // avoids allocations for most objects: many are converted each second
     boost::json::monotonic_resource there(memory, sizeof memory);
     boost::json::value v(&there);
     if (o.is_over()) { // an expired object is shown as empty

@@ -37,8 +37,9 @@ public:
     bool synced() const;
     /// Erases the object. Changes that other nodes made and that this node has not seen yet survive.
     void erase() const;
-    /// The part of a bounded counter that nobody can spend now: rights that earlier runs of a node still held when they
-    /// ended, for example in a crash. value() includes it. It can be spent again after these runs were closed.
+    /// Returns the part of a bounded counter that no node can spend now. These are rights that earlier runs of a node
+    /// still held when they ended, for example in a crash. value() includes them. They can be spent again after these
+    /// runs are closed.
     std::int64_t stranded(bounded_counter const& c) const;
     std::string json() const;
 

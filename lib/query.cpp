@@ -5,7 +5,8 @@
 namespace dunlin {
 
 namespace {
-/// A handler that can be cancelled while the node starts. It is then called at once, and no query is made for it.
+/// Wraps the handler so that it can be cancelled while the node starts. A cancelled handler is called at once, and its
+/// query is not run.
 std::shared_ptr<page_handler> asked_by(page_handler handler, any_io_executor to) {
     auto slot = boost::asio::get_associated_cancellation_slot(handler);
     auto asked = std::make_shared<page_handler>(std::move(handler));
@@ -59,8 +60,8 @@ void query_body::read(page_handler handler) const {
     });
 }
 
-/// The version of the index changes with every row, but most rows are not in the range. So the loop compares the rows
-/// themselves. A cancelled call does not change `last`.
+/// The version of the index changes whenever any row changes, but most rows are outside the range of the query. So the
+/// loop compares the rows themselves. A cancelled call does not change `last`.
 void query_body::read_others(std::shared_ptr<index_page> last, page_handler handler) const {
     auto slot = boost::asio::get_associated_cancellation_slot(handler);
     auto asked = asked_by(std::move(handler), body().executor());

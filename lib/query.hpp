@@ -5,7 +5,7 @@
 //   for (auto& [key, score] : co_await top.read()) ...    waits only if objects must be read from the file
 //   if (auto rows = top.local()) ...                      never waits; an empty optional if read() would have to wait
 //   auto changes = top.watch();
-//   while (auto rows = co_await changes.next()) ...       the present ten rows, and again the ten whenever they change
+//   while (auto rows = co_await changes.next()) ...       returns the ten rows now, and again whenever they change
 //
 // A query object is cheap to create and to copy. The first read for a field reads all objects of the type, also those
 // that are only in the file. Then an index in memory follows every change, made here or at peers (indexes.hpp). Objects
@@ -63,7 +63,7 @@ public:
     friend bool operator==(ranking const& a, ranking const& b) { return a.rows_ == b.rows_; }
 };
 
-/// What the watch of a query has reported last.
+/// The page that the watch of a query returned last.
 struct reported_page {
     index_page page;
     bool waits = false;
@@ -139,14 +139,14 @@ public:
         return with([&](index_range& r) { r.to = bytes_of(v); });
     }
 
-    /// Returns the rows at once if they are known in memory, and nothing otherwise: before the first read() or watch
+    /// Returns the rows without waiting if they are known in memory. Returns nothing before the first read() or watch
     /// for this field, after this node took over the whole state of a peer, and while an object is being loaded.
     std::optional<rows> local() const {
         auto p = what_.local();
         return p ? std::optional<rows>(*p) : std::nullopt;
     }
-    /// The place of an object in the query, from 0, without regard to skip and limit. Nothing if the object is not in
-    /// it, or if the answer would not be exact: see local() and ranking::is_exact().
+    /// Returns the position of an object among the rows, counted from 0 and ignoring skip and limit. Returns nothing if
+    /// the object is not among them, or if the answer would not be exact: see local() and ranking::is_exact().
     std::optional<std::size_t> rank(std::string_view key) const { return what_.rank(key); }
     /// Returns the rows, with every change that this node has seen before the call. Starts the node if it was not
     /// started, and waits for the first synchronisation, as open() does.

@@ -3,8 +3,8 @@
 //   co_await r.saved()              on this node's disk: survives kill -9 and power loss here
 //   co_await r.copies(3, 500ms)     on three disks in all, this one included: survives the loss of two of these nodes
 //
-// If nothing was changed, these calls return at once. If an atomic was undone, its receipt converts to false: do not
-// wait on it, that is a programmer's error. If a deadline passes, the changes stay.
+// If nothing was changed, these calls return at once. If an atomic was undone, its receipt converts to false. Waiting
+// on such a receipt is a programming error. If a deadline passes, the changes stay.
 #pragma once
 #include "../crdt/causal/dot.hpp"
 #include "../crdt/time_span.hpp"
@@ -27,7 +27,7 @@ public:
     receipt(std::shared_ptr<space_body> space, dot at) : space_(std::move(space)), at_(at) {}
     /// The receipt of changes that were undone or never made.
     receipt() : made_(false) {}
-    /// The same as receipt(), with a name that says it.
+    /// The same as receipt(), with a clearer name.
     static receipt undone() { return {}; }
 
     /// False if the changes were undone, or never made.

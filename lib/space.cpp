@@ -33,8 +33,9 @@ std::unique_ptr<object_watch> space::watching(struct_ops const& type, object_wat
     return std::make_unique<object_watch>(body_, nullptr, &body_->type_of(type), w);
 }
 
-/// How long to wait for the cluster after the start. The start counts towards the deadline. But links are made only
-/// after it and need time too, so at least half of the deadline is left.
+/// Returns how long to wait for the cluster after the node has started. The time of the start counts towards the
+/// deadline. But at least half of the deadline is left, because links are opened only after the start and need time
+/// too.
 static std::chrono::nanoseconds left_of(std::chrono::nanoseconds deadline, std::chrono::nanoseconds start_took) {
     return std::max(deadline - start_took, deadline / 2);
 }
@@ -44,9 +45,9 @@ call_start<pinned> space::opening(struct_ops const& type, std::string key, std::
     return [s = *this, &t = body_->type_of(type), key = std::move(key), deadline](auto who) {
         auto h = std::make_shared<any_handler_of<pinned>::type>(handler_of(std::move(who)));
         auto node = s.node_.lock();
-        bool usual = deadline == std::chrono::nanoseconds::min(); // a deadline in the past is no time at all
+        bool usual = deadline == std::chrono::nanoseconds::min(); // min(): the default; other negative values mean 0
         auto wait = usual && node ? node->sync_deadline() : std::max(deadline, std::chrono::nanoseconds(0));
-        auto clock = node ? &node->seams().clock : nullptr; // the space keeps it alive
+        auto clock = node ? &node->seams().clock : nullptr; // the space keeps the clock alive
         auto asked = clock ? clock->steady_now() : std::chrono::nanoseconds(0);
         s.when_started([body = s.body_, &t, key, h, most = wait, clock, asked](boost::system::error_code failed) {
             if (failed) return std::move(*h)(failed, pinned());

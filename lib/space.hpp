@@ -29,14 +29,15 @@ public:
     std::string const& name() const;
     any_io_executor executor() const;
 
-    /// Gets or creates the object. Starts the node if it has not started, waits until the space is synced with the
-    /// cluster, at most for the options' sync_deadline, and loads the object if it is not in memory. Writes nothing.
+    /// Gets or creates the object. First starts the node if it has not started. Then waits until the space is synced
+    /// with the cluster, but at most for options.sync_deadline. Then loads the object if it is not in memory. Writes
+    /// nothing.
     template <class T, class Token = default_token>
         requires(!std::is_convertible_v<Token, std::chrono::nanoseconds>)
     auto open(std::string key, Token&& token = Token()) const {
         return open<T>(std::move(key), std::chrono::nanoseconds::min(), std::forward<Token>(token));
     }
-    /// The same, but waits for the cluster at most for `deadline`.
+    /// Like open() above, but waits for the cluster at most for `deadline`.
     template <class T, class Token = default_token>
     auto open(std::string key, time_span<std::chrono::nanoseconds> deadline, Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, ref<T>)>(std::forward<Token>(token),
@@ -50,7 +51,7 @@ public:
     template <class T> ref<T> local(std::string_view key) const { return ref<T>(find(struct_of<T>(), key)); }
 
     /// One page of the keys of the live objects of a type, in an order that is the same on every node. The cost depends
-    /// on the page only. Starts the node if it has not started.
+    /// only on the size of the page. Starts the node if it has not started.
     template <class T, class Token = default_token>
     auto list(page_cursor cursor, std::size_t limit, Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, listed_keys)>(std::forward<Token>(token),
@@ -61,8 +62,8 @@ public:
     template <class T> objects_of<T> all() const;
 
     /// Runs f now. Either all of its changes are made, here and on every peer, or none. If f throws, its changes are
-    /// undone and the exception goes on. If f returns false, they are undone, and the receipt converts to false. f must
-    /// not suspend, and may change only objects of this space.
+    /// undone and the exception propagates. If f returns false, they are undone, and the receipt converts to false. f
+    /// must not suspend, and may change only objects of this space.
     template <class F> receipt atomic(F&& f) const {
         atomic_scope scope(body_);
         if constexpr (std::is_same_v<std::invoke_result_t<F>, bool>) {
@@ -81,8 +82,8 @@ public:
     template <class Token = default_token> auto ready(Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code)>(std::forward<Token>(token), wait_ready());
     }
-    /// 64 hex digits over all live objects of the space. Nodes that have seen the same changes have the same digest.
-    /// Reads every object.
+    /// Returns a hash of all live objects of the space, as 64 hex digits. Nodes that have seen the same changes have
+    /// the same digest. Reads every object.
     template <class Token = default_token> auto digest(Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, std::string)>(std::forward<Token>(token), digesting());
     }
@@ -93,7 +94,7 @@ public:
     void when_synced(std::function<void(boost::system::error_code)> then) const;
 
 private:
-    /// An atomic runs as long as this exists. If it is destroyed without commit(), all changes are undone.
+    /// The atomic lasts as long as this object. If the object is destroyed without commit(), all changes are undone.
     class atomic_scope {
         std::shared_ptr<space_body> const& body_;
         bool open_ = true;

@@ -1,7 +1,7 @@
 // Stats: the figures of a node at one moment, as node.stats() returns them. /metrics shows the same ones.
 //
-// Names end with the unit. Numbers that only grow start at 0 with each start of the node. A change is what the program
-// changed in one turn: all nodes see it whole, as one entry.
+// The name of a field ends with its unit. Counters begin at 0 at each start of the node. One "change" here is
+// everything that the program changed in one turn. All nodes receive it as one entry.
 #pragma once
 #include "../crdt/causal/writer.hpp"
 #include <array>
@@ -25,7 +25,7 @@ enum class readiness : std::uint8_t {
 /// Counts events by the time that they took.
 class duration_histogram {
 public:
-    /// The upper bounds of the buckets. One more bucket has all that took longer.
+    /// The upper bounds of the buckets. One extra bucket counts the events that took longer.
     static constexpr std::array<double, 16> bounds_seconds{0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025,
                                                            0.05,   0.1,     0.25,   0.5,   1,      2.5,   5,    10};
     std::array<std::uint64_t, bounds_seconds.size() + 1> counts{};
@@ -73,11 +73,11 @@ struct node_stats {
     node_id node{};
     std::string name, address;
     dunlin::readiness readiness = dunlin::readiness::starting;
-    std::uint64_t file_bytes = 0;         // of the data file with its WAL
-    std::uint64_t log_bytes = 0;          // of past changes that are kept for peers: in the file, or else in memory
+    std::uint64_t file_bytes = 0;         // size of the data file and its WAL
+    std::uint64_t log_bytes = 0;          // size of the past changes kept for peers, in the file or else in memory
     std::uint64_t log_budget_bytes = 0;   // options.log_budget
     std::uint64_t memory_limit_bytes = 0; // options.memory, for each space
-    std::uint64_t save_queue_bytes = 0;   // what waits for the disk
+    std::uint64_t save_queue_bytes = 0;   // bytes that wait to be written to the disk
     std::map<std::string, std::uint64_t> alarms; // by kind, see log.hpp
     std::vector<space_stats> spaces;
     std::vector<peer_stats> peers; // all other nodes of the cluster that this node knows

@@ -38,12 +38,13 @@ public:
         auto at = std::size_t(reinterpret_cast<char*>(&(reinterpret_cast<T*>(place)->*member)) - place);
         return record_.members & struct_ops::bit(struct_of<T>().number_at(at));
     }
-    /// True if the object does not exist any more. With an empty key: if one of the objects does not.
+    /// True if the object does not exist any more. If the key is empty: true if at least one object was erased.
     bool erased() const { return record_.erased; }
     /// True if another node made the change, or a part of it.
     bool remote() const { return record_.remote; }
-    /// {"type":"player","key":"alice","touched":["score"],"erased":false,"remote":true}; the key is null if it is
-    /// empty. It contains no values: read them from the object, which may have changed again.
+    /// Returns the change as JSON: {"type":"player","key":"alice","touched":["score"],"erased":false,"remote":true}. An
+    /// empty key is shown as null. The JSON contains no values. Read them from the object, which may have changed
+    /// again.
     std::string json() const { return change_json(struct_of<T>(), record_); }
     /// The receipt of the latest change that was joined into this one.
     dunlin::receipt receipt() const { return {space_, record_.last}; }

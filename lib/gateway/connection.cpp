@@ -9,10 +9,10 @@ using boost::system::error_code;
 
 namespace {
 constexpr std::size_t header_max = 16 << 10;
-constexpr std::size_t arriving_max = 256 << 20; // bytes of requests that are arriving, of all connections
-constexpr std::size_t output_max = 64 << 10;    // with more answers than this, they are written before the next request
+constexpr std::size_t arriving_max = 256 << 20; // limit for bytes of incomplete requests, over all connections
+constexpr std::size_t output_max = 64 << 10;    // more output than this is sent before the next request is read
 constexpr std::uint64_t drain_max = 5;          // seconds in which a client may read the last answer
-constexpr std::uint64_t beat = 15;              // seconds between signs of life to a client that watches
+constexpr std::uint64_t beat = 15;              // seconds between heartbeats to a client that watches
 } // namespace
 
 connection::connection(std::shared_ptr<server> s, stream::socket from, certificate const* with, bool is_local,
@@ -23,7 +23,7 @@ connection::connection(std::shared_ptr<server> s, stream::socket from, certifica
 connection::~connection() = default;
 
 void connection::add(std::string_view bytes) {
-    while (!bytes.empty()) { // the room grows with what has arrived
+    while (!bytes.empty()) { // the buffer grows as bytes are added
         auto n = asio::buffer_copy(input_.room(bytes.size()), asio::buffer(bytes));
         input_.added(n);
         bytes.remove_prefix(n);
@@ -42,12 +42,12 @@ void connection::look(std::uint64_t second) {
     auto const passed = second - since_;
     switch (phase_) {
     case phase::answering:
-    case phase::upgraded: // Beast looks after the time
+    case phase::upgraded: // Beast handles the timeouts
         break;
     case phase::watching:
         if (passed < beat) break;
         since_ = second;
-        output_ = ":\n\n"; // a comment: so both sides notice when the other one is gone
+        output_ = ":\n\n"; // an event-stream comment, so that each side notices if the other is gone
         if (!send_now()) close();
         break;
     case phase::idle:
@@ -68,7 +68,7 @@ void connection::finish() {
     if (phase_ != phase::answering && phase_ != phase::sending) close();
 }
 
-/// Whatever goes wrong with one client, such as a lack of memory, the program and its other clients go on.
+/// A failure of one connection, such as a lack of memory, must not affect the program or its other clients.
 awaitable<void> connection::run() {
     try {
         co_await answer_all();
@@ -155,7 +155,8 @@ connection::step connection::begin_one() {
     return step::close;
 }
 
-/// Answers that clients do not take stay in memory. If there are too many of them, there is no room for a large one.
+/// Answers stay in memory until their clients read them. If they use too much memory, this function replaces a large
+/// answer with a short one.
 void connection::limit_answer() {
     auto size = output_.size() + response_.body.size();
     if (server_->has_room(size)) return;
@@ -204,7 +205,7 @@ awaitable<bool> connection::send() {
     co_return true;
 }
 
-/// The time for a request begins with its first byte, and does not begin again.
+/// The timeout of a request starts with its first byte. Later bytes do not restart it.
 void connection::enter_reading() {
     if (input_.bytes().empty())
         enter(phase::idle);
@@ -224,8 +225,8 @@ awaitable<void> connection::drain() {
     }
 }
 
-/// From now on the socket takes a message only when the last one has left this machine. Otherwise a slow client would
-/// first get all the old states for which the system has room.
+/// From now on the socket accepts a message only when the previous one has left this machine. Otherwise old states
+/// would pile up in the send buffer, and a slow client would have to read them all first.
 void connection::keep_unsent_small() {
 #ifdef TCP_NOTSENT_LOWAT
     int const bytes = 1;

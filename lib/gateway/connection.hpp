@@ -27,13 +27,13 @@ struct request_counter;
 class connection : public std::enable_shared_from_this<connection>,
                    public boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
 public:
-    /// `with`: null for a connection without TLS. `is_local`: the client is on this machine. `requests`: those of its
-    /// IP address.
+    /// `with`: null for a connection without TLS. `is_local`: the client is on this machine. `requests`: the counter
+    /// for the client's IP address.
     connection(std::shared_ptr<server> s, stream::socket from, certificate const* with, bool is_local,
                std::shared_ptr<request_counter> requests);
     ~connection();
 
-    /// Bytes that somebody else has read from the socket. Call it before run().
+    /// Adds bytes that another server has already read from the socket. Call it before run().
     void add(std::string_view bytes);
     awaitable<void> run();
     /// Called once a second. Closes the socket if the client was silent for too long.
@@ -55,7 +55,7 @@ private:
     std::string output_;
     phase phase_ = phase::idle;
     std::uint64_t since_ = 0;        // the second in which the phase began, or the client last took bytes
-    memory_share arriving_, unsent_; // of the bytes in input_ and output_
+    memory_share arriving_, unsent_; // the memory used by input_ and by output_
     bool last_ = false;              // no further request is read
 
     awaitable<void> answer_all();

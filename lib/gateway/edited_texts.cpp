@@ -12,7 +12,7 @@ namespace {
     throw boost::system::system_error(crdt_errc::bad_operation, problem);
 }
 
-/// Positions of the characters that have two units in UTF-16: those with four bytes.
+/// Returns the positions of the characters that need two UTF-16 units. These have four bytes in UTF-8.
 std::vector<std::uint32_t> wide_in(std::string_view utf8) {
     std::vector<std::uint32_t> wide;
     std::uint32_t at = 0;
@@ -24,7 +24,7 @@ std::vector<std::uint32_t> wide_in(std::string_view utf8) {
     return wide;
 }
 
-/// The same for a part of a text. It reads only the pieces that have such characters.
+/// Like wide_in(), for a range of a text, and appends to `wide`. Reads only the pieces that contain such characters.
 void add_wide(text const& t, std::size_t from, std::size_t to, std::vector<std::uint32_t>& wide) {
     if (t.utf16_offset(to) - t.utf16_offset(from) == to - from) return;
     if (to - from <= 1024) {
@@ -77,7 +77,7 @@ struct edit_request {
 };
 } // namespace
 
-/// An offset inside a character gives the position of that character.
+/// Converts a UTF-16 offset to a character position. An offset inside a character gives the position of that character.
 std::size_t edited_texts::shown::position_of(std::size_t offset) const {
     std::size_t before = 0;
     while (before < wide.size() && wide[before] + before < offset) ++before;
@@ -143,7 +143,7 @@ void edited_texts::show_edits(object const& o, client_version& has, std::string&
     out += "{\"since\":";
     append_json(has.name, out);
     out += ",\"edits\":[";
-    std::size_t erased = 0, inserted = 0; // by the edits on the left
+    std::size_t erased = 0, inserted = 0; // totals of the edits that come earlier in the text
     for (auto e : t.edits_since(has.text.version)) {
         auto before = e.at + erased - inserted; // the same place in the version of the client
         auto units = has.text.offset_of(before + e.erased) - has.text.offset_of(before);

@@ -19,24 +19,24 @@ class edited_texts {
         std::string type, key, path; // the path as the client writes it
         text_place place;
         text::version version;
-        std::vector<std::uint32_t> wide; // positions of the characters that have two units
+        std::vector<std::uint32_t> wide; // positions of the characters that need two UTF-16 units
         bool operator==(shown const&) const = default;
         std::size_t position_of(std::size_t offset) const;
         std::size_t offset_of(std::size_t position) const;
         std::size_t bytes() const;
     };
-    /// What an edit has done to the version on which it was made.
+    /// An edit, and the version on which it was made.
     struct edit_made {
         shown before;
         std::size_t at, erased;
         std::string inserted;
-        std::size_t place; // of what was inserted, in the text
+        std::size_t place; // the position of the inserted characters in the current text
     };
     static constexpr std::size_t bytes_max = std::size_t(64) << 20;
 
-    std::string const prefix_; // of this node, in this run
+    std::string const prefix_; // begins each version name; unique to this node and this run
     std::deque<shown> all_;
-    std::uint64_t forgotten_ = 0; // the number of the first one in all_
+    std::uint64_t forgotten_ = 0; // the number of the first version in all_
     std::size_t bytes_ = 0;
     std::optional<edit_made> latest_;
 
@@ -46,9 +46,9 @@ class edited_texts {
     shown const& find(std::string_view version, object const& o, std::string_view path) const;
 
 public:
-    /// `prefix`: no other node and no other run has the same.
+    /// `prefix` must be different for each node and each run.
     explicit edited_texts(std::string prefix) : prefix_(std::move(prefix)) {}
-    /// Appends the text and its version. `place`: made from this path; a watch always uses the same one.
+    /// Appends the text and its version. `place` must be made from `path`. A watch passes the same `place` each time.
     void show(object const& o, std::string const& path, text_place& place, std::string& out);
 
     /// The version that a client has. A watch keeps it, so it stays valid when this class forgets old versions.
@@ -62,7 +62,8 @@ public:
     void show_edits(object const& o, client_version& has, std::string& out);
 
     /// Makes an edit, and appends the version that its author sees. Call it in an atomic. If the atomic succeeds, call
-    /// `edited` immediately: a version refers to characters by id, and only then do all new characters have their ids.
+    /// `edited` immediately. A version refers to characters by id, and some new characters get their ids only when the
+    /// atomic ends.
     void edit(object& o, std::string const& path, std::string_view request, std::string& out);
     void edited(object const& o);
 };

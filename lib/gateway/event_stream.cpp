@@ -1,4 +1,4 @@
-// Server-sent events: the answer to GET ...?watch. It ends when the client or the node does.
+// Server-sent events: the answer to GET ...?watch. The stream ends when the client leaves or the node stops.
 #include "connection.hpp"
 #include "server.hpp"
 #include <boost/asio/experimental/awaitable_operators.hpp>
@@ -11,7 +11,7 @@ using boost::system::error_code;
 
 namespace {
 
-/// Ends when the client closes the connection. What it sends is not read as requests any more.
+/// Ends when the client closes the connection. Discards all bytes that the client sends.
 awaitable<void> until_closed(stream& s) {
     std::array<char, 512> unused;
     for (error_code ec; !ec;) {
@@ -21,7 +21,7 @@ awaitable<void> until_closed(stream& s) {
 }
 } // namespace
 
-/// Null: there is nothing to watch, and the response says why.
+/// Returns null if there is nothing to watch. Then the response contains the reason.
 awaitable<std::unique_ptr<feed>> connection::begin_feed() {
     enter(phase::answering);
     auto from = server_->router().watch(reader_.found().target, response_);
@@ -44,7 +44,7 @@ awaitable<void> connection::send_events(feed& from) {
 }
 
 /// An error ends the stream. The client then asks again, and the answer to that says what is wrong. No exception may
-/// leave this coroutine: send_events() would then wait for the client alone.
+/// leave this coroutine: send_events() would then keep waiting until the client closes the connection.
 awaitable<void> connection::write_events(feed& from) {
     try {
         for (;;) {
@@ -58,7 +58,7 @@ awaitable<void> connection::write_events(feed& from) {
             enter(phase::watching);
             bool changed = co_await from.changed();
             if (!changed) co_return;
-            phase_ = phase::answering; // the server writes no sign of life now
+            phase_ = phase::answering; // the server writes no heartbeat now
             output_ = "data: ";
             co_await from.read(output_);
             output_ += "\n\n";

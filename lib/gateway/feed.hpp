@@ -13,7 +13,7 @@ public:
     virtual awaitable<void> begin() { co_return; }
     /// Waits until there is something new. The first time, that is the present state. False: the node has stopped.
     virtual awaitable<bool> changed() = 0;
-    /// Appends the news as JSON, in one line.
+    /// Appends the new state as one line of JSON.
     virtual awaitable<void> read(std::string& out) = 0;
 };
 
@@ -24,7 +24,7 @@ protected:
     std::string const type_, key_;
     any_ref object_;
 
-    /// Ends the running turn. Call it after begin().
+    /// Ends the running turn and returns the watched object. Call it after begin().
     object const& watched() const;
 
 public:
@@ -32,16 +32,17 @@ public:
         : in_(std::move(in)), type_(std::move(type)), key_(std::move(key)) {}
     awaitable<void> begin() override;
     awaitable<bool> changed() override;
-    /// `null` as long as the object does not exist.
+    /// Appends the object as JSON, or `null` if the object does not exist.
     awaitable<void> read(std::string& out) override;
 
 private:
     std::optional<object_watch> watch_;
 };
 
-/// All objects of a type: first each of them, then each that has changed. {"key":"alice","value":{"score":3}}
+/// A feed that first reports every object of a type, and then each object that changes. An example of one report:
+/// {"key":"alice","value":{"score":3}}
 std::unique_ptr<feed> feed_of(any_objects const& in, std::string type);
-/// Reads `from` on another executor, to which it belongs.
+/// Wraps a feed that belongs to another executor. All calls of `from` run on `executor`.
 std::unique_ptr<feed> feed_elsewhere(any_io_executor executor, std::unique_ptr<feed> from);
 
 } // namespace dunlin::web

@@ -44,7 +44,7 @@ web::request parsed(gateway::request const& q) {
     return out;
 }
 
-/// The header fields as a program sees them. A name that is there twice has both values.
+/// Copies the header fields to `into`. If a name occurs twice, its values are joined with a comma.
 void read_headers(std::string_view header, gateway_request& into) {
     while (true) {
         header.remove_prefix(std::min(header.find("\r\n") + 2, header.size())); // the first line is the request line

@@ -4,7 +4,7 @@
 //   dunlin::gateway web{node};                          http://127.0.0.1:8080/v1/SPACE/TYPE/KEY
 //   web.start();
 //   ...
-//   co_await web.stop();                                answers the requests that run; then stop the node
+//   co_await web.stop();                                finishes the running requests; stop the node after this
 //
 // docs/gateway.md lists the requests. The gateway must not outlive its executor.
 // Threads  the executor of the node.
@@ -45,11 +45,11 @@ public:
     gateway& operator=(gateway&&) = delete;
 
     /// Opens the port, and starts the node if it has not started. Do not call it if a server of your own passes the
-    /// requests on. Throws the error of the system.
+    /// requests on. Throws system_error if the port cannot be opened.
     void start() const;
     /// The address on which the gateway listens, with the real port. Empty if it does not listen.
     std::string address() const;
-    /// Closes the port, answers the requests that run, and closes all connections.
+    /// Closes the port, finishes the running requests, and closes all connections.
     template <class Token = default_token> auto stop(Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code)>(std::forward<Token>(token), stopping());
     }

@@ -20,15 +20,15 @@ bool any_is(std::vector<std::string> const& all, std::string_view text) {
     return std::any_of(all.begin(), all.end(), [&](auto& one) { return boost::beast::iequals(one, text); });
 }
 
-/// Looks at all tokens, so that the time does not say which one was nearly right.
+/// Always compares with all tokens, so that the response time does not reveal which token was nearly right.
 bool any_is_same(std::vector<std::string> const& all, std::string_view secret) {
     bool found = false;
     for (auto& one : all) found |= same_bytes(one, secret);
     return found;
 }
 
-/// The secret that the client has sent. A page cannot set a header for its WebSocket, so there it is a subprotocol, and
-/// percent-encoded: browsers refuse one that contains a slash or an equals sign.
+/// Returns the token that the client has sent. A web page cannot set headers for a WebSocket, so it sends the token as
+/// a subprotocol. That token is percent-encoded, because browsers refuse a subprotocol with a slash or an equals sign.
 std::string secret_in(request const& q) {
     constexpr std::string_view scheme = "Bearer ", protocol = "token.";
     if (boost::beast::iequals(q.authorization.substr(0, scheme.size()), scheme))

@@ -1,8 +1,8 @@
 // Guard: decides from the header of a request who sent it, and whether it may read or write.
 //
-//   Host       an IP address, localhost or a name that was set. Otherwise a page could have its own name lead to this
-//              machine, and the browser would take the gateway for a part of that page.
-//   Origin     the gateway itself, or a page that was set. Browsers send it with every write of a page.
+//   Host       an IP address, localhost or a name in the options. This prevents DNS rebinding: a site could point its
+//              own name at this machine, and the browser would treat the gateway as part of that site.
+//   Origin     the gateway itself, or an origin in the options. Browsers send this header whenever a page writes.
 //   Sec-Fetch-Site   catches pages that load from here without an Origin, such as <img src="http://localhost/...">.
 //   Authorization    a token. Compared in constant time.
 #pragma once
@@ -18,7 +18,8 @@ public:
     /// Throws refused_listen or bad_option if the settings are not safe.
     explicit guard(gateway_options const& o);
 
-    /// `is_local`: the client is on this machine. Without tokens only these are served. `is_open`: no token is needed.
+    /// `is_local`: the client is on this machine. If no token is configured, only such clients are served. `is_open`:
+    /// no token is needed.
     refusal check(request const& q, bool is_local, bool is_open = false) const;
     /// True if the Origin of the request was set in the options: then the answer must say that the page may read it.
     bool is_known_page(request const& q) const;

@@ -22,7 +22,8 @@ public:
     }
     std::size_t capacity() const { return size_; }
     void added(std::size_t n) { end_ += n; }
-    /// Room for more bytes; enough for `whole` bytes in all, but never much more than has arrived already.
+    /// Returns free space for more bytes. The buffer grows towards a total of `whole` bytes, but never far beyond the
+    /// number of bytes that have already arrived.
     boost::asio::mutable_buffer room(std::size_t whole) {
         auto used = end_ - begin_;
         auto wanted = std::max(std::min(whole, 4 * used), used + usual / 4);

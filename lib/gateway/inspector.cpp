@@ -101,7 +101,7 @@ std::vector<page> inspector_pages(std::shared_ptr<node_body> const& node) {
     std::vector<page> all;
     for (auto& f : inspector_files) {
         all.push_back(file_page(f.name == "index.html" ? "/inspector" : "/inspector/" + std::string(f.name), f));
-        if (f.name == "gateway.js") all.push_back(file_page("/dunlin.js", f)); // the pages of programs use it too
+        if (f.name == "gateway.js") all.push_back(file_page("/dunlin.js", f)); // users' own pages load it too
     }
     all.push_back({"/inspector/node", false, [node](response& a) { write_node(*node, a); }});
     return all;

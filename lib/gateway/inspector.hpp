@@ -1,14 +1,14 @@
 // Inspector: a page for browsers at /inspector that shows the node, its links and its objects, and changes nothing.
 //
-//   GET /inspector, /inspector/main.js, ...    the page: the files in lib/gateway/inspector/, which the build puts in
-//                                              here. They need no token; the page asks for one.
+//   GET /inspector, /inspector/main.js, ...    the page: the files in lib/gateway/inspector/, embedded by the build.
+//                                              They need no token; the page asks the user for one.
 //   GET /inspector/node                        the figures of this node (stats.hpp) and its last alarms
 //   watch /inspector/SPACE/TYPE/KEY            an object, and who has written its values:
 //
 //     {"value":{"title":"Start"},"fields":{"title":{"kind":"Rs","writers":[{"node":"0c2b...","run":3}],
 //      "writes":[{"path":[],"value":"Start","node":"0c2b...","run":3,"time":1766361600000,"shown":true}]}}}
 //
-// Everything else that the page shows comes from the requests below /v1, which all clients have.
+// Everything else that the page shows comes from the requests below /v1, which any client can use.
 #pragma once
 #include "feed.hpp"
 #include "pages.hpp"

@@ -1,4 +1,4 @@
-// The watch of an object with the writers of its values.
+// Watches an object for the inspector, and reports who wrote each of its values.
 #include "../../crdt/json/json_text.hpp"
 #include "../../crdt/written.hpp"
 #include "../../net/explain.hpp"
@@ -13,7 +13,7 @@ namespace dunlin::web {
 namespace json = boost::json;
 
 namespace {
-constexpr std::size_t writes_most = 1000; // of a field
+constexpr std::size_t writes_most = 1000; // limit for each field
 
 class inspected_object final : public object_feed {
     json::object writer(std::uint32_t slot) const {
@@ -60,7 +60,7 @@ public:
 
     awaitable<void> read(std::string& out) override {
         auto& body = *in_.space().body();
-        body.end_turn_before_a_look(); // a change that has no writer yet
+        body.end_turn_before_a_look(); // a change has no writer until its turn ends
         auto o = body.find(*body.find_type(type_), key_);
         bool exists = o && o->shows();
         out += "{\"value\":" + (exists ? object_json(*o) : "null");

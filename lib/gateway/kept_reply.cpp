@@ -49,7 +49,8 @@ awaitable<reply_keeper> reply_keeper::open(space in, request const& q) {
     co_return out;
 }
 
-/// Counting the repetition makes an entry after the original change. So a node with this entry has the change too.
+/// Incrementing `repeats` makes an entry that follows the original change. So every node that has this entry also has
+/// the change.
 receipt reply_keeper::repeat(space const& in, response& a) const {
     if (kept_->request.value() != request_) {
         a.problem(422, "This Idempotency-Key was used for another request. Each request needs its own.");

@@ -1,8 +1,8 @@
 // Kept reply: the first answer to a request with an Idempotency-Key. A repeated request gets the same answer.
 //
-// It is an object in the space of the request, and is written in the same atomic as the change. So every node that
-// has the change also knows the answer. A node that has heard of neither accepts the request once more: the change is
-// then made twice. docs/gateway.md says when that can happen.
+// The reply is an object in the space of the request, and is written in the same atomic as the change. So every node
+// that has the change also has the reply. A node that has not received them yet accepts the request again, and the
+// change is made twice. docs/gateway.md says when that can happen.
 // Size   about 200 bytes and the body of the answer, for a day. daily_total limits the sum.
 #pragma once
 #include "../../crdt/counter.hpp"
@@ -17,7 +17,7 @@
 namespace dunlin::web {
 
 struct kept_reply {              // its key: the hash of the Idempotency-Key
-    latest<std::string> request; // a hash: whether this is the same request
+    latest<std::string> request; // hash of the request, to recognize a repetition
     latest<std::uint64_t> status;
     latest<std::string> type, body;
     counter repeats;
@@ -28,7 +28,7 @@ DUNLIN_OBJECT_AS("dunlin.reply", kept_reply, request, status, type, body, repeat
 /// A sum over the last 24 hours, rounded up to whole hours.
 class daily_total {
     std::array<std::size_t, 25> by_hour_{};
-    std::int64_t hour_ = 0; // the latest one
+    std::int64_t hour_ = 0; // the latest hour that was counted
 
 public:
     std::size_t sum(std::chrono::milliseconds now);

@@ -10,7 +10,7 @@ namespace dunlin::web {
 namespace asio = boost::asio;
 
 namespace {
-/// What the client wants to be sure of before it gets the answer.
+/// What the answer must wait for, as the client requests it: the local disk, copies on several nodes, or nothing.
 struct confirmation {
     bool saved = true;
     std::size_t copies = 0;
@@ -51,7 +51,7 @@ std::vector<operation> operations_of(request const& q) {
 }
 } // namespace
 
-/// Changes an object that is in memory. The answer waits for the disk together with the others of this turn.
+/// Changes an object that is in memory. The answer waits for the disk together with the other requests of this turn.
 outcome objects::change_now(served_space& s, request const& q, target& t, response& a) const {
     confirmation wanted(t);
     if (t.why()) return a.problem(t.why()), outcome::answered;
@@ -74,7 +74,7 @@ outcome objects::change_now(served_space& s, request const& q, target& t, respon
 
 /// With an Idempotency-Key, the atomic that makes the change also keeps the answer.
 awaitable<void> objects::change(served_space& s, request const& q, target& t, response& a) const {
-    auto const text = t.take("text"); // the edit of a text is a change like others
+    auto const text = t.take("text"); // a text edit is handled like any other change
     if (text && q.method == verb::delete_) t.refuse("DELETE erases an object, not a text: leave out 'text'.");
     confirmation wanted(t);
     if (t.why()) co_return a.problem(t.why());
@@ -125,7 +125,7 @@ awaitable<void> objects::read_text(served_space& s, target& t, response& a) cons
     std::string type(t[2]), key(t[3]);
     auto object = co_await s.all.open(type, key, asio::use_awaitable);
     auto& body = *s.all.space().body();
-    body.end_turn_before_a_look(); // new characters have their ids only then
+    body.end_turn_before_a_look(); // new characters get their ids only when the turn ends
     auto& found = *body.find(*body.find_type(type), key);
     if (since) {
         auto has = s.texts->version_named(*since, found, path);

@@ -39,7 +39,7 @@ public:
     }
 };
 
-/// The edits of a text, first those since a version that the client names.
+/// Reports the edits of a text. The first report has the edits since the version that the client names.
 class edit_feed final : public object_feed {
     std::string const path_, since_;
     std::optional<edited_texts::client_version> has_;
@@ -76,7 +76,7 @@ objects::served_space* objects::find(std::string_view space) {
     return spaces_.back().get();
 }
 
-/// False if the path or the method cannot be right: then `a` says why.
+/// Returns false if the path or the method is invalid, and writes the error to `a`.
 bool objects::check(request const& q, target const& t, response& a) const {
     for (std::size_t n = 1; n < t.size(); ++n)
         if (t[n].empty())
@@ -120,10 +120,10 @@ outcome objects::begin(request const& q, target& t, response& a) {
     return !t.has_query() && read_now(*s, t, a) ? outcome::answered : outcome::waits;
 }
 
-/// Reads an object that is in memory. False if something has to be waited for.
+/// Reads an object that is in memory. Returns false if the request has to wait.
 bool objects::read_now(served_space& s, target const& t, response& a) const {
     auto& body = *s.all.space().body();
-    auto type = body.synced() ? body.find_type(t[2]) : nullptr; // else the others may have more: wait for them
+    auto type = body.synced() ? body.find_type(t[2]) : nullptr; // not synced: wait for the peers
     auto found = type ? body.find(*type, t[3]) : nullptr;
     if (!found || !found->shows()) return false;
     a.body = object_json(*found);
@@ -159,7 +159,7 @@ awaitable<void> objects::answer(served_space& s, request const& q, target& t, re
         co_await name_types(s, a);
 }
 
-/// Null: then the target says why.
+/// Returns the index for this field. If the program allows none, returns null and sets t.why().
 served_index const* objects::index_of(target& t, std::string const& field) const {
     for (auto& one : indexes_)
         if (one.type->name() == t[2] && one.name() == field) return &one;

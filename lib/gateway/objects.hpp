@@ -5,7 +5,7 @@
 //   PATCH                       changes an object: one atomic                        DELETE erases it
 //   GET ...?watch               the present state, and then each change
 //
-// Threads  the node's executor. What concerns a space with an executor of its own runs there.
+// Threads  the node's executor. If a space has its own executor, the work on that space runs there.
 #pragma once
 #include "../any_objects.hpp"
 #include "edited_texts.hpp"
@@ -24,7 +24,7 @@ class objects {
 public:
     objects(std::shared_ptr<node_body> node, gateway_options const& o) : node_(std::move(node)), options_(o) {}
 
-    /// Answers at once if nothing has to be waited for.
+    /// Answers the request at once if it does not have to wait.
     outcome begin(request const& q, target& t, response& a);
     awaitable<void> finish(request const& q, target& t, response& a);
     /// On failure, returns null and writes the error to `a`.
@@ -36,7 +36,7 @@ private:
         std::string name;
         any_objects all;
         std::shared_ptr<shared_save> saving;
-        bool is_here;     // it runs on the node's executor
+        bool is_here;     // the space runs on the node's executor
         daily_total kept; // bytes of answers to requests with an Idempotency-Key
         std::shared_ptr<edited_texts> texts;
     };

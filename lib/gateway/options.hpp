@@ -22,8 +22,9 @@ public:
         return *this;
     }
     ///@{
-    /// A secret of at least 16 characters that clients send as `Authorization: Bearer SECRET`. With the token of
-    /// read_token() they can only read. Another call adds a token. If there is a token, every request needs one.
+    /// A secret of at least 16 characters that clients send as `Authorization: Bearer SECRET`. A token from
+    /// read_token() allows only reading. Each call adds a token. Once a token is set, every request needs one, except
+    /// OPTIONS and requests for public pages such as /livez.
     gateway_options& token(std::string secret) {
         tokens_.push_back(std::move(secret));
         return *this;
@@ -33,9 +34,9 @@ public:
         return *this;
     }
     ///@}
-    /// Lets the port speak TLS. Both files have the format PEM: the certificate with its chain, and its key. When you
-    /// replace them, new connections use the new files. If these cannot be used, there is an alarm, and the old
-    /// certificate stays in use.
+    /// Enables TLS. Both files are in PEM format: the certificate with its chain, and its private key. When you replace
+    /// the files, new connections use the new ones. If the new files cannot be used, the node raises an alarm, and the
+    /// old certificate stays in use.
     gateway_options& tls(std::string certificate_file, std::string key_file) {
         tls_certificate_ = std::move(certificate_file);
         tls_key_ = std::move(key_file);
@@ -48,19 +49,19 @@ public:
         return *this;
     }
     /// A name under which clients reach the gateway, without a port: `api.example.org`. IP addresses and `localhost`
-    /// are always accepted; other names are refused, because a malicious page could have its own name lead to this
-    /// machine.
+    /// are always accepted. Other names are refused, because a malicious site could point its own name at this machine
+    /// (DNS rebinding).
     gateway_options& host(std::string name) {
         hosts_.push_back(std::move(name));
         return *this;
     }
-    /// A web page that may use the gateway although it comes from elsewhere: `https://app.example.org`.
+    /// Allows web pages from another origin to use the gateway, for example `https://app.example.org`.
     gateway_options& origin(std::string page) {
         origins_.push_back(std::move(page));
         return *this;
     }
 
-    /// The greatest body of a request. Default 1 MiB. A header may have 16 KiB.
+    /// The maximum size of a request body. Default 1 MiB. The header is limited to 16 KiB.
     gateway_options& body_max(std::size_t bytes) {
         body_max_ = bytes;
         return *this;
@@ -96,7 +97,7 @@ public:
     }
 
     ///@{
-    /// What was set, or the default.
+    /// Each getter returns the value that was set, or the default.
     std::string const& listen() const { return listen_; }
     std::vector<std::string> const& tokens() const { return tokens_; }
     std::vector<std::string> const& read_tokens() const { return read_tokens_; }

@@ -1,5 +1,5 @@
 // Ordered lists: GET /v1/SPACE/TYPE?order=FIELD, for the fields that the program allows. An index needs memory, so
-// clients cannot ask for others.
+// clients cannot order by other fields.
 #pragma once
 #include "../query.hpp"
 #include "feed.hpp"
@@ -12,15 +12,15 @@ namespace dunlin::web {
 struct served_index {
     struct_ops const* type;
     indexed_field field;
-    char kind; // of its values, see crdt/bytes/value.hpp
+    char kind; // the kind of the field's values, see crdt/bytes/value.hpp
     std::string const& name() const { return type->at_offset(field.offset).name; }
 };
 
-/// What a client wants to see, taken from its query. Sets why() of the target if that cannot be understood.
+/// The rows that a client asks for in its URL query. The constructor sets t.why() if the query is invalid.
 class ordered_list {
     served_index const& index_;
     query_body what_;
-    std::string link_; // of the next page, but for the cursor
+    std::string link_; // the URL of the next page, without the cursor
 
 public:
     ordered_list(space const& in, served_index const& index, target& t);

@@ -1,11 +1,11 @@
-// Own pages: what a function of the program gets and gives when the gateway answers a request with it.
+// Own pages: the request and response types for pages that the program adds to the gateway.
 //
 //   web.page("/hello", [](dunlin::gateway_request const& q, dunlin::gateway_page& a) -> dunlin::awaitable<void> {
 //       a.body = "Hello " + q.query_value("name");
 //       co_return;
 //   });
 //
-// Both are plain values, so a test can call such a function without HTTP.
+// Both are plain values, so a test can call the function of a page without HTTP.
 #pragma once
 #include "../../net/system.hpp"
 #include <algorithm>
@@ -70,7 +70,7 @@ inline std::string random_id() {
     return id;
 }
 
-/// The answer.
+/// The response that the function of a page fills in.
 struct gateway_page {
     unsigned status = 200;
     std::string type = "text/plain; charset=utf-8", body;

@@ -16,7 +16,7 @@ namespace dunlin::web {
 
 struct page {
     std::string path;                     // "/livez"
-    bool is_open = false;                 // also without a token
+    bool is_open = false;                 // clients need no token
     std::function<void(response&)> write; // runs on the node's executor, and does not wait
     /// If set, this function answers instead of `write`, for all methods. If `path` ends with a slash, the function
     /// also answers for all paths below it.

@@ -18,7 +18,7 @@ bool wants_websocket(request const& q) {
            http::token_list(beast_text(q.upgrade.data(), q.upgrade.size())).exists("websocket");
 }
 
-/// Receives what Beast's parser finds. A body whose length is known stays where it is; only chunks are put together.
+/// Receives the callbacks of Beast's parser. A body of known length is not copied. Only a chunked body is assembled.
 class body_reader final : public http::basic_parser<true> {
 public:
     request* into;
@@ -70,8 +70,8 @@ private:
         into->version = unsigned(version);
     }
     void on_field_impl(http::field f, beast_text name, beast_text value, error_code& ec) override {
-        if (!into) return; // a trailer: nobody asked for it
-        // The parser joins a value that goes over several lines in memory of its own. RFC 9112 allows to refuse it.
+        if (!into) return; // trailer fields are ignored
+        // The parser copies a value that spans several lines into its own memory. RFC 9112 allows us to refuse it.
         bool is_folded = value.data() < header.data() || value.data() > header.data() + header.size();
         if (is_folded && !value.empty()) return refuse("a header field goes over several lines", ec);
         if (f == http::field::transfer_encoding && !boost::beast::iequals(value, "chunked"))

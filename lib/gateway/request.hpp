@@ -1,7 +1,7 @@
 // Request: one HTTP request, as string views into the bytes that the client has sent.
 //
-// The reader looks at the same bytes again whenever more have arrived. It is strict where readers could differ about
-// the end of a request: a proxy in front would otherwise see other requests than the gateway.
+// The reader is called with the same bytes again whenever more have arrived. It is strict wherever parsers could
+// disagree about the end of a request. Otherwise a proxy and the gateway could split the bytes into different requests.
 // Errors   a request that cannot be read is refused with an HTTP status and a text; close the connection then.
 // Cost     each byte is looked at a constant number of times, also if the bytes arrive one by one.
 #pragma once
@@ -19,9 +19,9 @@ struct request {
     verb method = verb::unknown;
     std::string_view target;
     std::string_view host, origin, authorization, fetch_site, fetch_mode, idempotency_key, prefer, upgrade;
-    std::string_view protocols;    // that a WebSocket offers
-    std::string_view asked_method; // of a preflight: what the page wants to do
-    std::string_view header;       // all of it, from the request line on
+    std::string_view protocols;    // the subprotocols that a WebSocket client offers
+    std::string_view asked_method; // in a CORS preflight: the method that the page wants to use
+    std::string_view header;       // the whole header, including the request line
     std::string_view body;
     unsigned version = 11;
     bool keep_alive = true;
@@ -53,7 +53,7 @@ public:
     ~request_reader();
     request_reader(request_reader&&) noexcept;
 
-    /// `bytes` begin with the request and hold all that has arrived since.
+    /// `bytes` must start at the first byte of the request, and contain all bytes that have arrived since.
     state read(std::string_view bytes);
     /// The request, once it is complete. Its views point into the bytes of the last read().
     request const& found() const { return request_; }

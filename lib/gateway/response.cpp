@@ -87,7 +87,7 @@ std::string const& response_writer::common(std::chrono::milliseconds now) {
     std::tm parts{};
     gmtime_r(&t, &parts);
     char date[40];
-    // The C locale names days and months as HTTP does; a program may have set another.
+    // HTTP needs the English names of days and months, but the program may have set another locale.
     static constexpr char const* days[] = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
     static constexpr char const* months[] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
                                              "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};

@@ -1,7 +1,7 @@
-// Response: what is answered to a request, before it becomes bytes.
+// Response: the answer to a request, before it is serialized.
 //
 // Text from users is only ever in the body, where JSON escapes it, or in a header field made by add_header(), which
-// removes what could end its line.
+// removes all characters that could end the line.
 #pragma once
 #include "request.hpp"
 #include <boost/system/system_error.hpp>
@@ -10,7 +10,7 @@
 
 namespace dunlin::web {
 
-/// What is left to do when a request was looked at.
+/// What the connection must do next, after the router has looked at a request.
 enum class outcome { answered, waits, watches, upgrades };
 
 inline constexpr std::string_view json_type = "application/json";
@@ -22,9 +22,9 @@ struct response {
     std::string type{json_type}; // of the body
     std::string body;
     std::vector<std::pair<std::string, std::string>> headers; // more header fields
-    std::shared_ptr<shared_save> saving;                      // the answer must wait for it
+    std::shared_ptr<shared_save> saving;                      // if set, the answer must wait for this save
 
-    /// Keeps the memory of the texts.
+    /// Resets the response, but keeps the capacity of its strings.
     void clear() {
         status = 200;
         type = json_type;

@@ -7,7 +7,7 @@ namespace dunlin::web {
 namespace {
 constexpr std::string_view methods = "GET, HEAD, PATCH, DELETE, OPTIONS";
 
-/// Proxies may send the whole URL as target. Then its host is that of the request, and the target is what follows.
+/// Proxies may send the whole URL as target. Then this function splits the URL into the host and the real target.
 request with_path_as_target(request q) {
     auto scheme = q.target.find("://");
     if (q.target.starts_with('/') || scheme == q.target.npos) return q;
@@ -37,10 +37,10 @@ page const* router::page_at(std::string_view path) const {
     return nullptr;
 }
 
-/// Whatever goes wrong, the program goes on, and the client gets an answer.
+/// Turns every exception into an error response, so that the program continues and the client gets an answer.
 outcome router::begin(request const& q, bool is_local, response& a) {
     try {
-        if (q.target.starts_with('/')) return route(q, is_local, a); // nearly always: it needs no copy
+        if (q.target.starts_with('/')) return route(q, is_local, a); // the usual case, which needs no copy
         return route(with_path_as_target(q), is_local, a);
     } catch (boost::system::system_error const& e) { a.problem(e); } catch (std::exception const& e) {
         a.problem(500, e.what());
@@ -85,7 +85,7 @@ outcome router::route(request const& q, bool is_local, response& a) {
     return outcome::answered;
 }
 
-/// Also says what a page from elsewhere may do, if it is known.
+/// Answers an OPTIONS request. For a CORS preflight from an allowed origin, also lists what the page may do.
 void router::answer_options(request const& q, response& a) const {
     a.status = 204;
     a.add_header("Allow", methods);

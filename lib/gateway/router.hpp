@@ -1,7 +1,7 @@
-// Router: answers requests. It knows no sockets: the gateway's own port and the server of a user's program use it
-// alike.
+// Router: answers requests. It does not use sockets, so it works both for the gateway's own port and for a server in
+// the user's program.
 //
-//   begin()    answers at once, if nothing has to be read from the file and nobody has to be waited for
+//   begin()    answers at once, if the request does not have to wait for the file or for other nodes
 //   finish()   answers the requests for which begin() said `waits`
 //   watch()    the states that a `watches` request wants to see, one after the other
 //
@@ -28,7 +28,7 @@ public:
     awaitable<void> finish(request const& q, response& a);
     std::unique_ptr<feed> watch(std::string_view target, response& a);
 
-    /// The program has this type in the space `main`.
+    /// Declares this type in the space `main`.
     void declare(struct_ops const& type);
     void add(page p) { pages_.push_back(std::move(p)); }
     void add(served_index index) { objects_.add(index); }
@@ -38,7 +38,7 @@ private:
     gateway_options const& options_;
     guard guard_;
     objects objects_;
-    std::deque<page> pages_; // none moves when the program adds one
+    std::deque<page> pages_; // a deque, so that pages do not move when the program adds one
 
     page const* page_at(std::string_view path) const;
     outcome route(request const& q, bool is_local, response& a);

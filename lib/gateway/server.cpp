@@ -13,9 +13,9 @@ namespace asio = boost::asio;
 using boost::system::error_code;
 
 namespace {
-constexpr std::chrono::seconds last_answers{5}; // how long stop() waits for the requests that run
+constexpr std::chrono::seconds last_answers{5}; // how long stop() waits for running requests
 constexpr int backlog = 1024;
-constexpr std::size_t handshakes_least = 10; // in a second, from one address
+constexpr std::size_t handshakes_least = 10; // lowest limit for TLS handshakes per second and address
 
 /// Programs that this process starts must not inherit its sockets. Asio does not set this flag.
 void keep_from_programs(int socket) { ::fcntl(socket, F_SETFD, FD_CLOEXEC); }
@@ -63,7 +63,7 @@ awaitable<void> server::accept() {
         try {
             has_room = co_await accept_one();
         } catch (std::exception const&) { has_room = false; } // no memory
-        if (!has_room && acceptor_.is_open()) co_await pause(); // connections that end leave room
+        if (!has_room && acceptor_.is_open()) co_await pause(); // wait until some connections have ended
     }
 }
 
@@ -95,7 +95,7 @@ awaitable<void> server::pause() {
 
 void server::serve(tcp::socket from, std::string_view already_read, certificate const* with) {
     if (stopping_) return;
-    if (work_.running() > options_.connections_max()) { // accept() is one of them
+    if (work_.running() > options_.connections_max()) { // running() also counts accept()
         if (!with) refuse(std::move(from));
         return;
     }
@@ -113,7 +113,7 @@ void server::serve(tcp::socket from, std::string_view already_read, certificate 
     if (!std::exchange(ticking_, true)) tick();
 }
 
-/// Answers without reading the request. The client may not get to see it, but then it sees that the connection ended.
+/// Sends status 503 without reading the request. The client may miss the answer, but sees that the connection ended.
 void server::refuse(tcp::socket from) {
     response a;
     a.problem(503, "Too many connections are open. Try again later, or close some.");
@@ -144,7 +144,7 @@ std::shared_ptr<request_counter> server::counter_of(asio::ip::address const& fro
     std::string name;
     if (from.is_v6() && !from.to_v6().is_v4_mapped()) {
         auto bytes = from.to_v6().to_bytes();
-        name.assign(bytes.begin(), bytes.begin() + 8); // one customer has at least a network of 64 bits
+        name.assign(bytes.begin(), bytes.begin() + 8); // one user usually has a whole /64 network
     } else {
         auto v4 = from.is_v4() ? from.to_v4() : asio::ip::make_address_v4(asio::ip::v4_mapped, from.to_v6());
         auto bytes = v4.to_bytes();

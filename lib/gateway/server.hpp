@@ -7,7 +7,7 @@
 
 namespace dunlin::web {
 
-/// Counts the requests from one IP address; of IPv6, from one network of 64 bits.
+/// Counts the requests from one IPv4 address, or from one IPv6 /64 network.
 struct request_counter {
     std::size_t requests = 0, handshakes = 0; // in `second`
     std::uint64_t second = 0;
@@ -22,9 +22,10 @@ public:
     /// Opens the port. Throws the system's error.
     void listen();
     std::string address() const { return address_; }
-    /// Serves a connection of which somebody may have read some bytes. `with`: null for a connection without TLS.
+    /// Serves a connection from which another server may already have read some bytes. `with`: null for a connection
+    /// without TLS.
     void serve(tcp::socket from, std::string_view already_read = {}, certificate const* with = nullptr);
-    /// Answers the requests that run, closes all connections and the port.
+    /// Finishes the running requests, and closes all connections and the port.
     awaitable<void> stop();
     /// Closes everything at once.
     void drop();
@@ -35,15 +36,15 @@ public:
     std::chrono::milliseconds now() const { return clock_.wall_now(); }
     std::uint64_t second() const { return second_; }
     any_io_executor const& executor() const { return executor_; }
-    std::size_t arriving_bytes = 0, unsent_bytes = 0; // of requests and of answers, over all connections
-    /// Whether an answer of this size may wait until the client takes it. A small one always may.
+    std::size_t arriving_bytes = 0, unsent_bytes = 0; // totals over all connections: requests, and answers
+    /// True if an answer of this size may stay in memory until the client reads it. Always true for a small answer.
     bool has_room(std::size_t bytes) const {
         return bytes <= 16 << 10 || unsent_bytes + bytes <= options_.unsent_max();
     }
     static refusal no_room();
     /// Counts a request. False if the address has sent too many in this second.
     bool admit(request_counter& c) const;
-    /// The same for a new connection with TLS, whose handshake needs much more time than a request.
+    /// Like admit(), but counts a TLS handshake, which takes much more time than a request.
     bool admit_handshake(request_counter& c) const;
     static refusal too_many_requests();
 
@@ -60,7 +61,7 @@ private:
     std::unique_ptr<timer> ticks_, limit_, rest_;
     bool ticking_ = false, stopping_ = false;
     std::uint64_t second_ = 1;
-    std::map<std::string, std::shared_ptr<request_counter>> counters_; // a new connection goes on with the last count
+    std::map<std::string, std::shared_ptr<request_counter>> counters_; // by address, shared by its connections
     boost::intrusive::list<connection, boost::intrusive::constant_time_size<false>> open_;
     task_group work_;
 

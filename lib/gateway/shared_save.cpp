@@ -19,7 +19,7 @@ awaitable<void> shared_save::wait() {
                                                                                                 asio::use_awaitable);
 }
 
-/// The turn may have ended by itself already, so the wait is for the last entry of this node.
+/// The turn may have ended by itself already, so this waits for the last entry of this node.
 void shared_save::seal() {
     space_.seal();
     auto& body = space_.body();

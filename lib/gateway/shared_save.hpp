@@ -4,8 +4,8 @@
 //   change, wait ─┼─▶ one seal: one entry ─▶ saved ─▶ all of them are answered
 //   change, wait ─┘
 //
-// The seal is posted, so it comes after all requests that have arrived by now. This costs a fraction of an entry and a
-// write for each request, and no time.
+// The seal is posted, so it runs after all requests that have already arrived. These requests share one entry and one
+// write, and no timer delays them.
 // Threads  the executor of the space.
 #pragma once
 #include "../space.hpp"
@@ -24,7 +24,7 @@ class shared_save : public std::enable_shared_from_this<shared_save> {
 
 public:
     explicit shared_save(space s) : space_(std::move(s)) {}
-    /// Waits until everything is saved that was changed before this call.
+    /// Waits until all changes that were made before this call are saved.
     awaitable<void> wait();
 };
 

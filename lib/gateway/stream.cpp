@@ -7,8 +7,8 @@ namespace dunlin::web {
 namespace asio = boost::asio;
 
 namespace {
-/// Makes a call of `tls` again and again until it has an effect, and waits in between. The handler is not called before
-/// this function has returned.
+/// Repeats a call of `tls` until it no longer reports would_block, and waits for the socket between the attempts. The
+/// handler is never called from within the function that starts the operation.
 template <class Call> class until_done {
     tls& tls_;
     stream::socket& socket_;
@@ -38,7 +38,7 @@ public:
 } // namespace
 
 stream::stream(socket from, certificate const* with) : socket_(std::move(from)) {
-    error_code gone; // then the first read fails
+    error_code gone; // ignored: after an error, the first read fails too
     socket_.set_option(asio::ip::tcp::no_delay(true), gone);
     socket_.non_blocking(true, gone);
     if (with) tls_.emplace(socket_, *with);

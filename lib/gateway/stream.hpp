@@ -23,7 +23,7 @@ public:
     /// False until the client has ended its handshake.
     bool is_ready() const { return !tls_ || tls_->is_ready(); }
 
-    /// Writes without waiting. Bytes that are left must come first in the next call.
+    /// Writes without waiting. The next call must begin with the bytes that were not written.
     std::size_t write_some(boost::asio::const_buffer from, error_code& ec) {
         return tls_ ? tls_->write_some(from, ec) : socket_.write_some(from, ec);
     }
@@ -52,7 +52,7 @@ public:
         return socket_.async_wait(what, std::forward<Token>(token));
     }
 
-    /// Tells the client that nothing follows. It may still send.
+    /// Tells the client that no more bytes follow. The client may still send.
     void end();
     void close();
 
@@ -63,7 +63,7 @@ private:
 
     socket socket_;
     std::optional<tls> tls_;
-    std::string encrypting_; // what async_write_some writes
+    std::string encrypting_; // a copy of the bytes that async_write_some is writing
 
     void read_tls(boost::asio::mutable_buffer to, io_handler handler);
     void write_tls(io_handler handler);

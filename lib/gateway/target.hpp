@@ -3,7 +3,7 @@
 //   /v1/main/page/a%2Fb?copies=2     segments: v1, main, page, a/b     query: copies = 2
 //
 // The path is split before it is decoded, so a key may contain every character. Query parameters are taken out one by
-// one; what is left at the end was not understood.
+// one. Parameters that are left at the end are unknown, and cause an error.
 #pragma once
 #include "request.hpp"
 #include <optional>
@@ -16,7 +16,7 @@ class target {
 public:
     static constexpr std::size_t segments_max = 5, parameters_max = 16;
 
-    /// The texts of `from` must live as long as this.
+    /// The characters of `from` must live as long as this object.
     explicit target(std::string_view from);
     target(target const&) = delete;
     target& operator=(target const&) = delete;
@@ -31,16 +31,16 @@ public:
     bool has_query() const { return !parameters_.empty(); }
     /// The parameters that were not taken out yet.
     std::vector<std::pair<std::string, std::string>> const& parameters() const { return parameters_; }
-    /// Takes a parameter out. One without "=" has an empty value.
+    /// Removes a parameter and returns its value. A parameter without "=" has an empty value.
     std::optional<std::string> take(std::string_view name);
-    /// The same for a whole number from `least` to `most`. Sets why() if the value is no such number.
+    /// Like take(), for an integer from `least` to `most`. Sets why() if the value is not such a number.
     std::optional<std::uint64_t> take_number(std::string_view name, std::uint64_t least, std::uint64_t most);
     bool has(std::string_view name) const;
     /// Sets why(), unless it is set already.
     void refuse(std::string detail) {
         if (!refusal_) refusal_ = {400, std::move(detail)};
     }
-    /// Sets why() if a parameter is left. `known` lists those that are possible.
+    /// Sets why() if a parameter is left. `known` lists the valid parameters, for the error message.
     void finish(std::string_view known);
 
 private:

@@ -8,7 +8,7 @@
 namespace dunlin::web {
 
 namespace {
-/// Lists show their elements only to types that know what these are, as this walk does.
+/// Gives access to list_body::child(), which is protected because its caller must know the type of the elements.
 struct any_list : list_body {
     static void const* element(list_body const& of, std::size_t at) { return (of.*&any_list::child)(at); }
 };
@@ -20,7 +20,7 @@ void text_place::fail(std::string const& problem) const {
     throw boost::system::system_error(crdt_errc::bad_operation, "'" + printable(path_text(path_)) + "': " + problem);
 }
 
-/// The position that the n-th name means now.
+/// Returns the current position of the list element that the n-th name of the path refers to.
 std::size_t text_place::position_in(list_body const* list, std::size_t n) {
     auto& name = path_[n];
     auto& element = elements_[n];
@@ -41,10 +41,11 @@ std::size_t text_place::position_in(list_body const* list, std::size_t n) {
     return at;
 }
 
-/// `kind` is that of the value v (crdt/type/type_ops.hpp). v is null below something that does not exist.
+/// Walks along the path. `v` is the value reached so far, and `kind` is its kind (crdt/type/type_ops.hpp). `v` is null
+/// once the path has passed something that does not exist.
 text const* text_place::find(object const& o) {
     std::string_view kind = o.fields().kind();
-    auto fields = o.made_by; // the struct that is here, or the next one below
+    auto fields = o.made_by; // the struct at this point of the path, or the next one below it
     void const* v = o.shows() ? o.value() : nullptr;
     std::string name; // `outer.inner` may be one name of the path, or two
     for (std::size_t n = 0; n < path_.size(); ++n) {

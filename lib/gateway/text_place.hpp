@@ -1,6 +1,6 @@
 // Text place: where a text is in an object: in a field, or below elements of maps and lists.
 //
-//   body    notes/shopping    chapters/3/body     a path as operations have it (crdt/type/operation.hpp)
+//   body    notes/shopping    chapters/3/body     paths as in operations (crdt/type/operation.hpp)
 //
 // A position in a list selects an element at the first call of find(). Later calls follow that element if it moves.
 // Errors  bad_operation: the path leads to no text, or its element of a list was erased.
@@ -13,7 +13,7 @@ namespace dunlin::web {
 
 class text_place {
     std::vector<std::string> path_;
-    std::vector<std::optional<list_cursor>> elements_; // of each name in the path that is a position in a list
+    std::vector<std::optional<list_cursor>> elements_; // for each list position in the path: its element
 
     std::size_t position_in(list_body const* list, std::size_t n);
     [[noreturn]] void fail(std::string const& problem) const;
@@ -22,7 +22,8 @@ public:
     explicit text_place(std::string_view path);
     bool operator==(text_place const&) const = default;
 
-    /// Null: nothing was ever written there, or its element of a map does not exist.
+    /// Returns the text. Returns null if nothing was ever written there, or if a map element on the path does not
+    /// exist.
     text const* find(object const& o);
     /// The path as of the last call of find().
     std::vector<std::string> const& path() const { return path_; }

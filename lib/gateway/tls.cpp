@@ -70,7 +70,7 @@ std::shared_ptr<SSL_CTX> new_context() {
     if (!made) throw std::bad_alloc();
     auto c = made.get();
     SSL_CTX_set_min_proto_version(c, TLS1_2_VERSION);
-    SSL_CTX_set_cipher_list(c, "ECDHE+AESGCM:ECDHE+CHACHA20"); // of TLS 1.2
+    SSL_CTX_set_cipher_list(c, "ECDHE+AESGCM:ECDHE+CHACHA20"); // applies to TLS 1.2 only
     SSL_CTX_set_options(c, SSL_OP_NO_RENEGOTIATION);
     SSL_CTX_set_mode(c, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER | SSL_MODE_RELEASE_BUFFERS);
     SSL_CTX_set_read_ahead(c, 1);
@@ -168,7 +168,7 @@ std::size_t tls::read_some(asio::mutable_buffer to, error_code& ec) {
     std::size_t n = 0;
     ec = {};
     if (to.size() == 0) return 0;
-    ERR_clear_error(); // of others in this thread
+    ERR_clear_error(); // errors left by other users of OpenSSL in this thread
     auto result = SSL_read_ex(ssl_.get(), to.data(), to.size(), &n);
     if (result != 1) ec = why(result);
     return n;
@@ -184,7 +184,7 @@ std::size_t tls::write_some(asio::const_buffer from, error_code& ec) {
         from += n;
         all += n;
     }
-    if (all > 0) ec = {}; // the next call reports it again
+    if (all > 0) ec = {}; // the next call reports the error again
     return all;
 }
 

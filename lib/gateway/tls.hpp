@@ -1,6 +1,6 @@
 // TLS: the certificate of the gateway, and the encryption of one connection.
 //
-//   certificate ──▶ tls ──▶ read_some(), write_some()     on a socket that does not block; the first calls shake hands
+//   certificate ──▶ tls ──▶ read_some(), write_some()     on a non-blocking socket; the first calls do the handshake
 //
 // Only tls.cpp knows OpenSSL. Limits: each record has at most 16 KiB, and nothing is queued.
 #pragma once
@@ -15,7 +15,7 @@ struct ssl_ctx_st;
 
 namespace dunlin::web {
 
-/// Two files of the user, which may be replaced at any time.
+/// The certificate file and the key file. The user may replace them at any time.
 class certificate {
     using stamp = std::array<std::int64_t, 6>;
     std::string const chain_file_, key_file_;
@@ -24,7 +24,7 @@ class certificate {
     std::shared_ptr<ssl_ctx_st> context_;
 
     stamp now() const;
-    /// Returns why the files cannot be used, or nothing.
+    /// Reads both files. Returns why they cannot be used, or an empty text on success.
     std::string read();
 
 public:

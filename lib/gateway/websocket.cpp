@@ -4,8 +4,8 @@
 //   server  {"watch":"/v1/main/page/home","state":{"visits":2}}          at once, and after each change
 //           {"watch":"/v1/main/page/home","error":{...}}                 a problem, as over HTTP; the watch has ended
 //
-// Messages to the client are made when it can take them, one at a time. So a slow client gets the latest states. The
-// client's own messages count as requests.
+// A message is built only when the client can receive it, and only one at a time. So a slow client gets the latest
+// states. The client's own messages count towards its request limit.
 #include "../../net/system/task_group.hpp"
 #include "connection.hpp"
 #include "server.hpp"
@@ -20,7 +20,7 @@ namespace asio = boost::asio;
 namespace beast = boost::beast;
 using boost::system::error_code;
 
-/// Beast calls it at the end of a WebSocket.
+/// Beast calls this function when it closes a WebSocket.
 template <class Handler> void async_teardown(beast::role_type role, stream& s, Handler&& handler) {
     s.end();
     using beast::websocket::async_teardown;
@@ -48,12 +48,12 @@ class many_watches : public std::enable_shared_from_this<many_watches> {
     };
     using turns = asio::experimental::channel<void(error_code)>;
 
-    std::shared_ptr<connection> owner_; // of the socket, and of the server
+    std::shared_ptr<connection> owner_; // keeps the socket and the server alive
     server& server_;
-    std::shared_ptr<request_counter> requests_; // of the client's address
+    std::shared_ptr<request_counter> requests_; // the counter for the client's address
     stream& stream_;
     beast::websocket::stream<stream&> to_;
-    any_io_executor executor_;    // not that of the socket: a program's own server may have made it elsewhere
+    any_io_executor executor_;    // the node's; a socket from the program's own server may have another one
     turns sending_{executor_, 1}; // full while a message is sent
     std::map<std::string, std::shared_ptr<subscription>> all_;
 
@@ -102,7 +102,7 @@ class many_watches : public std::enable_shared_from_this<many_watches> {
         co_await send(text);
     }
 
-    /// False if the watch ends: then `problem` may say why.
+    /// Sends one state. Returns false if the watch ends. Then `problem` may contain the reason.
     awaitable<bool> send_state(std::shared_ptr<subscription> w, response& problem) {
         auto held = co_await take_turn();
         if (!held) co_return false;
@@ -134,7 +134,7 @@ class many_watches : public std::enable_shared_from_this<many_watches> {
         try {
             response problem;
             co_await send_states(w, problem);
-            if (w->is_over) co_return; // the client may watch the same target again already
+            if (w->is_over) co_return; // the client may already have a new watch on this target
             all_.erase(w->target);
             if (!problem.body.empty()) co_await refuse(w->target, problem);
         } catch (std::exception const&) { // cancelled, or no memory
@@ -148,7 +148,8 @@ class many_watches : public std::enable_shared_from_this<many_watches> {
         if (!w->is_sending) w->work.cancel(); // a message must not be cut off
     }
 
-    /// The stream could read the request itself, but only 1,536 bytes of it. With cookies it may have more.
+    /// Parses the upgrade request here, because Beast's WebSocket stream accepts only 1,536 bytes. A request with
+    /// cookies may be larger.
     awaitable<error_code> accept(std::string_view request) {
         beast::http::request_parser<beast::http::empty_body> asked;
         asked.header_limit(std::uint32_t(request.size()));
@@ -191,7 +192,7 @@ public:
         to_.text(true);
     }
 
-    /// `has_protocols`: the client offers some. Browsers want one of them back.
+    /// `has_protocols`: the client offers subprotocols. Browsers then require the response to name one of them.
     awaitable<void> run(std::string_view request, bool has_protocols) {
         auto choose = [](beast::websocket::response_type& r) {
             r.set(beast::http::field::sec_websocket_protocol, "dunlin");

@@ -6,7 +6,7 @@ namespace dunlin {
 
 using objects_read = std::function<void(boost::system::error_code, std::vector<std::shared_ptr<object>> const&)>;
 
-/// Erased objects are included. Calls nothing if the space is destroyed first.
+/// Passes all objects of the type to `done`, also erased ones. If the space is destroyed first, `done` is not called.
 inline void read_all(std::shared_ptr<space_body> const& from, object_type& type, objects_read done,
                      std::int64_t after = -1, std::vector<std::shared_ptr<object>> found = {}) {
     auto add = [weak = std::weak_ptr(from), &type, done = std::move(done), found = std::move(found)](

@@ -25,8 +25,9 @@ departures::~departures() { stop(); }
 
 std::chrono::milliseconds departures::now() const { return node_.seams().clock.wall_now(); }
 
-/// Silence is measured with the wall clock, so that all nodes agree on it. If the wall clock is set, for example when a
-/// machine that started without a network gets the time, it would show days of silence that did not happen.
+/// Detects a jump of the wall clock. Silence is measured with the wall clock, so that all nodes agree on it. After a
+/// jump, peers could wrongly seem to have been silent for days. This happens, for example, when a machine starts
+/// without a network and gets the correct time later.
 void departures::look_at_clock() {
     auto steady = std::chrono::duration_cast<std::chrono::milliseconds>(node_.seams().clock.steady_now());
     auto ahead = now() - steady, before = std::exchange(clock_ahead_, ahead).value_or(ahead);
@@ -108,8 +109,8 @@ void departures::read(object const& o) {
 
 // ---- the steps of a removal
 
-/// Does the next step of every open removal. A step relies on earlier ones, so they must be on disk here first: a crash
-/// must not undo them.
+/// Does the next step of every open removal. Each step relies on the earlier steps. So these must first be on this
+/// node's disk, where a crash cannot undo them.
 void departures::advance() {
     if (stopped_ || open_.empty()) return;
     if (!roster_->synced() || roster_->overloaded()) return wake(retry);
@@ -153,7 +154,7 @@ void departures::answer(node_id const& n, removals::step what) {
     });
 }
 
-/// Changes the object whose key is that node, if that is possible now.
+/// Changes the object whose key is the id `n`, if the roster space accepts changes now.
 void departures::change(object_type& type, node_id const& n, std::function<void(object&)> how, changed then) {
     roster_->open(
         type, hex_of(n),
@@ -165,7 +166,7 @@ void departures::change(object_type& type, node_id const& n, std::function<void(
         });
 }
 
-// ---- who is there
+// ---- which nodes are present
 
 void departures::linked(node_id const& n, bool up) {
     auto ago =
@@ -225,7 +226,7 @@ void departures::remove_silent() {
     }
 }
 
-/// Makes sure that the timer is due after this time or earlier.
+/// Makes sure that the timer fires within `after`.
 void departures::wake(std::chrono::milliseconds after) {
     auto at = node_.seams().clock.steady_now() + after;
     if (stopped_ || timer_at_ <= at) return;
@@ -271,7 +272,8 @@ void departures::remove(std::string const& member, removal_answer done) {
     remove(found, [done, found](std::string const& failed) { done(failed, found); });
 }
 
-/// The heir is a node with a file, if there is one. When the record is written, any node can complete the rest.
+/// Chooses a node with a file as the heir, if there is one. Once the record is written, any node can complete the
+/// removal.
 void departures::remove(node_id const& n, std::function<void(std::string const&)> then) {
     auto heir = node_.id();
     for (auto& m : members_)
@@ -301,7 +303,7 @@ void departures::remove(node_id const& n, std::function<void(std::string const&)
     });
 }
 
-// ---- shown
+// ---- status
 
 void departures::show(boost::json::object& status) const {
     for (auto& one : status["roster"].as_array()) {

@@ -34,8 +34,8 @@ public:
     void stop();
     bool is_removed(node_id const& n) const { return removals_.contains(n); }
     void linked(node_id const& n, bool up);
-    /// The nodes that were silent for `most` or longer. If no node has a file, the smaller side of a cut network must
-    /// not take the larger one for gone, so this uses attendance::gone().
+    /// Returns the nodes that were silent for `most` or longer. If no node has a file, this uses attendance::gone(): in
+    /// a network partition, the smaller side must not conclude that the larger side is gone.
     std::set<node_id> silent_for(std::chrono::milliseconds most) const {
         return members_.empty() ? attendance_.gone(now(), most) : attendance_.silent(now(), most);
     }
@@ -59,7 +59,7 @@ private:
     std::set<node_id> ids_, members_;
     std::set<node_id> open_;      // removed nodes whose removal is not complete
     std::set<node_id> under_way_; // open removals whose next step this node is writing
-    std::set<node_id> leaving_;   // this node is removing them, but their record is not written yet
+    std::set<node_id> leaving_;   // nodes that this node is removing, whose record is not written yet
     std::unique_ptr<object_watch> watch_;
     std::unique_ptr<timer> timer_;
     std::function<void()> then_;

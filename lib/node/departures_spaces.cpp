@@ -1,5 +1,5 @@
-// What a removal does on the executors of the spaces: it asks which entries of the removed node they have, and tells
-// them which ones they may still take.
+// The steps of a removal that run on the executors of the spaces. They ask each space which entries of the removed node
+// it has, and tell it which entries it may still accept.
 #include "../space/space_body.hpp"
 #include "departures.hpp"
 #include <boost/asio/post.hpp>
@@ -34,8 +34,8 @@ void departures::apply(node_id const& n, std::shared_ptr<space_body> const& s) {
     });
 }
 
-/// Collects from all spaces which entries of a removed node they have, and whether these are on disk. With `limit` the
-/// spaces take from now on only those entries of the node that other nodes have reported.
+/// Collects from all spaces which entries of a removed node they have, and whether these are on disk. If `limit` is
+/// set, the spaces then accept only those entries of the node that other nodes have reported.
 void departures::gather(node_id const& n, bool limit, std::function<void(node_holdings const&, bool)> done) {
     struct sum {
         node_holdings all;

@@ -33,7 +33,7 @@ std::string upper(std::string_view text) {
     return out;
 }
 
-/// Counts the letters that are wrong, missing, too many or swapped with the next one.
+/// The edit distance: counts the letters that are wrong, missing, extra, or swapped with the next letter.
 std::size_t slips(std::string_view a, std::string_view b) {
     std::vector<std::size_t> before, above(b.size() + 1), row(b.size() + 1);
     std::iota(above.begin(), above.end(), std::size_t(0));
@@ -49,7 +49,7 @@ std::size_t slips(std::string_view a, std::string_view b) {
     return above.back();
 }
 
-/// Removes spaces and line ends: a file with variables may have the line ends of Windows. Not for paths and names.
+/// Trims spaces and line ends, which may come from a Windows file of variables. Do not use it for paths and names.
 std::string trimmed(std::string const& text) {
     constexpr char const* space = " \t\r\n";
     auto from = text.find_first_not_of(space);
@@ -77,7 +77,7 @@ std::string_view meant_variable(std::string_view name) {
         // Many words are similar to a short name: DUNLIN_PORT is not a misspelt DUNLIN_JOIN.
         std::size_t allowed = k.size() - prefix.size() < 6 ? 1 : 2;
         bool begins = written.size() > prefix.size() && k.starts_with(written + "_") &&
-                      written != "DUNLIN_LOG"; // many programs have such a variable for what they log
+                      written != "DUNLIN_LOG"; // many programs use a ..._LOG variable for their logging
         if (begins || slips(written, k) <= allowed) return k;
     }
     return {};

@@ -13,10 +13,12 @@ namespace dunlin {
 /// The known variable of which `name` is a misspelling. Empty if `name` is known itself, or is similar to none.
 std::string_view meant_variable(std::string_view name);
 
-/// One sentence for each misspelt variable, and each only once in a process. Empty before options::from_env was called.
+/// Returns a warning for each misspelt variable, but only once per process. Returns nothing until options::from_env has
+/// been called.
 std::vector<std::string> environment_warnings();
 
-/// For error messages: where the option got this value. DUNLIN_LISTEN if that variable has it, else options.listen.
+/// For error messages: names the source of the value. For example, returns DUNLIN_LISTEN if that variable has this
+/// value, otherwise options.listen.
 std::string setting_name(std::string const& option, std::string const& value);
 /// For error messages: the name of the setting, and its value: DUNLIN_LISTEN 'foo'.
 std::string setting_text(std::string const& option, std::string const& value);

@@ -29,7 +29,7 @@ void file_content::on_log_heads(std::uint64_t row, std::vector<entry_span> const
     }
 }
 
-/// Splits a row with entries of several spaces.
+/// Keeps a log row for replay. If the row has entries of several spaces, each space gets its own part.
 void file_content::on_log_row(std::uint64_t row, std::vector<entry_span> const& spans, bytes_view bytes) {
     if (!with_entries_ || spans.empty()) return;
     auto keep = [&](std::uint32_t space, std::string&& of_it) {

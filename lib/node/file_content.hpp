@@ -1,15 +1,15 @@
 // File content: what a scan of the node's file has found, sorted by space.
 //
-// Spaces have no locks: only their own executor may call them. So the thread of the store fills this, and each space
-// gets its part afterwards.
-// Size  that of the log above the checkpoint row. The spaces free it row by row while they replay it.
+// Spaces have no locks: only their own executor may call them. So the thread of the store fills this object, and each
+// space gets its part afterwards.
+// Size  as large as the log above the checkpoint row. The spaces free each row when they have replayed it.
 #pragma once
 #include "../space/stored_space.hpp"
 
 namespace dunlin {
 
-// The keys of a node in the table `meta`.
-constexpr std::uint32_t meta_run = 16;      // u: the number of this node's latest run
+// The keys that the node uses in the table `meta`.
+constexpr std::uint32_t meta_run = 16;      // the number of this node's latest run, written with encoder::u
 constexpr std::uint32_t meta_removed = 17;  // this node was removed
 constexpr std::uint32_t meta_outdated = 18; // the file has changes that no other node accepts
 
@@ -24,7 +24,7 @@ public:
     std::vector<store_damage> damage;
     std::uint64_t checkpoint_row = 0; // must be set before take() is called
 
-    /// Moves out what belongs to the space with this number.
+    /// Moves out the data of the space with this number.
     stored_space take(std::uint32_t space);
 
     void on_name(name_kind kind, std::uint32_t number, bytes_view bytes) override;

@@ -1,8 +1,8 @@
 // Link troubles: decides which errors of links become alarms. Each cause raises one alarm until it is over.
 //
-//   first error ──▶ still there after its patience ──▶ alarm ──▶ silent ──▶ over: linked, or no error for 10 minutes
+//   first error ──▶ still fails after `patience` ──▶ one alarm ──▶ over: linked, or no error for 10 minutes
 //
-// Pure; time is an argument. State: 1,024 causes. Threads: one executor.
+// Does no I/O: the caller passes the time. Remembers at most 1,024 causes. Use it on one executor only.
 #pragma once
 #include <algorithm>
 #include <chrono>

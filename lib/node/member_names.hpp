@@ -1,4 +1,4 @@
-// Names of members: ids of nodes in hex, as the roster has them for keys and as people type them.
+// Names of members: node ids in hex. The roster uses them as keys, and people type them in commands.
 #pragma once
 #include "../../crdt/causal/writer.hpp"
 #include <string>
@@ -12,9 +12,9 @@ bool read_hex(std::string_view text, node_id& n);
 
 struct member_match {
     node_id node{};
-    std::string problem; // continues "member 'ab12' "; empty if `node` was found
+    std::string problem; // the rest of a message that begins with "member 'ab12' "; empty if `node` was found
 };
-/// Finds the one present node whose id begins like this.
+/// Finds the node in `present` whose id starts with `beginning`. Exactly one node must match.
 member_match match_member(std::string_view beginning, std::vector<node_id> const& present,
                           std::vector<node_id> const& removed);
 

@@ -36,8 +36,8 @@ void node_body::report(node_alarm const& a) {
     write_line_(log_line(a.severity, text, *fields));
 }
 
-/// Errors in `lasting` stay until a person does something: they raise an alarm at once. Most others may end by
-/// themselves, for example when a peer restarts: they have to last for 3 seconds.
+/// The errors in `lasting` stay until a person fixes them, so they raise an alarm at once. Most other errors may end by
+/// themselves, for example when a peer restarts. They raise an alarm only after 3 seconds.
 node_alarm link_alarm(std::string const& address, std::string const& setting, boost::system::error_code ec,
                       std::string const& text) {
     constexpr net_error lasting[] = {net_error::not_dunlin,  net_error::wrong_version,
@@ -50,7 +50,7 @@ node_alarm link_alarm(std::string const& address, std::string const& setting, bo
     a.text = "link " + address + (setting.empty() ? "" : " (from " + setting + ")") + ": ";
     bool thrown = text.find(ec.message()) != text.npos;
     if (ec == net_error::copied) {
-        a.text = "node " + to_hex(text) + " at " + address + ": " + ec.message(); // `text` is its id
+        a.text = "node " + to_hex(text) + " at " + address + ": " + ec.message(); // `text` is the node's id
         a.cause = "copy of " + text;
         a.patience = std::chrono::seconds(0);
         return a;
@@ -170,7 +170,8 @@ void node_body::read_identity() {
         identity_.emplace(outside_ && outside_->identity ? outside_->identity(options_.data())
                                                          : identity::open_file(file, seams_->chance, &notes));
     } catch (boost::system::system_error const& e) {
-        // The data file is in the same folder. If it cannot be written either, name it in the error: the user knows it.
+        // The data file is in the same folder. If it is unwritable too, report that file, because the user knows its
+        // name.
         bool same_folder = e.code() == net_error::identity_unwritable;
         auto problem = same_folder ? path_problem(options_.data(), file_use::write) : std::string();
         if (!problem.empty()) refuse(store_errc::unwritable, data_text() + problem);

@@ -1,5 +1,5 @@
-// Node asked: answers the questions of tools as JSON: the status, the schema, an object. Those that change or watch an
-// object are in tool_objects.hpp.
+// Node asked: answers the questions of tools as JSON: the status, the schema, an object. Requests that change or watch
+// an object are handled in tool_objects.hpp.
 #include "../../crdt/json/json_text.hpp"
 #include "../call/while_alive.hpp"
 #include "../space/listing.hpp"
@@ -56,7 +56,7 @@ std::string node_body::status() {
         one["tool"] = l.tool;
         one["unsent_bytes"] = l.unsent_bytes;
     }
-    links_->departures().show(out); // last: it adds to `out`, and the references above become invalid
+    links_->departures().show(out); // must be last: it adds to `out`, which invalidates the references above
     return json_text(std::move(out));
 }
 

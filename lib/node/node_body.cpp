@@ -185,15 +185,15 @@ void node_body::start(done_handler handler) {
         start_spaces(nullptr);
 }
 
-/// Called after a start that has failed. If the port was in use, all else has started, and only the links are missing.
-/// If the file has failed, its contents are not known, and this node cannot go on.
+/// Called when start() is tried again after a failure. If the port was in use, everything else has started, and only
+/// the links are missing. If the file has failed, its contents are unknown, and this node cannot continue.
 void node_body::start_again() {
     if (!cannot_start_) return start_links();
     finish_start(reworded(node_errc::stopped, "this node has failed to start and cannot go on, create a new one: " +
                                                   cannot_start_.message()));
 }
 
-/// Starts the spaces, each on its own executor. space_named() starts those that are named later.
+/// Starts the spaces, each on its own executor. Spaces that are created later are started by space_named().
 void node_body::start_spaces(std::shared_ptr<file_content> const& found) {
     make_space("main", executor_);
     make_space("dunlin", executor_);

@@ -46,7 +46,7 @@ public:
     void remove(std::string const& member, done_handler handler);
     /// Called when node `by` or the roster says that this node was removed. Then nothing may be changed here any more.
     void was_removed(node_id const& by);
-    /// From any executor.
+    /// Raises an alarm. May be called from any executor.
     void alarm(node_alarm a);
     std::function<void(std::string const&)> alarm_;
     log_handler log_;
@@ -63,7 +63,8 @@ public:
     std::optional<dunlin::identity> const& own() const { return identity_; }
     std::optional<cluster_key> const& key() const { return key_; }
     bool has_file() const { return !options_.data().empty(); }
-    /// Calls `then` when all that was changed until now is on disk, or has failed; at once if there is no file.
+    /// Calls `then` when all changes made so far are on disk, or when writing has failed. Without a file, calls it at
+    /// once.
     void when_written(std::function<void(boost::system::error_code)> then);
     std::chrono::nanoseconds sync_deadline() const {
         return time_span<std::chrono::nanoseconds>(options_.sync_deadline());
@@ -78,7 +79,7 @@ private:
     std::shared_ptr<thread_check> threads_ = std::make_shared<thread_check>(); // shared with spaces on this executor
     options options_;
     std::optional<surroundings> outside_;
-    struct machine; // the clock, chance and transport of this machine
+    struct machine; // the real clock, random source and network transport
     std::shared_ptr<machine> machine_;
     std::optional<dunlin::seams> seams_;
     std::optional<dunlin::identity> identity_;
@@ -96,7 +97,7 @@ private:
     bool file_moved_ = false; // the file was damaged, deleted or replaced: this run does not open another one
     std::function<void()> after_reopening_;
     std::map<std::string, std::shared_ptr<space_body>> spaces_;
-    std::vector<std::shared_ptr<space_body>> silent_spaces_; // their executors do not run, so they cannot stop
+    std::vector<std::shared_ptr<space_body>> silent_spaces_; // spaces that cannot stop: their executors do not run
     std::unique_ptr<node_links> links_;
     std::vector<std::unique_ptr<done_handler>> starting_, stopping_;
     std::atomic<bool> started_ = false;      // atomic, because spaces read it on their own executors
@@ -105,7 +106,7 @@ private:
     boost::system::error_code cannot_start_; // the file failed before all of it was read: this node cannot go on
     bool begun_ = false;                     // start_spaces() has run: a space that is named from now on starts at once
     bool stopped_ = false, removed_ = false;
-    unsigned const forks_ = forks(); // when the node was created
+    unsigned const forks_ = forks(); // the value of forks() when the node was created
     std::function<void(std::string const&)> write_line_;
     alarm_lines lines_;
     node_figures figures_;
@@ -120,7 +121,7 @@ private:
     std::string data_text() const;
     boost::system::error_code about_data(boost::system::error_code ec) const;
     void read_keys();
-    // Keys in the file's table `meta`:
+    // the identity of the node, and restarting with an empty file
     void read_identity();
     bool made_identity_ = false; // this start has created the identity file
     void take_back_identity(boost::system::error_code ec);

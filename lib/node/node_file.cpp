@@ -1,8 +1,8 @@
 // Node file: opens the node's file and passes its contents to the spaces. Opens it again after a failure.
 //
 //   thread of the store   scan ──> file_content
-//   node's executor                    └─ opened: spaces are made, and each is posted its part
-//   space's executor                                └─ heads, rows, series above the checkpoint row; own; start
+//   node's executor                    └─ opened: creates the spaces, and posts each space its part
+//   space's executor                                └─ loads heads, replays the log above the checkpoint row, starts
 #include "../../net/explain.hpp"
 #include "../call/while_alive.hpp"
 #include "../entries/log_row.hpp"
@@ -15,16 +15,16 @@ namespace dunlin {
 
 namespace {
 /// The number of the run after `run`. Runs are closed in the order of their numbers (closing.hpp), so a new run needs
-/// the greatest number so far. If the file was lost, or is an old copy, it does not know the latest runs. So the number
-/// is the time in seconds.
+/// the greatest number so far. A node whose file was lost, or is an old copy, does not know its latest runs. So the
+/// number is the current time in seconds.
 std::uint32_t number_after(std::uint32_t run, std::chrono::milliseconds wall_now) {
     auto seconds = wall_now.count() / 1000;
     constexpr std::int64_t most = 0xFFFF'0000; // if the clock is far off, later runs still need greater numbers
     return seconds > run && seconds < most ? std::uint32_t(seconds) : run + 1;
 }
 
-/// Writes the file if it does not exist. It appears with its whole text, and only its owner can read it. False: it does
-/// not exist, and cannot be written.
+/// Writes the file if it does not exist. The file appears atomically, and only its owner can read it. Returns false if
+/// the file is missing and cannot be written.
 bool write_if_gone(std::string const& file, std::string const& text) {
     if (::access(file.c_str(), F_OK) == 0) return true;
     auto fresh = file + ".new";
@@ -40,7 +40,7 @@ bool write_if_gone(std::string const& file, std::string const& text) {
 /// Replays one row and posts the next one: there may be many rows, and the executor has other work too.
 void replay_log(std::shared_ptr<space_body> const& s, std::shared_ptr<stored_space> const& held,
                 std::function<void()> const& then) {
-    if (s->stopped()) return; // and the file may be gone
+    if (s->stopped()) return; // the file may be gone too
     if (held->replay.empty()) return then();
     auto row = std::move(held->replay.front());
     held->replay.pop_front();
@@ -54,10 +54,10 @@ store_options node_body::file_options() const {
     o.path = data_path_;
     o.vfs = outside_ ? outside_->vfs : "";
     o.log_budget_bytes = options_.log_budget();
-    // This memory comes on top of the limit, and the kernel caches the same pages.
+    // Keep the cache small: it is not counted in options.memory, and the kernel caches the same pages.
     o.cache_bytes =
         std::min(options_.memory() / 4, std::clamp<std::size_t>(options_.memory() / 16, 16 << 20, 64 << 20));
-    o.moves_damaged = !alone(); // a node that joins nobody must not begin empty: perhaps no peer can refill it
+    o.moves_damaged = !alone(); // without `join`, do not start empty: there may be no peer to refill the node
     return o;
 }
 
@@ -77,8 +77,8 @@ void node_body::open_file() {
     read_file();
 }
 
-/// The identity lies beside the data file, and was probably deleted too. So it is written again: without it, the next
-/// start would be another node.
+/// The identity file is in the same folder as the data file, so it was probably deleted too. This function writes it
+/// again. Without it, the node would have a new id at its next start.
 void node_body::file_was_deleted(boost::system::error_code ec) {
     alarm({"the file: " + about_data(ec).message()});
     bool in_files = !outside_ || !outside_->identity;
@@ -92,7 +92,8 @@ void node_body::file_was_deleted(boost::system::error_code ec) {
 void node_body::read_file() {
     auto found = std::make_shared<file_content>(true);
     auto o = file_options();
-    // A node without links opens a marked file as it is: a person may want to read what no other node has.
+    // A node without links opens the file even if it is marked as removed or outdated. A person may want to read data
+    // that no other node has.
     if (!options_.listen().empty() || !options_.join().empty())
         o.moves_marked = {{meta_removed, "removed"}, {meta_outdated, "outdated"}};
     store_->open(o, found,
@@ -134,8 +135,8 @@ void node_body::opened(std::shared_ptr<file_content> const& found, boost::system
     start_spaces(found);
 }
 
-/// Called if this node's copy was outdated, and was moved aside. It stays the same node, so the number of its next run
-/// must be greater than those of the runs that the other nodes have closed.
+/// Called after this node's file was moved aside because it was outdated. The node keeps its id. So its next run needs
+/// a greater number than the runs that the other nodes have closed.
 void node_body::begin_empty(std::uint32_t run, std::string const& moved_to) {
     run_before_ = run;
     alarm(
@@ -145,7 +146,7 @@ void node_body::begin_empty(std::uint32_t run, std::string const& moved_to) {
     read_file();
 }
 
-/// Passes to the space what the file has of it, if anything, and starts it.
+/// Passes the stored data of the space to it, if there is any, and starts the space.
 void node_body::start_space(std::shared_ptr<space_body> const& s, std::shared_ptr<file_content> const& found,
                             std::function<void()> done) {
     auto number = store_->intern(name_kind::space, s->name());
@@ -165,7 +166,7 @@ void node_body::start_space(std::shared_ptr<space_body> const& s, std::shared_pt
     });
 }
 
-// ---- after it failed
+// ---- after the file has failed
 
 void node_body::when_written(std::function<void(boost::system::error_code)> then) {
     if (!store_) return then({});
@@ -173,7 +174,8 @@ void node_body::when_written(std::function<void(boost::system::error_code)> then
                   while_alive(weak_from_this(), [then = std::move(then)](write_result const& r) { then(r.error); }));
 }
 
-/// Called when the store has closed the file after an error. Opens it again, with longer pauses each time that fails.
+/// Called when the store has closed the file after an error. Tries to open the file again, and waits longer after each
+/// failed attempt.
 void node_body::file_failed(boost::system::error_code ec) {
     if (!writer_.run) return;
     for (auto& [name, s] : spaces_) boost::asio::post(s->executor(), [s = s, ec] { s->file_lost(ec); });
@@ -185,13 +187,13 @@ void node_body::file_failed(boost::system::error_code ec) {
 }
 
 /// Called if the file fails before its contents were read to the end. This node cannot go on: the program has to create
-/// a new one. The file is opened once more, so that it is moved aside if it is damaged: otherwise each start would end
-/// here.
+/// a new one. The file is opened once more, so that it is moved aside if it is damaged: otherwise every start would
+/// fail in the same way.
 void node_body::give_up_start(boost::system::error_code ec) {
     if (cannot_start_) return;
     cannot_start_ = about_data(ec);
     for (auto& [name, s] : spaces_) boost::asio::post(s->executor(), [s = s] { s->stop(); });
-    if (file_moved_) return finish_start(cannot_start_); // another file lies there
+    if (file_moved_) return finish_start(cannot_start_); // another file is now at this path
     auto opened_again = [this](boost::system::error_code, store_summary const& s) {
         if (!s.moved_to.empty()) {
             auto text = "pages of " + data_text() + " are damaged: it was moved to " + s.moved_to +
@@ -257,8 +259,8 @@ void node_body::reopened(file_content& found, boost::system::error_code ec, stor
     alarm({"the file is open again: what it lacked is being written", severity::note});
 }
 
-/// Called when the node stops. If the file has failed, the changes since then are only in memory. So this opens it
-/// again. If that fails too, it does not try once more.
+/// Called when the node stops. If the file has failed, the changes since the failure are only in memory. So this
+/// function makes one attempt to open the file again.
 void node_body::mend_file(std::function<void()> then) {
     if (store_ && writer_.run && starting_.empty() && !cannot_start_)
         reopen(); // otherwise the node has no changes that the file lacks

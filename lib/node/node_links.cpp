@@ -64,8 +64,8 @@ node_links::node_links(node_body& node)
         if (!leaving_) node_.alarm(link_event(p, up));
         departures_->linked(p.node, up);
         tell_cluster();
-        // refresh_soon() adds the peer to the roster if it is new. The delay grows with our number of links, so if a
-        // new node has reached several nodes (usually it has not), the node with the fewest links adds it first.
+        // refresh_soon() adds the peer to the roster if it is new. The delay grows with our number of links. So in the
+        // rare case that a new node has reached several nodes, the node with the fewest links adds it first.
         if (up) refresh_soon(std::min(registration_pause * int(linked_.size()), sponsor_pause_max));
     });
     mesh_.refuse([this](node_id const& n) { return departures_->is_removed(n); });

@@ -12,7 +12,7 @@
 
 namespace dunlin {
 
-/// Passes what the mesh reports and receives to one space, on the executor of that space.
+/// Passes the events and messages of the mesh to one space, on the executor of that space.
 class space_peers final : public space_side, public std::enable_shared_from_this<space_peers> {
     std::shared_ptr<space_body> space_;
     std::set<node_id> counted_;
@@ -46,7 +46,7 @@ public:
     void open_space(std::shared_ptr<space_body> const& s);
     void send(std::string const& space, peer_number to, space_message&& content);
     void when_idle(std::string const& space, peer_number p);
-    /// Called when the node stops. If it has no file, it deletes itself from the roster.
+    /// Called when the node stops. A node without a file deletes itself from the roster.
     void leave(std::function<void()> done);
     void stop(std::function<void()> done);
     /// Replaces the links that were opened before this time of steady_now().

@@ -1,4 +1,4 @@
-// What a node does with its links, and what it knows of other members if it has none.
+// Node network: starts, uses and stops the links of a node. A node without links reads the members from its roster.
 #include "../../net/explain.hpp"
 #include "../call/while_alive.hpp"
 #include "environment.hpp"
@@ -7,7 +7,8 @@
 
 namespace dunlin {
 
-/// For a node without links. The roster in its file may name other members, which must witness its moves of rights.
+/// Counts the members for a node without links. The roster in its file may name other members. These must witness this
+/// node's transfers of rights.
 void node_body::count_members() {
     auto roster = spaces_.at("dunlin");
     auto counted = while_alive(weak_from_this(), [this](auto ec, auto const& objects) {

@@ -1,9 +1,9 @@
-// Node removed: removes a node from the cluster, and handles the removal of this one.
+// Node removed: removes a node from the cluster, and handles the removal of this node itself.
 //
-// A node that was removed accepts no more changes, and begins anew at its next start. The other nodes do not accept its
-// changes since then, and another node has taken over its rights to spend. So its file must not be used again, but it
-// is not deleted either: a mark in the file makes the next start move it to FILE.removed-1, with the identity beside
-// it. A program that neither listens nor joins can still open the old file, and read everything in it.
+// A removed node accepts no more changes, and becomes a new, empty node at its next start. The other nodes reject its
+// later changes, and its heir has taken over its rights to spend. So its file must not be used again. The file is not
+// deleted, but marked: the next start moves it to FILE.removed-1, together with the identity file. A program that
+// neither listens nor joins can still open the old file and read everything in it.
 #include "../../net/explain.hpp"
 #include "environment.hpp"
 #include "node_links.hpp"
@@ -29,8 +29,8 @@ boost::system::error_code node_body::removed_error() const {
     return explained(node_errc::removed, options_.data().empty() ? "node " + to_hex(view_of(id_)) : data_text());
 }
 
-/// If this node has also removed the other one, it only raises an alarm. Then two parts of the cluster have removed
-/// each other, and only a person can decide which part goes on.
+/// If this node has also removed node `by`, this function only raises an alarm. Two parts of the cluster have then
+/// removed each other, and only a person can decide which part continues.
 void node_body::was_removed(node_id const& by) {
     if (stopped_ || removed_) return;
     if (links_ && links_->departures().is_removed(by) && !links_->departures().is_removed(id_))
@@ -49,8 +49,8 @@ void node_body::was_removed(node_id const& by) {
     alarm({alarm_kind::membership, why.message(), severity::error});
 }
 
-/// Moves the old identity to the old file, and makes a new one. If the process ends before this, the next start still
-/// has the old identity, and the other nodes tell it again that it was removed.
+/// Moves the old identity file next to the old data file, and creates a new identity. If the process ends before that,
+/// the node starts with its old identity again, and the other nodes tell it again that it was removed.
 void node_body::begin_anew(std::string const& moved_to) {
     if (outside_ && outside_->identity) {
         if (outside_->new_identity) outside_->new_identity(options_.data());

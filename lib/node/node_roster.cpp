@@ -22,7 +22,8 @@ void node_links::refresh_soon(std::chrono::milliseconds delay) {
     });
 }
 
-/// Reads the roster again when its space is synced, or after `at_most`: it can also become complete in other ways.
+/// Reads the roster again when its space is synced, but at the latest after `at_most`, because the roster can also
+/// become complete in other ways.
 void node_links::refresh_when_synced(std::chrono::milliseconds at_most) {
     if (std::exchange(awaits_sync_, true)) return;
     roster_space_->waits().for_sync(at_most, while_alive(std::weak_ptr(alive_), [this](auto) {
@@ -73,9 +74,9 @@ void node_links::remove(std::string const& member, std::function<void(std::strin
     refresh([this, member, done = std::move(done)] { departures_->remove(member, done); });
 }
 
-/// The roster's space has lost entries, and waits for the state of a peer. A node that joins nobody knows other nodes
-/// only from the roster, so one of them has to dial. If none has done so after `roster_wait`, the space goes on with
-/// the entries that it has.
+/// Called when the roster's space has lost entries and waits for the state of a peer. A node without `join` addresses
+/// knows other nodes only from the roster, so it must wait until one of them connects. If none has connected after
+/// `roster_wait`, the space continues with the entries that it has.
 void node_links::roster_unreadable(boost::system::error_code ec) {
     bool is_file_error = ec.category() == store_category(); // the file has an alarm of its own
     if (!is_file_error && !std::exchange(reported_unreadable_, true))
@@ -98,7 +99,7 @@ void node_links::read_roster(std::vector<std::shared_ptr<object>> const& objects
     std::set<node_id> members;
     for (auto& o : objects) {
         node_id id;
-        if (!o->live() || !read_hex(o->key, id) || departures_->is_removed(id)) continue; // older releases add it again
+        if (!o->live() || !read_hex(o->key, id) || departures_->is_removed(id)) continue; // older releases re-add it
         auto& e = *static_cast<roster_entry const*>(static_cast<object const&>(*o).value());
         known_peer p;
         p.node = id;
@@ -129,8 +130,9 @@ bool node_links::all_registered() const {
     return std::all_of(linked_.begin(), linked_.end(), [&](auto& one) { return registered_.contains(one.first); });
 }
 
-/// Only nodes in the roster may use the other spaces, and only when the roster is on disk. So no node that may have
-/// entries of a run is forgotten in a crash: the run is closed only when all of them have agreed (closing.hpp).
+/// A peer may use the other spaces only when it is in the roster and the roster is on disk. So a crash cannot make this
+/// node forget a peer that may have entries of a run. This matters because a run is closed only when all such peers
+/// have agreed (closing.hpp).
 void node_links::register_nodes() {
     std::set<node_id> all;
     for (auto& p : roster_) all.insert(p.node);
@@ -143,15 +145,15 @@ void node_links::register_nodes() {
     }));
 }
 
-/// True if this node has to write the first entry of the roster. If all nodes join others, the one with the least id
-/// does.
+/// True if this node has to write the first entry of the roster. If all nodes have `join` addresses, the node with the
+/// smallest id writes it.
 bool node_links::founds_the_roster() const {
     return node_.alone() || (roster_.empty() && !linked_.empty() && node_.id() < linked_.begin()->first);
 }
 
 /// Adds linked nodes that are not yet in the roster, and keeps this node's own entry up to date.
 void node_links::sponsor() {
-    // If all nodes are new, nobody is synced in the first second. It is enough to have what the linked nodes have.
+    // If all nodes are new, none is synced in the first second. Then it is enough to have all data of the linked nodes.
     if (!roster_space_->synced() && (linked_.empty() || !roster_space_->is_level())) return;
     auto in_roster = [&](node_id const& n) {
         return std::find_if(roster_.begin(), roster_.end(), [&](auto& p) { return p.node == n; });
@@ -188,8 +190,8 @@ static void fill_in(object& o, known_peer const& who, bool member) {
     if (member && !e.member) e.member = true;
 }
 
-/// Runs before the roster entry of the node is written. Otherwise that node would look like a node of the first release
-/// for a moment.
+/// Records which kinds of fields the node can read. This must happen before its roster entry is written. Otherwise the
+/// node would briefly look like a node of the first release.
 void node_links::write_reader(known_peer const& who, std::function<void()> then) {
     auto known = readers_.find(who.node);
     if ((known == readers_.end() ? 0 : known->second) == who.kinds) return then();
@@ -249,9 +251,8 @@ void node_links::erase_own(std::vector<object_type*> types, std::function<void()
                         });
 }
 
-/// Tells the spaces which nodes may still write: runs are closed only when all of these have agreed. A node without a
-/// file is gone after a day of silence. A new node that has not said yet whether it has a file counts as one with a
-/// file.
+/// Tells the spaces which nodes may still write. A run is closed only when all these nodes have agreed. A node without
+/// a file counts as gone after a day of silence. A new node is assumed to have a file until it says otherwise.
 void node_links::tell_cluster() {
     cluster_view view;
     view.older = older_node();
@@ -272,7 +273,7 @@ void node_links::name_nodes(cluster_view& view) const {
     }
 }
 
-/// A node of an older release refuses every entry that has a text or a list.
+/// Names a node of an older release, if there is one. Such a node refuses every entry that has a text or a list.
 std::string node_links::older_node() const {
     for (auto& p : roster_) {
         auto linked = linked_.find(p.node);

@@ -76,7 +76,8 @@ void node_body::leave_silent_spaces(next then) {
         });
 }
 
-/// A space that is named when the node is stopping or has stopped. It could not keep changes, so it refuses them.
+/// Creates a space that is first requested while the node is stopping or has stopped. This space refuses changes,
+/// because it could not save them.
 std::shared_ptr<space_body> node_body::ended_space(std::string const& name, any_io_executor executor) {
     space_setup setup;
     setup.name = name;
@@ -91,7 +92,7 @@ std::shared_ptr<space_body> node_body::ended_space(std::string const& name, any_
     return s;
 }
 
-/// If the file is just being opened again, each space first waits for that, and still accepts changes.
+/// If the file is being reopened right now, each space first waits for that, and accepts changes meanwhile.
 void node_body::end_changes() {
     auto ended = after_all(spaces_.size(), later(&node_body::save));
     for (auto& [name, s] : spaces_)
@@ -118,7 +119,7 @@ void node_body::save() {
                   while_alive(weak_from_this(), [this](write_result const& r) { saved(r.error); }));
 }
 
-/// If the file has failed during the last save, it is opened once more, and the spaces write again what it lacks.
+/// If the file fails during the last save, it is opened once more, and the spaces write the missing data again.
 void node_body::saved(boost::system::error_code ec) {
     if (!std::exchange(saving_, false)) return;
     if (ec && (ec == store_errc::disk_full || saved_again_))

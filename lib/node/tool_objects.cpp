@@ -7,7 +7,7 @@
 namespace dunlin {
 
 namespace {
-/// The text for people: what is wrong with an operation, or else what the error is about.
+/// Returns the message for the user. For a bad operation it says what is wrong, otherwise it names the error.
 std::string text_of(boost::system::system_error const& e) {
     auto subject = subject_of(e);
     bool is_about_operation = e.code() == crdt_errc::bad_operation || e.code() == crdt_errc::too_few_rights;
@@ -51,7 +51,7 @@ void tool_objects::watch(std::string const& type, std::string const& key, std::s
               }));
 }
 
-/// Waits for a state that the tool does not have. A handler that was cancelled has no place any more.
+/// Waits for a state that the tool does not have. After a cancellation, the handler must not use `at`: it was erased.
 void tool_objects::next(place at) {
     at->changes.next(on_space([this, at](boost::system::error_code ec, std::optional<std::string> const& json) {
         if (ec) return;

@@ -1,8 +1,8 @@
 // Tool objects: changes and watches objects for tools (`dunlin set`, `dunlin watch`).
 //
 //   ["set", type, key, operations]     makes the changes, waits until they are saved, and answers with the object
-//   ["watch", type, key, seen]         answers with the object as soon as the hash of its JSON is not `seen`. If it is
-//                                      still the same after 20 s: with an empty text, and the tool asks again
+//   ["watch", type, key, seen]         answers with the object as soon as the hash of its JSON is not `seen`. After
+//                                      20 s without a change, answers with an empty text, and the tool asks again
 //
 // So a node forgets a tool at most 20 s after the tool has gone. Operations are those of
 // crdt/type/operation.hpp.
@@ -23,11 +23,11 @@ public:
 
     void set(std::string const& type, std::string const& key, std::string const& operations, reply done);
     void watch(std::string const& type, std::string const& key, std::string const& seen, reply done);
-    /// What a tool passes as `seen` when it has got this text.
+    /// Returns the hash that a tool passes as `seen` after it has received this JSON.
     static std::string mark_of(std::string_view json);
 
 private:
-    /// One question `watch`.
+    /// One `watch` request that waits for a change.
     struct waiting {
         any_watch changes;
         std::string seen;
