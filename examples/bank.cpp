@@ -1,4 +1,4 @@
-// Bank: transfers on both sides of a cut; the sum is kept, and no account falls below zero. `bank [SEED]`
+// Bank: transfers during a network partition. The sum is kept, and no account falls below zero. `bank [SEED]`
 #include "bank.hpp"
 #include <cstdlib>
 #include <iostream>

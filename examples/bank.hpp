@@ -26,7 +26,7 @@ struct books {
     std::int64_t stranded = 0; // counted in the sum, but lost to a crash: nobody can spend it
 };
 
-/// Three nodes on virtual time: what a run of the service printed can be had again by its seed.
+/// Three nodes on virtual time: the same seed repeats a run exactly.
 class house {
     static constexpr int accounts = 10;
     dunlin::sim::cluster c_;
@@ -47,7 +47,7 @@ public:
             co_await node.seal().saved();
         });
     }
-    /// So many transfers at one node. How many were done.
+    /// Tries `many` transfers at one node. Returns how many succeeded.
     int trade(std::size_t at, int many) {
         auto seed = random_();
         return c_.run(at, [many, seed](dunlin::node& node) -> dunlin::awaitable<int> {
@@ -62,7 +62,7 @@ public:
             co_return done;
         });
     }
-    /// Transfers at all nodes for a while.
+    /// Tries transfers at all nodes, for `rounds` rounds of 100 ms. Returns how many succeeded.
     int day(int rounds) {
         int done = 0;
         for (int k = 0; k < rounds; ++k) {
@@ -86,7 +86,7 @@ public:
     }
 };
 
-/// The whole story. False if money was made or lost, or an account shows less than zero anywhere.
+/// Runs the whole example. Returns false if money was made or lost, or an account shows less than zero anywhere.
 inline bool play(std::uint64_t seed, std::ostream& out) {
     house h(seed);
     bool good = true;

@@ -1,4 +1,4 @@
-// The story of bank.cpp for some seeds, and what a power cut makes of it.
+// Runs the example of bank.cpp with several seeds, and checks the effect of a power cut.
 #include "bank.hpp"
 #include <gtest/gtest.h>
 #include <sstream>
@@ -32,7 +32,7 @@ TEST(bank_example, loses_no_saved_money_in_a_power_cut) {
     h.cluster().settle(std::chrono::minutes(1));
     h.day(5);
     h.cluster().settle(std::chrono::minutes(1));
-    h.cluster().advance(std::chrono::seconds(2)); // in quiet most of what a node has is for its next run
+    h.cluster().advance(std::chrono::seconds(2)); // an idle node saves most rights for its next run
     h.cluster().crash(0);
     h.cluster().restart(0);
     h.cluster().settle(std::chrono::minutes(1));

@@ -8,8 +8,8 @@ struct cart {
     dunlin::map<std::string, dunlin::counter> items;
     dunlin::latest<std::string> voucher;
 
-    void put(std::string const& item, int n) { items[item] += n; } // two devices put one each: two
-    void drop(std::string const& item) { items.erase(item); }      // takes what was seen; what came meanwhile stays
+    void put(std::string const& item, int n) { items[item] += n; } // if two devices add one each, the sum is two
+    void drop(std::string const& item) { items.erase(item); }      // concurrent additions survive the erase
 };
 DUNLIN_OBJECT(cart, items, voucher)
 
@@ -18,7 +18,7 @@ boost::asio::awaitable<void> shop(dunlin::node& node) {
     mine->put("tea", 2), mine->put("cup", 1);
     mine->drop("cup");
     mine->voucher = "SPRING";
-    auto order = node.seal(); // the changes so far, as one
+    auto order = node.seal(); // makes one entry of the changes so far
     co_await order.saved();   // on disk here, if the node has a file
     for (auto [item, n] : mine->items) std::cout << item << " " << n.value() << "\n";
     co_await node.stop();

@@ -1,5 +1,5 @@
-// A test of a service of one's own, in GoogleTest: three whole nodes on virtual time, cut apart and crashed by the
-// test. Link with dunlin::dunlin and GoogleTest. A failing seed is printed: run it again with DUNLIN_SEED=N.
+// How to test your own service with GoogleTest. Three complete nodes run on virtual time, and the test partitions and
+// crashes them. Link with dunlin::dunlin and GoogleTest. A failing seed is printed: run it again with DUNLIN_SEED=N.
 #include <dunlin/dunlin.hpp>
 #include <dunlin/lib/sim/cluster.hpp>
 #include <gtest/gtest.h>
@@ -16,7 +16,7 @@ DUNLIN_OBJECT(cart, items)
 using dunlin::awaitable;
 using dunlin::sim::cluster;
 
-/// What the service does on node i; `saved`: and waits until it is on that node's disk.
+/// Changes the cart on node i. If `saved` is true, waits until the change is on that node's disk.
 template <class F> void shop(cluster& c, std::size_t i, F change, bool saved = false) {
     c.run(i, [=](dunlin::node& n) -> awaitable<void> {
         dunlin::ref<cart> mine = co_await n.open<cart>("customer 7");
@@ -54,7 +54,7 @@ TEST(cart, keeps_what_two_devices_did_while_they_could_not_reach_each_other) {
     c.heal();
     ASSERT_TRUE(c.settle(std::chrono::minutes(1))) << c.describe();
     EXPECT_EQ(count(c, 1, "tea"), 6);
-    EXPECT_EQ(count(c, 1, "cup"), 1); // the one that the drop had not seen
+    EXPECT_EQ(count(c, 1, "cup"), 1); // the cup that was added concurrently with the drop
 }
 
 TEST(cart, survives_a_power_cut_once_it_was_saved) {
@@ -62,7 +62,7 @@ TEST(cart, survives_a_power_cut_once_it_was_saved) {
         cluster c(3, dunlin::sim::world::seed_from_env(seed));
         c.partition({0}, {1, 2});
         shop(c, 0, [](cart& x) { x.put("tea", 2); }, true);
-        c.crash(0); // what was not synced is lost, reordered or torn
+        c.crash(0); // writes that were not synced are lost, reordered or torn
         c.restart(0);
         EXPECT_EQ(count(c, 0, "tea"), 2) << "DUNLIN_SEED=" << c.seed();
     }

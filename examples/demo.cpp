@@ -1,4 +1,5 @@
-// Demo: five lobbies on this machine, cut apart, one killed while it writes, and back to one state. At most 40 s.
+// Demo: runs five lobbies on this machine, partitions them, kills one while it writes, and shows that they converge. It
+// takes at most 40 s.
 //
 //   demo [--keep]        --keep leaves the cluster up at the end and says how to look at it, until Ctrl-C
 //
@@ -6,8 +7,9 @@
 // stays up as with --keep, and the buttons of the page cut links, and kill and start nodes.
 //
 // The lobbies (examples/lobby.cpp) know nothing of the demo: they are processes of their own, and all links between
-// them go through relays of this program (demo_relay.hpp), where the cut is made. What it says at the end is checked
-// against the plain files that each lobby has written beside dunlin. Exit status 0: all of it held.
+// them go through relays of this program (demo_relay.hpp), where the cut is made. At the end the demo checks the
+// replicated state against plain files that each lobby has written without dunlin. The exit status is 0 if all checks
+// pass.
 #include "demo_board.hpp"
 #include "demo_process.hpp"
 #include "demo_relay.hpp"
@@ -30,7 +32,7 @@ using std::chrono::seconds;
 constexpr int nodes = 5;
 constexpr int first_right = 3; // the cut: {1, 2} | {3, 4, 5}
 constexpr int victim = 4;
-constexpr long enough = 400; // changes of a node, to be seen going on
+constexpr long enough = 400; // after this many changes, a node counts as making progress
 
 class cluster {
     asio::io_context& io_;
@@ -43,9 +45,9 @@ class cluster {
     std::vector<unsigned short> gateways_ = std::vector<unsigned short>(nodes); // ports; 0: the node is down
     board board_;
     bool cut_ = false;
-    std::set<std::pair<int, int>> cut_links_; // by the page
-    bool script_is_over_ = false;             // the buttons of the page work from then on
-    bool playing_ = false;                    // since then
+    std::set<std::pair<int, int>> cut_links_; // links that were cut with the buttons of the page
+    bool script_is_over_ = false;             // the buttons of the page work only after the script
+    bool playing_ = false;                    // set by the button "play", cleared by "stop"
     web web_;
 
 public:
@@ -117,7 +119,7 @@ public:
 
     bool was_visited() const { return web_.was_visited(); }
 
-    /// Until Ctrl-C.
+    /// Prints how to inspect the cluster, which stays up until Ctrl-C.
     void show_around() {
         script_is_over_ = true;
         auto program = (programs_ / "dunlin").string();
@@ -164,7 +166,7 @@ private:
         if (!written) throw failure("cannot write " + key_file());
     }
 
-    /// Which node calls from this port; 0: none of ours.
+    /// The node that connects from this port; 0 if it is not one of the five.
     int owner(unsigned short port) {
         auto inode = socket_inode(port);
         for (int k = 1; inode && k <= nodes; ++k)
@@ -220,7 +222,7 @@ private:
         return boost::json::serialize(out);
     }
 
-    /// A button of the page: play, stop, cut, heal, cut/1/4, kill/4, start/4.
+    /// Handles a button of the page: play, stop, cut, heal, cut/1/4, kill/4, start/4.
     bool act(std::string const& action) {
         int a = 0, b = 0;
         char word[8] = {};
@@ -258,7 +260,7 @@ private:
     template <class F> bool every(F holds) const {
         return std::all_of(views_.begin(), views_.end(), [&](auto& v) { return v && holds(*v); });
     }
-    /// Each side has made changes, and has heard no more of the other side than one of its nodes knew before.
+    /// True if each side has made changes since `before`, and has received no new changes from the other side.
     bool gone_on(std::vector<std::optional<view>> const& before) {
         for (int k = 1; k <= nodes; ++k)
             for (auto& [who, n] : views_[at(k)]->changes) {
@@ -270,7 +272,7 @@ private:
         return true;
     }
 
-    /// Asks all nodes again and again until it is so.
+    /// Polls all nodes until `holds` returns true. Throws if that takes longer than `limit`.
     template <class F> awaitable<void> until(std::string what, seconds limit, F holds) {
         asio::steady_timer pause(io_);
         auto deadline = std::chrono::steady_clock::now() + limit;
@@ -322,7 +324,7 @@ private:
         std::fflush(stdout);
     }
 
-    /// Against the files that the lobbies wrote beside dunlin.
+    /// Checks the replicated state against the plain files that the lobbies wrote without dunlin.
     void check() {
         auto& seen = *views_[0];
         long all = 0;
@@ -355,7 +357,7 @@ int run(bool keep) {
     interrupted.async_wait([&](boost::system::error_code ec, int) {
         if (!ec) io.stop();
     });
-    ::signal(SIGPIPE, SIG_IGN); // a process that has gone is noticed otherwise
+    ::signal(SIGPIPE, SIG_IGN); // ask() detects a process that has ended
     asio::co_spawn(io, all.script(), [&](std::exception_ptr e) {
         failed = e;
         io.stop();

@@ -1,4 +1,4 @@
-// Board: what the five nodes say of themselves, as a table. On a terminal it is drawn in place; else only `say` prints.
+// Board: the reports of the five nodes, as a table. A terminal redraws it in place; otherwise only say() prints.
 #pragma once
 #include <algorithm>
 #include <boost/json.hpp>
@@ -41,7 +41,7 @@ struct view {
 class board {
     bool terminal_ = ::isatty(1);
     std::chrono::steady_clock::time_point start_ = std::chrono::steady_clock::now();
-    std::size_t drawn_ = 0; // lines that are drawn anew
+    std::size_t drawn_ = 0; // how many lines the next draw() replaces
     std::string title_;
 
     double seconds() const { return std::chrono::duration<double>(std::chrono::steady_clock::now() - start_).count(); }
@@ -51,7 +51,7 @@ class board {
     }
 
 public:
-    /// A line that stays.
+    /// Prints a line that draw() does not overwrite.
     void say(std::string const& text) {
         wipe();
         std::printf("%5.1f s  %s\n", seconds(), text.c_str());
@@ -67,7 +67,7 @@ public:
         std::fflush(stdout);
     }
 
-    /// Entries of all nodes together that each has not seen.
+    /// The lines of the table. The column "lag" counts the entries that some node has and this node lacks.
     static std::vector<std::string> table(std::vector<std::optional<view>> const& nodes,
                                           std::vector<std::string> const& states) {
         std::map<std::string, long> most;

@@ -1,4 +1,4 @@
-// Process: one lobby, started, asked, killed. It never outlives the demo.
+// Process: starts, queries and kills one lobby process. The lobby never outlives the demo.
 //
 // Requests are lines to its standard input, answers are lines from its standard output: "listening ADDRESS", then one
 // line of JSON for each `report`.
@@ -33,7 +33,7 @@ struct failure : std::runtime_error {
     using std::runtime_error::runtime_error;
 };
 
-/// A folder that goes with its owner.
+/// A temporary folder that the destructor removes.
 struct scratch {
     std::filesystem::path path;
     scratch() {
@@ -66,7 +66,7 @@ class process {
     pid_t pid_ = 0;
 
 public:
-    /// `heard` gets its lines. What it says on standard error goes to `log`.
+    /// `heard` gets each line that the process prints. Its standard error goes to the file `log`.
     process(asio::any_io_executor io, std::vector<std::string> const& words,
             std::vector<std::pair<std::string, std::string>> const& environment, std::string const& log,
             std::function<void(std::string const&)> heard)
@@ -78,7 +78,7 @@ public:
         if (!pid_) run(words, environment, log, to[0], from[1]);
         ::close(to[0]), ::close(from[1]);
         ends_->in.assign(to[1]), ends_->out.assign(from[0]);
-        asio::co_spawn(io, listen(ends_, std::move(heard)), [](std::exception_ptr) {}); // ends with the pipe
+        asio::co_spawn(io, listen(ends_, std::move(heard)), [](std::exception_ptr) {}); // ends when the pipe closes
     }
     process(process const&) = delete;
     ~process() { kill(); }
@@ -89,14 +89,14 @@ public:
         boost::system::error_code ignored;
         ends_->in.write_some(asio::buffer(text), ignored);
     }
-    /// SIGKILL, and until it is gone.
+    /// Sends SIGKILL, and waits until the process has ended.
     void kill() {
         if (!pid_) return;
         ::kill(pid_, SIGKILL);
         ::waitpid(pid_, nullptr, 0);
         forget();
     }
-    /// True once it has ended; `status` is what it ended with.
+    /// True once the process has ended. `status` receives its status from waitpid().
     bool ended(int& status) {
         if (!pid_ || ::waitpid(pid_, &status, WNOHANG) != pid_) return !pid_;
         forget();
@@ -113,11 +113,11 @@ private:
     [[noreturn]] static void run(std::vector<std::string> const& words,
                                  std::vector<std::pair<std::string, std::string>> const& environment,
                                  std::string const& log, int in, int out) {
-        ::prctl(PR_SET_PDEATHSIG, SIGKILL); // even if the demo itself is killed
+        ::prctl(PR_SET_PDEATHSIG, SIGKILL); // the child dies even if the demo itself is killed
         ::setpgid(0, 0);                    // Ctrl-C is for the demo, which then ends its processes
         int errors = ::open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND, 0644);
         ::dup2(in, 0), ::dup2(out, 1), ::dup2(errors, 2);
-        ::close_range(3, ~0u, 0); // the relays are not its
+        ::close_range(3, ~0u, 0); // the child must not inherit the sockets of the relays
         for (auto& [name, value] : environment) ::setenv(name.c_str(), value.c_str(), 1);
         std::vector<char*> arguments;
         for (auto& w : words) arguments.push_back(const_cast<char*>(w.c_str()));

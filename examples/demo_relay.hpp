@@ -1,8 +1,9 @@
-// Relay: the cable to one node. The node tells others the relay's address; so every link goes through here.
+// Relay: a TCP proxy in front of one node. The node announces the relay's address, so every link to it goes through the
+// relay.
 //
 //   node 4 ──▶ relay of node 1 ──▶ node 1          cut: relays drop the links between the two sides and refuse new ones
 //
-// Who calls is found out as a firewall would: which process holds the socket at the other end (/proc).
+// The relay identifies a caller as a firewall would: it looks in /proc for the process that holds the other socket.
 #pragma once
 #include <array>
 #include <boost/asio/co_spawn.hpp>
@@ -68,7 +69,7 @@ public:
     relay(asio::any_io_executor io, std::function<int(unsigned short)> who, std::function<bool(int)> allowed)
         : door_(io, tcp::endpoint(asio::ip::address_v4::loopback(), 0)), who_(std::move(who)),
           allowed_(std::move(allowed)) {
-        asio::co_spawn(io, accept_all(), [](std::exception_ptr) {}); // ends with the door
+        asio::co_spawn(io, accept_all(), [](std::exception_ptr) {}); // ends when door_ closes
     }
     relay(relay const&) = delete;
     ~relay() { close(); }
@@ -76,7 +77,7 @@ public:
     std::string address() const { return "127.0.0.1:" + std::to_string(door_.local_endpoint().port()); }
     /// Where the node really listens; 0 while it is down.
     void target(unsigned short port) { target_ = port; }
-    /// Drops what is no longer allowed.
+    /// Closes the links that are no longer allowed.
     void enforce() {
         for (auto& l : links_)
             if (!allowed_(l->from)) l->close();
@@ -110,7 +111,7 @@ private:
         asio::co_spawn(door_.get_executor(), pump(l, l->inner, l->outer), [l](std::exception_ptr) { l->close(); });
         try {
             co_await pump(l, l->outer, l->inner);
-        } catch (boost::system::system_error const&) { // one end has closed: so does the other
+        } catch (boost::system::system_error const&) { // one end has closed, so the other is closed below
         }
         l->close();
     }

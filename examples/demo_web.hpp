@@ -31,7 +31,7 @@ using asio::ip::tcp;
 struct web_controls {
     std::function<std::string()> state;                 // JSON
     std::function<bool(std::string const& action)> act; // "kill/4"; false: not now, or no such action
-    std::function<unsigned short(int node)> port;       // of its gateway; 0: it does not run
+    std::function<unsigned short(int node)> port;       // the port of the node's gateway; 0: the node is down
 };
 
 class web {
@@ -69,7 +69,7 @@ public:
     web(asio::any_io_executor io, std::filesystem::path files, web_controls controls)
         : door_(io, tcp::endpoint(asio::ip::address_v4::loopback(), 0)), files_(std::move(files)),
           controls_(std::move(controls)) {
-        asio::co_spawn(io, accept_all(), [](std::exception_ptr) {}); // ends with the door
+        asio::co_spawn(io, accept_all(), [](std::exception_ptr) {}); // ends when door_ closes
     }
     web(web const&) = delete;
 
@@ -81,7 +81,7 @@ private:
         while (door_.is_open()) {
             tcp::socket came = co_await door_.async_accept(asio::use_awaitable);
             asio::co_spawn(door_.get_executor(), serve(std::move(came)),
-                           [](std::exception_ptr) {}); // one that fails ends
+                           [](std::exception_ptr) {}); // errors are ignored
         }
     }
 
@@ -93,7 +93,7 @@ private:
         was_visited_ = true;
         int node = 0;
         if (std::sscanf(h.target.c_str(), "/node%1d/", &node) == 1) {
-            auto path = h.target.substr(6); // what follows /node3
+            auto path = h.target.substr(6); // the path after /node3
             auto file = path == "/" ? "index.html" : path.substr(1);
             bool is_ours = file == "index.html" || file == "demo.js" || file == "demo.css";
             if (!is_ours) {
@@ -144,7 +144,7 @@ private:
         return answer_with(controls_.act(h.target.substr(6)) ? "204 No Content" : "409 Conflict", "");
     }
 
-    /// The files of the page are the same on each node: so it can be loaded although its node is down.
+    /// The files of the page are the same on each node: so the page can be loaded even if its node is down.
     unsigned short port_for(int node, std::string const& path) const {
         auto port = controls_.port(node);
         bool is_file = path.starts_with("/inspector/") && path.find('.') != path.npos;

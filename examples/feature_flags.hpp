@@ -1,4 +1,4 @@
-// Feature flags: who has a feature is decided in memory, by the same rule on every node.
+// Feature flags: each node decides from memory whether a user has a feature. All nodes use the same rule.
 #pragma once
 #include <dunlin/dunlin.hpp>
 

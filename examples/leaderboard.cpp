@@ -1,4 +1,4 @@
-// Leaderboard: the first ten of a million players, kept while they score. `leaderboard [PLAYERS [SEED]]`
+// Leaderboard: the top ten of a million players, updated while they score. `leaderboard [PLAYERS [SEED]]`
 #include "leaderboard.hpp"
 #include <charconv>
 #include <iostream>

@@ -1,4 +1,4 @@
-// The story of leaderboard.cpp: who leads of many players, asked and told, beside a list that was kept by hand.
+// The code of leaderboard.cpp: queries and watches the top players, and compares the results with a plain vector.
 #pragma once
 #include <algorithm>
 #include <boost/asio/co_spawn.hpp>
@@ -70,7 +70,7 @@ public:
             add(k, 1 + std::int64_t(chance_() % 1000));
             if (k % 1000 == 0) node_.seal();
         }
-        top_ten first = co_await top().read(); // reads all of them, once
+        top_ten first = co_await top().read(); // the first query reads all players
         told_ << "of " << first.total() << " players\n";
         print(first);
         expect_by_hand(first);
@@ -89,7 +89,7 @@ public:
         auto us = std::chrono::duration<double, std::micro>(clock::now() - begun).count() / changes;
         fine_ = fine_ && asked == changes * std::min<std::size_t>(10, by_hand_.size());
 
-        auto after = co_await news.next(); // all of it at once
+        auto after = co_await news.next(); // one notification for all these changes
         told_ << "and " << changes << " changes later, each with a look at the first ten (" << std::fixed
               << std::setprecision(1) << us << " us)\n";
         fine_ = fine_ && after;

@@ -1,4 +1,4 @@
-// The story of leaderboard.cpp with fewer players; with a million `./run tests` runs the program itself.
+// Runs the example of leaderboard.cpp with fewer players. `./run tests` also runs the program itself, with a million.
 #include "leaderboard.hpp"
 #include <dunlin/lib/sim/cluster.hpp>
 #include <gtest/gtest.h>

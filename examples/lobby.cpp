@@ -2,11 +2,11 @@
 //
 //   lobby NAME DATA_FILE LISTEN LEDGER_FOLDER [JOIN]        the rest comes from the environment: DUNLIN_KEY_FILE, ...
 //
-// Every node serves everything from memory, and any of them can be cut off or killed. This one plays by itself: some
-// hundred changes a second. Before each it notes `attempted n` in LEDGER_FOLDER/NAME.ledger, and `confirmed n` once
-// the change is on its disk, so that anybody can check later that nothing was lost and nothing counted twice.
-// It takes lines: play, stop, report (one line of JSON), quit. SIGTERM and SIGINT quit too. It prints where it listens
-// for other nodes, and where for browsers: /inspector there shows what it has.
+// Every node serves everything from memory, and any of them can be cut off or killed. The program plays by itself, with
+// a few hundred changes a second. Before each change it notes `attempted n` in LEDGER_FOLDER/NAME.ledger, and
+// `confirmed n` once the change is on its disk, so that anybody can check later that nothing was lost and nothing
+// counted twice. It reads commands from standard input: play, stop, report (one line of JSON), quit. SIGTERM and SIGINT
+// quit too. It prints its addresses for other nodes and for browsers. The page /inspector shows its state.
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
@@ -43,18 +43,17 @@ struct player {
 DUNLIN_OBJECT(player, name, score, friends, bag)
 
 struct lobby {
-    dunlin::counter pot;                               // one coin for each change of anybody
+    dunlin::counter pot;                               // one coin for each change by any node
     dunlin::map<std::string, dunlin::counter> changes; // by node
     dunlin::latest<std::string> notice;                // for everybody to read
 };
 DUNLIN_OBJECT(lobby, pot, changes, notice)
 
-// ---- what it is checked against: a plain file, written without dunlin
-// ------------------------------------------------
+// ---- the ledger: a plain file, written without dunlin, against which the state is checked ---------------------------
 
 class ledger {
     int file_;
-    long last_ = 0; // attempted, also by earlier runs
+    long last_ = 0; // the number of the last attempted change, including earlier runs
 
     void add(std::string const& line) {
         if (::write(file_, line.data(), line.size()) != ssize_t(line.size()))
@@ -119,7 +118,7 @@ public:
         }
         while (!quitting_) {
             if (playing_) {
-                co_await node_.ready(); // the disk keeps up
+                co_await node_.ready(); // waits if the disk is behind
                 play();
             }
             pause_.expires_after(std::chrono::milliseconds(4));
@@ -132,7 +131,7 @@ public:
     }
 
 private:
-    /// One change: all of it or nothing, on every node.
+    /// Makes one atomic change: every node sees all of it or none of it.
     void play() {
         long n = ledger_.attempt();
         auto& one = players_[std::size_t(n) % players_.size()];

@@ -1,4 +1,4 @@
-// Own types: a top-k and a histogram, as a service may write its own types of fields (docs/own_types.md).
+// Own types: a top-k and a histogram, as examples of field types that a service can define (docs/own_types.md).
 #pragma once
 #include <dunlin/dunlin.hpp>
 
@@ -7,7 +7,8 @@
 #include <cmath>
 #include <limits>
 
-/// The K names with the greatest scores, each once, with its greatest: a lattice, held in joined<top_k<K>>.
+/// The K names with the highest scores. Each name appears once, with its best score. This is a lattice; store it in
+/// joined<top_k<K>>.
 template <std::size_t K> class top_k {
 public:
     struct row {
@@ -31,7 +32,7 @@ public:
             out.bytes(r.name);
         }
     }
-    /// Takes only what encode writes: at most K, in order, each name once.
+    /// Accepts only what encode() writes: at most K rows, in order, each name once.
     void decode(dunlin::decoder& in) {
         auto n = in.count(2);
         if (n > K) return in.fail();
@@ -61,7 +62,7 @@ private:
     }
 };
 
-/// How many took how long, by powers of two: a class over a field of the catalogue.
+/// Counts durations in buckets by powers of two. The class derives from a built-in field type.
 class histogram : public dunlin::map<std::uint32_t, dunlin::counter> {
     using buckets = dunlin::map<std::uint32_t, dunlin::counter>;
 
@@ -73,7 +74,7 @@ public:
             if (__builtin_add_overflow(all, n.value(), &all)) return std::numeric_limits<std::int64_t>::max();
         return all;
     }
-    /// The greatest that may lie in the bucket where this part of all is reached: quantile(0.5), the median, nearly.
+    /// The upper bound of the bucket that contains this quantile. For example, quantile(0.5) is roughly the median.
     std::uint64_t quantile(double part) const {
         auto wanted = std::int64_t(std::ceil(part * double(count())));
         for (auto [bucket, n] : ordered())
@@ -81,7 +82,7 @@ public:
         return 0;
     }
 
-    // Written by add alone.
+    // Only add() may change the histogram.
     void operator[](argument) = delete;
     void erase(argument) = delete;
 };

@@ -1,5 +1,5 @@
-// A test of types of one's own, in GoogleTest: their laws, what they mean, what must hold always, and what they may
-// cost. Link with dunlin::dunlin and GoogleTest. A failing seed is printed: run it again with DUNLIN_SEED=N.
+// How to test your own types with GoogleTest: their laws, their meaning, their invariants and their size limits. Link
+// with dunlin::dunlin and GoogleTest. A failing seed is printed: run it again with DUNLIN_SEED=N.
 #include "own_types.hpp"
 
 #include <dunlin/lib/sim/check_type.hpp>
@@ -29,8 +29,8 @@ TEST(top_k, never_shows_more_than_k_names_and_costs_little) {
     EXPECT_TRUE(check_type<best>(play_a_round, in_order, checks().seeds(200, 100).delta_bytes(40).state_bytes(90)));
 }
 
-// The greatest of all scores that were said and not erased; an erase leaves what a score that it has not seen had in
-// sight.
+// The top score is the greatest score that was written and not erased. If a write is concurrent with an erase, the
+// scores that its writer had seen survive too.
 TEST(top_k, shows_the_best_that_anybody_has_played) {
     auto right = [](best const& x, done<best> const& seen) {
         std::uint64_t greatest = 0;

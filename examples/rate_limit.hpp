@@ -1,4 +1,4 @@
-// Rate limit: so many requests in a time, counted by all nodes together. And a quota that is never exceeded.
+// Rate limit: a number of requests per time window, counted by all nodes together. Also a quota that is never exceeded.
 #pragma once
 #include <dunlin/dunlin.hpp>
 

@@ -14,7 +14,8 @@ DUNLIN_OBJECT(job, ticket, result)
 /// At one node, where the reason for the job arises.
 inline void create(dunlin::ref<job> const& j) { j->ticket.deposit(1); }
 
-/// True at one node at most. False: another node has the ticket, or it cannot be reached now.
+/// Returns true at one node at most. Returns false if another node has spent the ticket, or if the ticket cannot be
+/// fetched now.
 inline dunlin::awaitable<bool> take(dunlin::ref<job> j, std::chrono::milliseconds deadline) {
     auto [failed, mine] = co_await j.spend(j->ticket, 1, deadline, boost::asio::as_tuple(boost::asio::deferred));
     if (failed == dunlin::node_errc::timed_out || !mine) co_return false;

@@ -1,4 +1,4 @@
-// Sessions: who is signed in, known to every node, and over by itself when no requests come.
+// Sessions: every node knows who is signed in. A session expires by itself when no requests come.
 #pragma once
 #include <dunlin/dunlin.hpp>
 

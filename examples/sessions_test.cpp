@@ -21,7 +21,7 @@ void sign_in(cluster& c, std::size_t i) {
     with_session(c, i, [](auto& s) { sessions::sign_in(s, "ada", 30min); });
 }
 
-/// A request at that node.
+/// Makes a request at node i, and returns the user of the session.
 std::string user(cluster& c, std::size_t i) {
     return c.run(i, [](dunlin::node& n) -> awaitable<std::string> {
         dunlin::ref<session> s = co_await n.open<session>("5f0c7a");

@@ -1,4 +1,4 @@
-// Web service: its answers. Every node knows who is signed in and how much each user has sent.
+// Web service: the request handlers. Every node knows who is signed in and how many requests each user has sent.
 #pragma once
 #include "rate_limit.hpp"
 #include "sessions.hpp"

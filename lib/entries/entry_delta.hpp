@@ -1,7 +1,7 @@
 // Entry delta: the objects that an entry changes, by name, each with its struct's delta.
 //
 //   delta := n x { u type | bytes key | bytes struct delta }
-//   type  := 0 and bytes name for one not yet named here, else its position + 1
+//   type  := 0 and bytes name, when the entry first names the type; later, its position among the named types + 1
 //
 // The schema object comes first: it names the fields of the objects that follow.
 #pragma once

@@ -48,7 +48,7 @@ void entry_log::reopened(std::vector<file_row> const& rows) {
         });
     };
     auto at_row = rows_.begin();
-    for (auto& e : tail_) { // they were written in this order
+    for (auto& e : tail_) { // the entries were written to the file in this order
         if (saved_ >= before && !held.covers(e.at)) break;
         auto found = std::find_if(at_row, rows_.end(), [&](row const& r) { return holds(r, e.at); });
         if (found != rows_.end() && (row_of_.empty() || row_of_.back().row != found->id)) {
@@ -105,7 +105,7 @@ std::uint64_t entry_log::first_row_above(version_vector const& have) const {
     return 0;
 }
 
-/// Looks at the latest entries first: mostly, a peer lacks only a few of them.
+/// Looks at the latest entries first: usually a peer lacks only a few of them.
 std::uint64_t entry_log::oldest_stamp_above(version_vector const& have, std::uint64_t lacking) const {
     std::uint64_t oldest = 0;
     for (auto e = tail_.rbegin(); lacking && e != tail_.rend(); ++e) {
@@ -125,7 +125,7 @@ std::vector<entry_log::numbers_held> entry_log::held_by_rows() const {
         for (auto& x : r.spans) {
             if (x.slot >= all.size()) all.resize(x.slot + 1);
             auto& h = all[x.slot];
-            if (x.first > h.last + 1 || !h.first) h.first = x.first; // what came as state in between is in no row
+            if (x.first > h.last + 1 || !h.first) h.first = x.first; // a gap: those entries came in a state
             h.last = std::max(h.last, x.last);
         }
     return all;

@@ -4,7 +4,8 @@
 //                               ^ saved_                                 last_dropped: the entries up to here are gone
 //
 // With a file, the tail in memory has the entries that are not saved yet, and up to 256 KiB of saved ones. Without a
-// file it is the whole log. A position counts appended entries and never starts again: `since` of an object is one.
+// file, the tail is the whole log. Each appended entry gets the next position; positions are never reused. The member
+// `since` of an object is such a position.
 // Size    the tail's bytes; about 80 bytes a row on disk.   Threads  the executor of its space.
 //
 // Folder lib/entries/: entries that peers may still need. Read next: entry_delta.hpp (what is in an entry) and
@@ -27,13 +28,14 @@ public:
         std::uint64_t first, last;
     };
 
-    /// The position of the entry.
+    /// Returns the position of the new entry.
     std::uint64_t append(dot at, std::uint64_t stamp, std::uint64_t prior, bytes_view body);
     std::uint64_t next_position() const { return first_position_ + tail_.size(); }
     item const& at(std::uint64_t position) const { return tail_[position - first_position_]; }
 
     // ---- with a file
-    /// A row that was found at start, or the row in which the next unsaved entry was saved.
+    /// row_found() registers a row that was found at start. saved() notes the row in which the next unsaved entry was
+    /// saved.
     void row_found(std::uint64_t row, std::vector<span> const& spans);
     item const& saved(std::uint64_t position, std::uint64_t row);
     struct file_row {
@@ -42,7 +44,7 @@ public:
     };
     /// The file was opened again and holds these rows. Entries of the tail that are not in them count as unsaved.
     void reopened(std::vector<file_row> const& rows);
-    std::uint64_t saved_position() const { return saved_; } // everything below it is on disk
+    std::uint64_t saved_position() const { return saved_; } // all entries below this position are on disk
     /// The rows before this one were cut from the file: their entries count as dropped.
     void rows_were_cut(std::uint64_t first_row);
     /// These rows cannot be read: their entries count as dropped, so that peers are sent the state instead.
@@ -66,9 +68,9 @@ public:
     void trim(std::size_t bytes_max);
 
     /// Adds the entries that the tail has and `have` lacks to `out`, in order, until `budget` is used up. Raises `have`
-    /// over them. False: the budget was used up.
+    /// to include them. Returns false if the budget was used up.
     bool collect(version_vector& have, writers const& table, std::size_t& budget, std::vector<series>& out) const;
-    /// The tail has all entries between `have` and `applied`.
+    /// True if the tail has all entries between `have` and `applied`.
     bool reaches(version_vector have, version_vector const& applied) const;
     static void add(std::vector<series>& out, writer_id const& w, item const& e);
 
@@ -97,7 +99,7 @@ private:
     struct row_stamp {
         std::uint64_t row, stamp;
     };
-    std::deque<row_stamp> stamps_; // of the first entry in each row since the start, ascending by row
+    std::deque<row_stamp> stamps_; // the first stamp of each row that was saved since the start, ascending by row
     version_vector last_dropped_;
 
     struct numbers_held {

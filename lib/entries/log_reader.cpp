@@ -27,7 +27,7 @@ void log_reader::collect(id_vector const& have, std::size_t budget_bytes, std::f
     read_(row, budget_bytes, std::move(rows_read));
 }
 
-/// What `have` lacks of these rows. If no further row has to be read, the tail follows.
+/// Returns the entries of these rows that `have` lacks. If no further row has to be read, adds those of the tail.
 log_range log_reader::in_rows(std::uint64_t from, std::vector<log_row> const& rows, version_vector& have,
                               std::size_t budget) {
     log_range range;

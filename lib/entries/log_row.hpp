@@ -1,11 +1,11 @@
-// Log row: series of several spaces, one after another. The runs of the row name their spaces, in the same order.
+// Log row: series of several spaces, one after another. The spans of the row name their spaces, in the same order.
 #pragma once
 #include "../../net/wire/entry.hpp"
 #include "../store/store_rows.hpp"
 
 namespace dunlin {
 
-/// Calls f(space, series) for each series. False if the bytes do not fit the runs.
+/// Calls f(space, series) for each series. Returns false if the bytes do not match the spans.
 template <class F> bool each_series(std::vector<entry_span> const& spans, bytes_view bytes, F f) {
     decoder in(bytes);
     for (auto& r : spans)

@@ -21,7 +21,7 @@ public:
     bool contains(std::uint32_t slot) const { return slot < contains_.size() && contains_[slot]; }
     std::size_t size() const { return slots_.size(); }
 
-    /// Removes at most `most` writers, those first that were added first, and calls f(slot) for each.
+    /// Removes at most `most` writers, in the order in which they were added, and calls f(slot) for each.
     template <class F> void take(std::size_t most, F f) {
         auto end = slots_.begin() + std::ptrdiff_t(std::min(slots_.size(), most));
         std::for_each(slots_.begin(), end, [&](std::uint32_t slot) {

@@ -94,7 +94,7 @@ void rights::post_step() {
     });
 }
 
-/// Settles all busy accounts. Returns false if nothing may be changed now.
+/// Calls settle() for all busy accounts. Returns false if nothing may be changed now.
 bool rights::step() {
     if (!host_.may_change()) {
         for (auto& name : waiting_) serve(accounts_.find(name)->second);
@@ -155,7 +155,7 @@ bool rights::settle(account& a) {
         ~scope() { on = false; }
     } stepping(stepping_);
     a.missed = std::max(a.missed, c.take_missed());
-    if (a.missed > c.value()) a.missed = 0; // the whole counter is lower than that
+    if (a.missed > c.value()) a.missed = 0; // the failed spend exceeds the value of the whole counter
     check_move(a);
     serve(a);
     std::int64_t lacking = std::max<std::int64_t>(0, a.missed - c.available());
@@ -192,14 +192,14 @@ bool rights::settle(account& a) {
     return !quiet || a.early || a.busy;
 }
 
-/// The move is on disk here, and at enough witnesses if this node has a file.
+/// True if the move is on disk here, and at enough witnesses if this node has a file.
 bool rights::is_confirmed(move const& m) const {
     if (!host_.is_saved(dot(self_, m.number))) return false;
     return !host_.has_file() || witnesses_.is_witnessed(m.number, m.seen);
 }
 
-/// Confirms the pending move if it counts now. If new entries of other runs of this node have arrived since the move
-/// was made, the move is void, and it is given up. The next step makes a new one.
+/// Confirms the pending move if is_confirmed() is true. Otherwise gives the move up, if new entries of other runs of
+/// this node have arrived since it was made. The next step makes a new one.
 void rights::check_move(account& a) {
     auto& m = a.under_way;
     if (!m.amount) return;
@@ -244,7 +244,7 @@ void rights::serve(account& a) {
     });
 }
 
-/// Begins a move from the reserve. It takes what is lacking, or a quarter of the reserve if that is more.
+/// Begins a move from the reserve. It takes the missing amount, or a quarter of the reserve if that is more.
 void rights::begin_move(account& a, std::int64_t own, std::int64_t others) {
     auto& m = a.under_way;
     auto lacking = std::max(own, others);

@@ -1,31 +1,31 @@
-// Rights: moves the rights to spend of bounded counters to the nodes that need them, and never grants a right twice.
+// Rights: moves the spending rights of bounded counters to the nodes that need them. No right is granted twice.
 //
 //   failed try_spend(), low pocket, wish of another node, spend()  ->  account (its object is pinned)  ->  settle():
 //
 //   check_move()   confirms the pending move, or gives it up
-//   serve()        makes the spends that wait, if there are enough rights now
+//   serve()        carries out the waiting spends, if there are enough rights now
 //   begin_move()   moves rights from the reserve to the pocket
-//   wish()         asks the other nodes for what is lacking
+//   wish()         asks the other nodes for the missing rights
 //   give()         gives rights to nodes that have asked
 //
 // A right allows one unit to be spent. A deposit creates rights in the pocket of the run that makes it. A run spends
-// only from its pocket, without asking anybody. What a pocket does not need goes to the reserve, which belongs to the
-// node and not to one run of it.
+// only from its pocket, without asking anybody. Rights that the run does not need go to the reserve, which belongs to
+// the node and not to one run of it.
 //
-// Two runs of one node must not take the same rights from the reserve: after a restart, after an old copy of the file
-// was put back, or if two processes start from one copy. So a move from the reserve to the pocket counts only when it
-// is on disk here and at more than half of the other members. At that moment none of these members may have entries of
-// other runs of this node that the move had not seen. Two majorities share a member, and a member reports all runs of a
-// node as of one moment. So one of two such runs has seen the move of the other. Without a majority a run can spend
-// only what is in its pocket. A node without a file has a new identity in each run, so its moves count at once. Gifts
-// to other nodes come out of the pocket, so they are as safe as a spend.
+// Two runs of one node must not take the same rights from the reserve. This could happen after a restart, after an old
+// copy of the file was restored, or if two processes start from one copy. So a move from the reserve to the pocket
+// counts only when it is on disk here and at more than half of the other members. At that moment none of these members
+// may have entries of other runs of this node that the move had not seen. Two majorities share a member, and a member
+// reports all runs of a node as of one moment. So one of two such runs has seen the move of the other. Without a
+// majority a run can spend only what is in its pocket. A node without a file has a new identity in each run, so its
+// moves count at once. Gifts to other nodes come out of the pocket, so they are as safe as a spend.
 //
-// A node that needs rights writes a wish into an entry. The node that has most gives first. The others give later, if
-// the wish is still open. When a counter is not used for a moment and its pocket has more than half of the rights,
-// a node with a file puts back all but a quarter, if it can reach a majority. So at most half stays in the pocket of a
-// run that crashes. stop() and eviction put back everything.
+// A node that needs rights writes a wish into an entry. The node with the most rights gives first. The others give
+// later, if the wish is still open. If a counter is idle for a moment and the pocket has more than half of the node's
+// rights, a node with a file returns all but a quarter to the reserve. It does so only if it can reach a majority. So
+// at most half stays in the pocket of a run that crashes. stop() and eviction put back everything.
 //
-// Not covered  a copy of the memory of a running process; old files that are put back at several members at once; an
+// Not covered  a copy of the memory of a running process; old files that are restored at several members at once; an
 //              old file from when its node was the only member, or from before the last two changes of the roster.
 // Files    rights.cpp: accounts, moves, waiting spends; rights_given.cpp: wishes and gifts.
 // Bounds   65,536 accounts. Beyond them a failed try_spend() brings no rights here, and spend() fails with overloaded.
@@ -59,7 +59,7 @@ class rights_host {
 public:
     virtual void pin(object& o) = 0;
     virtual void unpin(object& o) = 0;
-    /// A change can be made now, and is not refused.
+    /// True if the space would accept a change now.
     virtual bool may_change() const = 0;
     virtual bool in_atomic() const = 0;
     /// Ends the running turn. Returns the number of its entry; 0: nothing was changed.
@@ -68,7 +68,7 @@ public:
     virtual void later(std::function<void()> f) = 0;
     virtual bool has_file() const = 0;
     virtual bool is_saved(dot d) const = 0;
-    /// This node has received everything that its peers had when it asked them.
+    /// True if this node has received everything that its peers had when it asked them.
     virtual bool synced() const = 0;
 
 protected:
@@ -84,7 +84,7 @@ public:
     /// True if enough witnesses have this move on disk. Then no other run of this node can move the same rights.
     virtual bool is_witnessed(std::uint64_t number,
                               std::vector<std::pair<std::uint32_t, std::uint64_t>> const& seen) const = 0;
-    /// The node can receive rights from this one.
+    /// True if this node may give rights to `node`.
     virtual bool is_near(node_id const& node) const = 0;
 
 protected:
@@ -96,15 +96,15 @@ public:
     rights(rights_host& host, move_witnesses const& witnesses, clock& time, any_io_executor executor,
            heads const& known, removed_nodes& removed, thread_check& threads);
     ~rights();
-    /// The slot of this run.
+    /// Sets the writer slot of this run.
     void own(std::uint32_t self) { self_ = self; }
 
-    /// The program has changed a counter of this object. This only notes it: the work is done later.
+    /// The program has changed a counter of this object. This call only notes the change: the work is done later.
     void moved(object& o);
     /// Changes of other nodes were joined into this object. `wish`: they may contain a wish for rights.
     void changed_by_peer(object& o, bool wish);
     void spend(object& o, bounded_counter& c, std::int64_t n, std::chrono::nanoseconds deadline, spend_handler handler);
-    /// More nodes have copies, the roster has changed, or something was saved: pending moves may be confirmed now.
+    /// Checks the pending moves again. Called when more nodes have copies, the roster changes, or something is saved.
     void look_again();
     bool has_pocket(object& o) const;
     /// Puts all rights in the pocket back into the reserve, in the running turn.
@@ -148,9 +148,9 @@ private:
         bounded_counter* counter = nullptr;
         std::deque<spender> spenders;
         move under_way;
-        std::int64_t level = 0; // the content of the pocket when it was last filled
+        std::int64_t level = 0; // the rights in the pocket when it was last filled
         std::int64_t missed = 0, asked = 0;
-        bool busy = false; // is in busy_
+        bool busy = false; // the account is in busy_
         bool has_wished = false, early = false;
         instant touched{}, settled{}, wished{}, retry{}, wish_seen{}; // 0: never
         std::chrono::milliseconds pause{0};                           // between two wishes
@@ -166,8 +166,8 @@ private:
     thread_check& threads_;
     std::uint32_t self_ = writers::none;
     std::map<counter_name, account> accounts_;
-    std::vector<counter_name> busy_; // the next step settles these
-    std::set<counter_name> waiting_; // these have a pending move or waiting spends
+    std::vector<counter_name> busy_; // the accounts that the next step settles
+    std::set<counter_name> waiting_; // the accounts with a pending move or waiting spends
     std::unique_ptr<timer> timer_;
     instant timer_at_ = instant::max(); // when the timer fires
     bool posted_ = false, stopped_ = false, stepping_ = false;

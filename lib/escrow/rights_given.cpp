@@ -13,7 +13,7 @@ constexpr unsigned rank_max = 25;
 void rights::wish(account& a, std::int64_t lacking) {
     auto& c = *a.counter;
     auto here = wide_int(std::max<std::int64_t>(0, reserve(a))) + a.under_way.amount;
-    auto elsewhere = wide_int(c.value()) - c.available() - here; // some may lie in pockets of ended runs
+    auto elsewhere = wide_int(c.value()) - c.available() - here; // includes the pockets of ended runs
     auto more = saturated(std::min<wide_int>(lacking - here, elsewhere));
     auto now = time_.steady_now();
     if (more > 0 ? now < a.wished + a.pause : now < a.wished + first_pause) return;
@@ -60,7 +60,8 @@ unsigned rights::rank(account const& a, std::uint32_t wisher) const {
     return std::min(n, rank_max);
 }
 
-/// All rights that removed nodes have left to this one, also those in their pockets: they can never spend them.
+/// All rights that this node has inherited from removed nodes. This includes their pockets, because a removed node can
+/// never spend again.
 wide_int rights::inherited(bounded_counter const& c) const {
     std::map<node_id, bool> asked;
     auto is = [&](std::uint32_t slot) {
@@ -98,7 +99,8 @@ void rights::give(account& a) {
         if (n > 0) gifts.emplace_back(s.at.slot(), n);
     }
     for (auto& [to, n] : gifts) c.give(to, n);
-    // A gift does not set a.touched, or two nodes that need the same rights would pass them to each other for ever.
+    // A gift does not set a.touched. Otherwise two nodes that need the same rights would pass them back and forth for
+    // ever.
     if (!gifts.empty()) {
         a.level = std::min(a.level, c.available());
         host_.seal();

@@ -170,7 +170,7 @@ void expiry_sweeper::step() {
         }
         if (visited) host_.end_step();
     } catch (
-        boost::system::system_error const&) { // overloaded, by a turn that was just sealed: nothing was erased
+        boost::system::system_error const&) { // sealing a turn has overloaded the space: nothing was erased
         return wake_at(now + busy_ms);
     }
     if (stopped_) return;
@@ -212,7 +212,7 @@ bool expiry_sweeper::take_away(object& o) {
     if (!o.fields().may_erase(o.value()) || has_too_many_writers(o.fields(), o.value())) return false;
     try {
         host_.erase(o);
-    } catch (boost::system::system_error const&) { return false; } // it has a text, which a node could not read
+    } catch (boost::system::system_error const&) { return false; } // an older node could not read its text
     return true;
 }
 
@@ -238,10 +238,11 @@ writer_id const& expiry_sweeper::whose(deadline_setters const& set_by) const {
     return table_.id(least);
 }
 
-/// The earliest time at which any node may erase it. By then the clocks of all nodes have passed the deadline, and this
-/// node has heard all members since, because each may have extended it. If it cannot reach all of them, it waits an
-/// hour in which it was always in contact with somebody. An element that ended with the lease of a run is not erased
-/// before all members are reached: if the run still exists, nobody would announce the element again.
+/// The earliest time at which any node may erase an expired object or element. By then the clocks of all nodes have
+/// passed the deadline. This node must also have heard from all members since, because each may have extended the
+/// deadline. If it cannot reach all of them, it waits for an hour of unbroken contact with at least one peer. An
+/// element that ended with the lease of a run is not erased before all members are reached: if the run still exists,
+/// nobody would announce the element again.
 std::int64_t expiry_sweeper::free_at(object const& o, std::int64_t deadline, bool by_lease, std::int64_t now) const {
     auto first = later(
         deadline, grace_ms + (host_.is_runs(o) ? day_ms : 0)); // a lease must outlast the elements that depend on it
@@ -254,7 +255,7 @@ std::int64_t expiry_sweeper::free_at(object const& o, std::int64_t deadline, boo
     if ((by_lease && contacts_.has_members()) || !contacts_.hears_somebody()) return std::max(first, wait);
     auto at = std::max<std::int64_t>(ago(deaf_), first) + patience_ms;
     return at > now && !contacts_.has_members() ? std::max(first, wait)
-                                             : at; // a node without a file may connect before that
+                                             : at; // a node without a file may connect earlier
 }
 
 std::int64_t expiry_sweeper::goes_at(object const& o, std::int64_t deadline, deadline_setters const& set_by,
@@ -263,7 +264,7 @@ std::int64_t expiry_sweeper::goes_at(object const& o, std::int64_t deadline, dea
     auto& who = whose(set_by).node;
     auto& us = table_.id(self_).node;
     if (who == us) return at;
-    encoder names; // the rank depends on two nodes only: so one node erases everything that `who` has left
+    encoder names; // the rank depends only on the two node ids, so the same node erases all objects of `who`
     names.raw(view_of(us));
     names.raw(view_of(who));
     auto ranks = std::clamp<std::size_t>(contacts_.members(), 1, ranks_max) * ranks_a_second;
@@ -272,7 +273,7 @@ std::int64_t expiry_sweeper::goes_at(object const& o, std::int64_t deadline, dea
     return later(at, first + rank * 1'000 / std::int64_t(ranks_a_second));
 }
 
-// ---- what is not in memory
+// ---- objects that are not in memory
 
 void expiry_sweeper::sweep() {
     if (std::exchange(sweeping_, true)) return;
@@ -294,7 +295,7 @@ void expiry_sweeper::sweep() {
     });
 }
 
-/// After the last load the pass continues.
+/// Called after each load. When no load is left, the pass over the file continues.
 void expiry_sweeper::one_loaded(std::size_t& waiting) {
     if (--waiting || stopped_) return;
     sweeping_ = false;
@@ -312,7 +313,7 @@ void expiry_sweeper::load_cold() {
     one_less();
 }
 
-/// Loads all expired objects of a page. Then it asks for the next page.
+/// Loads all expired objects of a page. Then asks for the next page.
 void expiry_sweeper::swept(std::vector<due_item> const& page) {
     auto now = now_ms();
     auto waiting = std::make_shared<std::size_t>(1);

@@ -2,13 +2,13 @@
 //
 //   deadline ─▶ expired: no node shows it, watches are notified ─▶ 65 s later: erased, by an ordinary erase
 //
-// The node that set the deadline erases the object. If it does not, another node does. The others wait ten seconds, and
-// a time that differs from node to node (up to a second a member), so that usually only one of them erases it. They
-// wait ten minutes more if they are linked to that node. A member that cannot be reached may have extended the
-// deadline. Then nobody erases the object until an hour has passed in which this node was always in contact with
-// somebody. Nobody erases anything in the first five seconds after a link has changed.
+// The node that set the deadline erases the object. If it does not, another node does. The other nodes wait ten
+// seconds, plus a delay that differs from node to node (up to a second for each member). So usually only one of them
+// erases the object. They wait ten minutes more if they are linked to the node that set the deadline. A member that
+// cannot be reached may have extended the deadline. Then a node erases the object only after an hour of unbroken
+// contact with at least one peer. Nobody erases anything in the first five seconds after a link has changed.
 // Concurrent  If a member extends a deadline and is cut off for longer than that hour, the others erase what they have
-//             seen. What it changed meanwhile survives.
+//             seen. The changes that the member made meanwhile survive.
 // In memory   Objects with a deadline are sorted by the time of their next check. The elements of a map are checked one
 //             by one, at most once a second; in large maps less often, with a pause of 20 µs an element.
 // In the file Each row contains the first deadline of its object. Expired objects are loaded, 64 at a time. If deltas
@@ -34,11 +34,11 @@ class member_contact {
 public:
     /// The greatest number of nodes that may erase expired objects, this one included.
     virtual std::size_t members() const = 0;
-    /// There are other members with a file, or it is not known yet.
+    /// True if there are other members with a file, or if the roster is not known yet.
     virtual bool has_members() const = 0;
-    /// This node is linked to all members, and has all that they have.
+    /// True if this node is linked to all members, and has all their entries.
     virtual bool reaches_members() const = 0;
-    /// This node has all that its linked peers have, or there are no other members.
+    /// True if this node has all entries that its linked peers have, or if there are no other members.
     virtual bool hears_somebody() const = 0;
     virtual bool is_linked(node_id const& node) const = 0;
 
@@ -46,21 +46,21 @@ protected:
     ~member_contact() = default;
 };
 
-/// What else the sweeper needs from its space.
+/// What the sweeper needs from its space.
 class expiry_host {
 public:
-    /// A change can be made now, and is not refused.
+    /// True if the space would accept a change now.
     virtual bool may_change() const = 0;
     virtual void end_running_turn() = 0;
     /// Makes one entry of the changes of a step, and notifies watches.
     virtual void end_step() = 0;
     virtual void erase(object& o) = 0;
-    /// The object, or something in it, has expired, or is back.
+    /// Notifies watches that the object, or something in it, has expired or is visible again.
     virtual void notify_expired(object& o) = 0;
-    /// Detects that this process was suspended. Its links may have missed data: they are made anew, and nothing expired
-    /// is erased until then.
+    /// Checks whether this process was suspended. If so, its links may have missed data and are reconnected. Nothing is
+    /// erased until then.
     virtual void look_whether_awake() = 0;
-    /// The object holds the leases of runs.
+    /// True if `o` is the object that holds the leases of runs.
     virtual bool is_runs(object const& o) const = 0;
 
     // ---- objects that are not in memory
@@ -81,9 +81,9 @@ class expiry_sweeper {
 public:
     static constexpr std::int64_t blind_ms = 3'600'000; // after this time, objects with unread deltas are checked
 
-    /// The first deadline in the object, as its row has it; 0: none.
+    /// The earliest deadline in the object, to be stored in its row; 0: none.
     static std::int64_t first_deadline_ms(object const& o);
-    /// The same for a row with deltas that nobody has read: when the object has to be looked at.
+    /// The deadline to store in a row whose deltas were not decoded: the time at which the object must be checked.
     static std::int64_t look_at_row_ms(object_type const& type, std::int64_t now_ms) {
         return type.may_end ? now_ms + blind_ms : 0;
     }
@@ -93,7 +93,7 @@ public:
     expiry_sweeper(expiry_host& host, member_contact const& contact, clock& time, any_io_executor const& executor,
                    writers const& table);
     ~expiry_sweeper();
-    /// The slot of this run.
+    /// Sets the writer slot of this run.
     void own(std::uint32_t self) { self_ = self; }
 
     /// The deadlines of an object may have changed, or the object was loaded into memory.
@@ -104,7 +104,7 @@ public:
     /// Checks all elements that depend on leases. Called when a lease has ended early, at `ended_ms`, or when a run
     /// whose lease had ended came back.
     void leases_changed(std::int64_t ended_ms, bool came_back);
-    /// A link was made or broken. What the other side knows may have to arrive before anything is erased.
+    /// A link was made or broken. The entries of the peer may have to arrive before anything is erased.
     void contact_changed();
     /// A row with this first deadline was queued for the file.
     void row_ends(std::int64_t ends_ms);

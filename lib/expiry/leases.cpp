@@ -17,7 +17,7 @@ void leases::start(object& runs) {
 
 std::int64_t leases::of(std::uint32_t slot, std::uint64_t stamp) const {
     if (slot == self_ && !ended_) return never_ms;
-    if (!runs_ || host_.is_unknown(*runs_)) return never_ms; // not readable (yet): nothing may disappear for that
+    if (!runs_ || host_.is_unknown(*runs_)) return never_ms; // leases not readable (yet): nothing may disappear
     return std::max<std::int64_t>(line(slot), std::int64_t(stamp >> 16) + (line(slot) ? 0 : length.count()));
 }
 
@@ -38,7 +38,7 @@ void leases::wake_in(std::chrono::milliseconds in) {
     });
 }
 
-/// If an atomic announced something and was undone, this run has no line, and there is nothing to renew.
+/// If an atomic announced something and was undone, this run has no lease, and there is nothing to renew.
 void leases::renew() {
     using namespace std::chrono_literals;
     if (ended_ || (!line(self_) && !wanted_)) return;

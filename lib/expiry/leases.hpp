@@ -1,13 +1,13 @@
 // Leases: which runs of nodes still exist. When the lease of a run ends, everything that it has announced
 // (crdt/presence.hpp) disappears.
 //
-//   dunlin.runs "runs"   writer -> expiry        one object in each space; a run writes only its own line
+//   dunlin.runs "runs"   writer -> expiry        one object in each space; a run writes only its own lease
 //
 // A run gets a lease when it first announces something. The lease lasts 90 seconds and is renewed every 20 seconds, so
-// it is valid on every node whose clock differs by less than a minute. stop() ends it. If a run has no line (yet), its
+// it is valid on every node whose clock differs by less than a minute. stop() ends it. If a run has no lease (yet), its
 // announcements last 90 seconds from their own stamp. A run treats its own announcements as valid until it stops. The
-// line of an ended run is erased after a day. If a line lies too far in the future, it counts for 150 seconds.
-// Bounds   one change of about 60 bytes every 20 seconds, a node and space, however much it has announced.
+// lease of an ended run is erased after a day. A lease that ends too far in the future counts for 150 seconds.
+// Bounds   one change of about 60 bytes every 20 seconds for each node and space, however much is announced.
 // Cost     of(): O(1); a change of the object: O(runs that have announced something within a day).
 // Errors   a node that cannot write (overloaded) loses its lease: others do not show its announcements until it can.
 #pragma once
@@ -27,11 +27,11 @@ DUNLIN_OBJECT_AS("dunlin.runs", runs_object, leases)
 /// What the leases need from their space.
 class lease_host {
 public:
-    /// A change can be made now, and is not refused.
+    /// True if the space would accept a change now.
     virtual bool may_change() const = 0;
     /// Ends the running turn, which has renewed the lease, and notifies watches.
     virtual void end_step() = 0;
-    /// The row of the object cannot be read.
+    /// True if the row of the object cannot be read.
     virtual bool is_unknown(object const& o) const = 0;
 
 protected:
@@ -47,7 +47,7 @@ public:
     leases(lease_host& host, clock& time, any_io_executor const& executor, writers const& table);
     ~leases();
 
-    /// The slot of this run.
+    /// Sets the writer slot of this run.
     void own(std::uint32_t self) { self_ = self; }
     /// `runs` is the object with the leases. It must be pinned. From now on the leases are known.
     void start(object& runs);
@@ -59,13 +59,13 @@ public:
     };
     /// The object with the leases has changed.
     news changed();
-    /// Until when an announcement is valid that the writer in `slot` made with this stamp.
+    /// The time at which an announcement expires, given the slot of its writer and its stamp.
     std::int64_t of(std::uint32_t slot, std::uint64_t stamp) const;
     /// Ends the lease of this run in the running turn: everything that it has announced disappears.
     void end();
     void stop();
     bool is(object const& o) const { return &o == runs_; }
-    /// Null: it was not read yet.
+    /// The object with the leases; null if it was not read yet.
     object const* get() const { return runs_; }
     std::size_t bytes() const { return runs_ ? runs_->counted_bytes : 0; }
 

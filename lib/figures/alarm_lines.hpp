@@ -2,12 +2,12 @@
 //
 //   2026-12-18T19:32:07Z dunlin 127.0.0.1:7700 warning: link 127.0.0.1:7701: dunlin.net.wrong_key: ...
 //
-// A problem that lasts raises the same alarm again and again. The first alarm of a cause is written at once. The next
-// ones are written at most after 1 minute, after 10 more minutes, and then every hour, with the number of alarms since
-// the last line. A cause is over when it raises no alarm for 5 minutes. Some problems end by themselves, for example
-// when a peer restarts: they are written only if they last longer than their `patience`. Other machines can cause many
-// warnings, and these must not hide an error: so each severity may write 20 lines a minute. A handler that on_log has
-// set gets alarms and events in the same way.
+// A problem that lasts raises the same alarm again and again. The first alarm of a cause is written at once. Repeats
+// are written after 1 minute at the earliest, then after 10 more minutes, and then every hour. Each line gives the
+// number of alarms since the last line. A cause is over when it raises no alarm for 5 minutes. Some problems end by
+// themselves, for example when a peer restarts: they are written only if they last longer than their `patience`. Other
+// machines can cause many warnings, and these must not hide an error: so each severity may write 20 lines a minute. A
+// handler set with on_log gets alarms and events in the same way.
 //
 // Pure: time is an argument. State: 1024 causes of 64 bytes. Threads: one executor.
 #pragma once
@@ -21,14 +21,14 @@ namespace dunlin {
 
 /// What an alarm is about. See docs/monitoring.md.
 enum class alarm_kind : std::uint8_t { file, link, clock, entry, membership, setting, event };
-/// An event is no alarm: only a handler that on_log has set receives it.
+/// An event does not count as an alarm. Only a handler set with on_log receives events.
 constexpr std::size_t alarm_kinds = std::size_t(alarm_kind::event);
 char const* name_of(alarm_kind k);
 
 struct node_alarm {
     std::string text;
     dunlin::severity severity = dunlin::severity::warning;
-    std::string cause = {};           // alarms with the same cause are counted together; empty: the text
+    std::string cause = {};           // alarms with the same cause are counted together; empty: `text` is the cause
     std::chrono::seconds patience{0}; // the alarm is not written before its cause has lasted so long
     alarm_kind kind = alarm_kind::file;
     log_fields fields = {}; // of an event

@@ -1,10 +1,10 @@
 // Figures: what the parts of a node count for its stats (stats.hpp). Private to lib.
 //
-// Each part counts its own events in plain integers. A space on an executor of its own sends its figures to the node,
-// because nobody else may look into it: after something has changed, and at most every `pause`.
+// Each part counts its own events in plain integers. A space that has its own executor sends its figures to the node,
+// because no other thread may read the space. It sends them after a change, and at most once per `pause`.
 //
-// Folder lib/figures/: what a node counts and reports for those who run it. The public side is in stats.hpp and
-// log.hpp, one folder above. Read next: alarm_lines.hpp (alarms as text).
+// Folder lib/figures/: what a node counts and reports for its operators. The public side is in stats.hpp and log.hpp,
+// one folder above. Read next: alarm_lines.hpp (alarms as text).
 #pragma once
 #include "../../net/system/seams.hpp"
 #include "../stats.hpp"
@@ -15,7 +15,7 @@
 
 namespace dunlin {
 
-/// How long the changes of this node wait until they are on the disk. State: 16 bytes for each that waits.
+/// How long the changes of this node wait until they are on the disk. State: 16 bytes for each waiting change.
 class save_times {
     struct change {
         std::uint64_t position; // in the log of the space
@@ -47,7 +47,7 @@ struct space_figures {
     };
     space_stats shown;
     std::map<node_id, lag> lags; // of the peers that were linked in this run
-    lag lag_of_others;           // the least lag of a peer that was never linked in this run
+    lag lag_of_others;           // the minimum lag of any peer that was never linked in this run
 };
 
 struct node_figures {

@@ -1,6 +1,6 @@
-// Recent alarms: the last alarms of a node, for people who look at it later than they were raised.
+// Recent alarms: the last alarms of a node, kept so that an operator can read them later.
 //
-// Alarms with the same cause are one line with a number. State: 50 lines of at most 1 KiB. Threads: one executor.
+// Alarms with the same cause share one line, with a count. State: 50 lines of at most 1 KiB. Threads: one executor.
 #pragma once
 #include "../log.hpp"
 #include <algorithm>
@@ -20,7 +20,7 @@ class recent_alarms {
     static constexpr std::size_t most = 50, text_most = 1024;
     std::vector<recent_alarm> all_; // ordered by time, the latest alarm last
 
-    /// Never cuts through a character.
+    /// Shortens the text to text_most bytes. Never cuts through a UTF-8 character.
     static void cut(std::string& text) {
         if (text.size() <= text_most) return;
         auto end = text_most;

@@ -15,7 +15,7 @@
 
 namespace dunlin {
 
-/// Which rows, in which order.
+/// Selects rows of an index, and their order.
 struct index_range {
     std::optional<std::string> from, to; // the least and the greatest value, both included
     bool descending = false;
@@ -39,9 +39,9 @@ public:
     object_index();
     ~object_index();
 
-    /// Adds or updates the row of an object. At `ends_ms` the object expires if `surely`; otherwise it may cease to
-    /// exist, and must be looked at again. `held`: the indexed field alone is enough for the object to exist. Returns
-    /// true if the row is new or has moved.
+    /// Adds or updates the row of an object. If `surely` is true, the object expires at `ends_ms`. Otherwise it may
+    /// cease to exist at that time, and must be checked again. `held`: the indexed field alone is enough for the object
+    /// to exist. Returns true if the row is new or has moved.
     bool put(bytes_view key, bytes_view value, std::int64_t ends_ms, bool surely, bool held);
     bool erase(bytes_view key);
     void clear();
@@ -57,7 +57,8 @@ public:
     index_page page(index_range const& range) const;
     /// The place of an object in the range, from 0, without regard to skip and limit.
     std::optional<std::size_t> rank(bytes_view key, index_range const& range) const;
-    /// The place of an object among all rows; and the places that a range selects: the first, and one past the last.
+    /// place(): the position of an object among all rows. window(): the first position that a range selects, and one
+    /// past the last.
     std::optional<std::size_t> place(bytes_view key) const;
     std::pair<std::size_t, std::size_t> window(index_range const& range) const;
     std::size_t size() const;

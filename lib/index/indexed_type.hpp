@@ -1,4 +1,4 @@
-// What indexes.hpp keeps for each type, for each index of it, and for each query that waits. Private to this folder.
+// The state that indexes.hpp keeps for each type, each index, and each waiting query. Private to this folder.
 #pragma once
 #include "indexes.hpp"
 

@@ -53,7 +53,7 @@ void indexes::clear(one& x) {
     x.all_moved();
 }
 
-/// Writes the present value of the object to the index, or removes its row if the object does not exist any more.
+/// Writes the current value of the object to the index, or removes its row if the object does not exist any more.
 bool indexes::put(one& x, object const& o) {
     if (!o.shows()) {
         if (o.live()) x.hidden_ms = std::max(x.hidden_ms, std::min(o.fields().deadline_ms(o.value()), o.now_ms()));
@@ -75,7 +75,8 @@ void indexes::take(one& x, object const& o) {
     if (bytes_ > bytes_max_) give_up_memory(x);
 }
 
-/// Drops an index that is still being read, if there is one, because the others are in use. Otherwise drops `x`.
+/// Drops an index that is still being read, if there is one, because the complete indexes are in use. Otherwise drops
+/// `x`.
 void indexes::give_up_memory(one& x) {
     auto victim = &x;
     for (auto& t : all_)
@@ -118,7 +119,7 @@ void indexes::changed(object const& o) {
         if (x->is != one::none) take(*x, o);
 }
 
-// ---- reading all of it
+// ---- reading all objects of a type
 
 /// Starts to read all objects. The first page is posted, because the caller may be in the middle of a change.
 void indexes::begin(one& x) {
@@ -140,7 +141,7 @@ void indexes::read_on(one& x, std::int64_t after) {
     host_.each_object(&x.of.type, after, page_objects, while_alive(host_.life(), arrived));
 }
 
-/// An object may have changed since the page was read. Then it comes from memory, or it is due to be loaded.
+/// An object may have changed since the page was read. In that case it comes from memory, or it is queued for loading.
 void indexes::page_arrived(one& x, boost::system::error_code ec, std::vector<std::shared_ptr<object>> const& objects,
                            std::int64_t last, bool end) {
     auto const round = x.round;
@@ -197,7 +198,8 @@ void indexes::waits(object_type& type, bytes_view key, std::uint64_t members) {
     if (wanted) load(t, key);
 }
 
-/// Loads an object, unless that is under way. One load is enough: the object then has all changes that waited for it.
+/// Loads an object, unless it is already queued or being loaded. One load is enough: the object then has all changes
+/// that waited for it.
 void indexes::load(indexed_type& t, bytes_view key) {
     if (t.loads.contains(key)) return;
     if (t.loads.size() >= waiting_max) return outdated(t);

@@ -4,11 +4,11 @@
 //   entry, turn ─▶ object in memory: its row moves
 //              └▶ object not in memory: loaded, if its place may have changed ─▶ its row moves
 //
-// A query is answered when no object waits to be loaded. So it shows everything that was applied, and an atomic either
-// whole or not at all. An object is loaded only if an entry changes the indexed field, or may create or erase the
-// object. While a query waits, peers may change more objects that must be loaded. Then the space takes no more entries
-// from peers until all of them are loaded. Some changes do not come as entries: a whole state that is joined, or a file
-// that is opened again. They make the index outdated, and the next query or a watch reads all objects again.
+// A query is answered when no object waits to be loaded. So the answer includes all applied entries, and never only a
+// part of an atomic. An object is loaded only if an entry changes the indexed field, or may create or erase the object.
+// While a query waits, peers may change more objects that must be loaded. Then the space takes no more entries from
+// peers until all of them are loaded. Some changes do not come as entries: a whole state that is joined, or a file that
+// is opened again. They make the index outdated, and the next query or a watch reads all objects again.
 // Bounds  64 loads at a time. If 65,536 objects wait to be loaded, the index is outdated. All indexes together may use
 //         half of the memory setting; beyond that a query fails with memory_full.
 // Threads the executor of the space.
@@ -48,24 +48,25 @@ public:
     virtual bool stopped() const = 0;
     /// For functions that may be called when the space is gone (while_alive.hpp).
     virtual std::weak_ptr<void const> life() const = 0;
-    /// Ends the running turn, so that a query sees its changes. Inside an atomic a query sees the state before it.
+    /// Ends the running turn, so that a query sees its changes. Inside an atomic, a query sees the state from before
+    /// the atomic.
     virtual void end_turn_before_a_look() = 0;
     /// Calls f soon, unless the space has stopped by then.
     virtual void later(std::function<void()> f) = 0;
-    /// A hold_back() is over: entries of peers that were refused are asked for again.
+    /// Called when hold_back() becomes false. The space asks its peers again for the entries that it has refused.
     virtual void take_in_again() = 0;
-    /// Names the setting whose limit was reached.
+    /// The error memory_full. Its message names the setting whose limit was reached.
     virtual boost::system::error_code memory_full() const = 0;
 
     // ---- objects
-    /// Null: it is not in memory.
+    /// Returns null if the object is not in memory.
     virtual object* in_memory(object_type& type, std::string_view key) = 0;
     virtual void open(object_type& type, std::string key, open_handler handler) = 0;
     virtual void unpin(object& o) = 0;
     virtual void each_object(object_type* type, std::int64_t after, std::size_t limit, object_page done) = 0;
-    /// A state is being joined, or the file is being read again: the rows are changing.
+    /// True while the rows of the file change, because a state is being joined or the file is being read again.
     virtual bool rebuilding() const = 0;
-    /// No object can be loaded until a peer has sent a state.
+    /// True if no object can be loaded until a peer has sent a state.
     virtual bool rows_mislead() const = 0;
 
 protected:
@@ -77,7 +78,7 @@ public:
     struct one; // one index
     static constexpr std::size_t loads_max = 64, waiting_max = 65536, page_objects = 512;
 
-    /// `bytes_max`: of all indexes together.
+    /// `bytes_max` is the memory limit for all indexes together.
     indexes(index_host& host, clock& time, any_io_executor executor, thread_check& threads, std::size_t bytes_max);
     ~indexes();
 
@@ -87,8 +88,8 @@ public:
     /// Returns nothing if objects must be read or loaded first. If read() was called before, this starts to load them.
     std::optional<index_page> page(one& x, index_range const& range);
     std::optional<std::size_t> rank(one& x, bytes_view key, index_range const& range);
-    /// Calls the handler when the index contains everything that is applied now, and has other rows in the range than
-    /// at that version. With version 0 any rows will do.
+    /// Calls the handler when the index includes everything that is applied now, and the rows in the range differ from
+    /// those at `version`. If `version` is 0, the rows need not differ.
     void read(one& x, index_range const& range, std::uint64_t version, page_handler handler);
 
     /// An object in memory has changed: updates its rows.
@@ -97,7 +98,7 @@ public:
     void waits(object_type& type, bytes_view key, std::uint64_t members);
     /// The row of an object of this type is damaged in the file.
     void unknown(object_type& type);
-    /// The file may contain other rows than those that were read: all indexes must be read again.
+    /// The rows in the file may differ from those that were read: all indexes must be read again.
     void outdated();
     /// A turn or an entry has ended: answers the queries that wait for a change.
     void notify();

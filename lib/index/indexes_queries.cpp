@@ -17,7 +17,7 @@ index_page indexes::page_now(one& x, index_range const& range) {
     return p;
 }
 
-/// What each question does first: ends the running turn, begins to build the index if it is missing, and drops expired
+/// The first step of each query: ends the running turn, begins to build the index if it is missing, and drops expired
 /// rows. Waits for no load.
 void indexes::look(one& x) {
     thread_check::scope inside(threads_);
@@ -62,8 +62,8 @@ void indexes::read(one& x, index_range const& range, std::uint64_t version, page
     answer(x);
 }
 
-/// True if the rows in the range of the question may have changed: a row moved within it, or the range now selects
-/// other places, because rows entered or left it, or came or went before it.
+/// True if the rows in the range of the question may have changed: a row moved within the range, or the range now
+/// selects other positions. The positions change when rows are added or removed in the range or before it.
 bool indexes::has_news(one& x, question& q) {
     if (!q.version) return true;
     if (q.version == x.version) return false;

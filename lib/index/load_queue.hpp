@@ -24,7 +24,7 @@ public:
 
     explicit load_queue(std::size_t under_way_max) : under_way_max_(under_way_max) {}
 
-    /// These count the loads that are due and those that are under way.
+    /// The next three functions count the loads that are due and those that are under way.
     bool contains(std::string_view key) const { return keys_.contains(key); }
     std::size_t size() const { return keys_.size(); }
     bool empty() const { return keys_.empty(); }
@@ -50,7 +50,7 @@ private:
     bool stalled_ = false;
     std::map<std::uint64_t, std::string> due_;
     std::set<std::uint64_t> under_way_;
-    std::set<std::string, std::less<>> keys_; // of both
+    std::set<std::string, std::less<>> keys_; // the keys of the loads in due_ and under_way_
 };
 
 } // namespace dunlin

@@ -1,12 +1,14 @@
 // Attendance: when each node of the roster was last heard, and which nodes must be removed after a long silence.
 //
 // Nodes restart often and would forget who is silent. So a silence that has lasted a minute is written into the roster
-// (roster.hpp: dunlin.silent). The linked node with the least id writes this line; if it does not, the next one does a
-// minute later. The line is erased when the node is back. Nodes that see different parts of the network may contradict
-// each other: one erases the line that the other wrote. Then the writer waits longer each time before it writes again.
+// (roster.hpp: dunlin.silent). The linked node with the smallest id writes this line; if it does not, the next one does
+// a minute later. The line is erased when the node is back. Nodes that see different parts of the network may
+// contradict each other: one erases the line that the other wrote. Then the writer waits longer each time before it
+// writes again.
 //
-// If several nodes become silent within half a minute, the network may be cut. The nodes on the other side then take
-// this side for silent too. So only the larger side removes the other; if both are equal, the one with the least id.
+// If several nodes become silent within half a minute, the network may be cut. The nodes on the other side then see
+// this side as silent too. So only the larger side removes the other. If both sides have the same size, the side with
+// the smallest node id does.
 //
 // Times are milliseconds since 1970.
 // State    100 bytes for each node of the roster.
@@ -41,7 +43,7 @@ public:
     bool all_there() const;
     /// The lines that this node must write now. If `since` is 0, it must erase the line.
     std::map<node_id, line> news(ms now) const;
-    /// The nodes that nobody has heard for so long.
+    /// The nodes from which nobody has heard for at least `for_so_long`.
     std::set<node_id> silent(ms now, ms for_so_long) const;
     /// The nodes that were silent for `most` or longer and must be removed by this side, as described above.
     std::set<node_id> gone(ms now, ms most) const;
@@ -49,7 +51,7 @@ public:
 private:
     struct presence {
         bool linked = false;
-        ms heard{0};         // 0: not since this node started
+        ms heard{0};         // the last contact; 0: none since this node started
         ms patience{60'000}; // how long the peer must be silent before this node writes a `line`
         line in_roster;
     };

@@ -6,7 +6,7 @@ namespace dunlin {
 
 namespace {
 constexpr std::size_t runs_most = 8192; // in one call, because a call must fit into an entry
-constexpr std::uint64_t entries_of_one_alone = 100'000; // then it is worth a closing to free their markers
+constexpr std::uint64_t entries_of_one_alone = 100'000; // with this many, a lone node closes to free markers
 
 void write_node(encoder& out, node_id const& n) { out.raw({reinterpret_cast<char const*>(n.data()), n.size()}); }
 node_id read_node(decoder& in) {
@@ -47,8 +47,8 @@ id_vector ended_runs(closing_view const& v) {
         if (auto& w = v.known.table().id(s); v.known[s].number && (w.run < last[w.node] || is_gone(v, w.node)))
             all.push_back({w, v.known[s].number});
     std::sort(all.begin(), all.end());
-    // If a linked node has later entries of a run that is over, the run may have been cloned, and its entries may
-    // differ from ours. Then no run of that node can be closed.
+    // If a linked node has later entries of an ended run, the run may have been cloned, and its entries may differ from
+    // ours. Then no run of that node can be closed.
     node_id doubtful{};
     std::erase_if(all, [&](auto& x) {
         if (v.claimed_above(x.writer, x.number)) doubtful = x.writer.node;
@@ -60,7 +60,7 @@ id_vector ended_runs(closing_view const& v) {
     return all;
 }
 
-/// What this node has on disk of the runs that go on.
+/// For each run that is not in `ended`, the last entry that this node has on disk.
 id_vector other_runs(closing_view const& v, id_vector const& ended) {
     id_vector all;
     for (std::uint32_t s = 0; s < v.known.size(); ++s) {
@@ -89,8 +89,8 @@ closed_runs after(closing_view const& v, closing_call const& c) {
 }
 
 /// True if this node can answer the call: it has exactly the entries that the call names, on disk, and the call would
-/// close no other run that has written here. All nodes that this one knows must have been asked: the caller may not
-/// know them.
+/// close no other run that has written here. The call must also ask every node that this node knows, because the caller
+/// may not know all of them.
 bool agrees(closing_view const& v, closing_call const& c) {
     auto is_asked = [&](auto& n) { return c.asked.contains(n); };
     bool all_asked = std::all_of(v.linked.begin(), v.linked.end(), is_asked) && v.cluster.is_known &&
@@ -165,8 +165,8 @@ bool closing_call::read(bytes_view text) {
     return in.finished();
 }
 
-/// True if there are enough runs to close. While a node without a file is not linked, this waits for `every` (a day):
-/// the node may only be cut off, and may still come back.
+/// True if there are enough runs to close. While a node without a file is not linked, the closing waits for `every` (a
+/// day): the node may only be cut off, and may still come back.
 bool closing::has_enough(closing_view const& v, id_vector const& ended) const {
     if (ended.empty() && !v.has_markers) return false;
     auto& closed = v.known.closed();
@@ -181,7 +181,7 @@ bool closing::has_enough(closing_view const& v, id_vector const& ended) const {
     return (ended.size() >= pace_.runs && all_guests_linked(v)) || (long_ago && !v.is_new);
 }
 
-/// The node that makes the call: the one with the least id; nodes with a file come first.
+/// The node that makes the call: the one with the smallest id; nodes with a file come first.
 node_id closing::caller(closing_view const& v) {
     auto rank = [&](node_id const& n) { return std::pair(!v.cluster.members.contains(n), n); };
     auto first = v.own.node;

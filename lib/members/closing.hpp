@@ -8,21 +8,22 @@
 //   caller      closing   "All have answered."                          a node that applies this closes the runs
 //
 // Call, answers and closing are entries in the space itself, and are sent when they are on disk. So a node that applies
-// the closing has applied all answers before, and all entries of these runs. After its answer a node takes no more
+// the closing has already applied all answers, and all entries of these runs. After its answer a node takes no more
 // entries of these runs, until the closing arrives or the caller withdraws the call. Only the caller decides, so there
 // is never a doubt whether the runs are closed. While the caller or any member is away, the closing waits.
 //
-// A call needs: the roster is known, no member is away, this node has all that its linked peers have, and 64 runs are
-// over (or fewer, a day after the latest closing; none, if there are texts or lists).
+// A node makes a call only if the roster is known, no member is away, it has all entries of its linked peers, and 64
+// runs are over. A day after the latest closing, fewer runs are enough. If there are texts or lists, no run needs to be
+// over then.
 //
 //   over     a run that has ended: a later run of its node has written here, or its node is gone
 //   gone     a node that is neither linked nor in the roster
 //   away     a node that may write here but cannot be asked, because it is not linked
 //   closed   a run that a closing has named;   settled   closed by a closing before the latest one
 //
-// The first closing of a space begins a day after it was announced. Until then a node can go back to the first release.
-// A node that is alone waits until there are many runs, or many entries that may have left markers. The reason: two
-// nodes that have both closed runs cannot join one cluster.
+// The first closing of a space begins a day after it was announced. Until then a node can be downgraded to the first
+// release. A node that is alone waits until there are many runs, or many entries that may have left markers. The
+// reason: two nodes that have both closed runs cannot join one cluster.
 // Size     a call has 27 bytes for each run that was not closed before.
 // Threads  none: these functions only compute; run_closer.hpp calls them.
 #pragma once
@@ -50,8 +51,8 @@ struct closing_call {
     node_id caller{};
     std::set<node_id> asked;
     id_vector runs; // sorted by writer
-    /// The last entries of all other runs (common_entries.hpp). Empty if a node without a file was away: it may come
-    /// back without them.
+    /// The last entries of all other runs (common_entries.hpp). Empty if a node without a file was away: that node may
+    /// come back without these entries.
     id_vector others;
 
     std::string write() const;
@@ -64,13 +65,13 @@ struct cluster_view {
     std::set<node_id> members; // nodes with a file, as far as this node knows
     std::set<node_id> others;  // nodes without a file
     std::set<node_id> absent;  // members that are not linked to this node
-    std::string older;         // a node whose release has no texts and lists, for people; empty: there is none
+    std::string older;         // for error messages: a node whose release has no texts and lists; empty: none
 };
 
 /// When a space looks for runs to close.
 struct closing_pace {
     std::size_t runs = 64;                                   // close runs when this many have ended
-    std::chrono::milliseconds every{std::chrono::hours(24)}; // close fewer when the latest closing is so long ago
+    std::chrono::milliseconds every{std::chrono::hours(24)}; // after this time, fewer ended runs are enough
     std::size_t hurry = 1024;                                // if this many have ended, ignore the announced time
 };
 
@@ -98,8 +99,8 @@ public:
     void take(step what, closing_view const& v, closing_object& o, std::uint64_t id) const;
     /// True if a call is open or there are runs to close: then call next() again soon.
     bool is_wanted(closing_view const& v, closing_object const& o) const;
-    /// The closed runs as they will be after the open call, if this node has made or answered that call; otherwise
-    /// empty. This node must take no more entries of these runs.
+    /// If this node has made or answered the open call, returns the closed runs as they will be after that call.
+    /// Otherwise the result is empty. This node must take no more entries of these runs.
     static closed_runs promised(closing_view const& v, closing_object const& o);
     /// The highest run number of this node that has entries in this space, if it is above that of the present run;
     /// otherwise 0. Run numbers come from the clock, so an earlier run has a higher number if its clock was ahead. The

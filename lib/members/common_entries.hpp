@@ -5,8 +5,8 @@
 // has these entries too. So after closing n, every node has the entries of call n. But a node may run from a copy of a
 // file that has missed the latest closing (net/gossip/closed_runs.hpp). Therefore this class lags by one closing:
 //
-//   stable    what call n - 1 names
-//   settled   what call n - 2 names: all nodes have taken it for stable since closing n - 1
+//   stable    the entries that call n - 1 names
+//   settled   the entries that call n - 2 names: all nodes have treated them as stable since closing n - 1
 //
 // Threads  the executor of the table's space.
 #pragma once
@@ -18,7 +18,7 @@ class common_entries {
 public:
     explicit common_entries(writers const& table) : table_(table) {}
 
-    /// Reads the calls again if there was a closing, and looks at new writers in the table.
+    /// Reads the calls again if there was a closing, and handles the writers that are new in the table.
     void look(closed_runs const& closed, closing_object const& o) {
         if (std::exchange(closing_, closed.closing()) != closed.closing()) {
             looked_at_ = 0;
@@ -28,7 +28,7 @@ public:
         }
         for (; looked_at_ < table_.size(); ++looked_at_) {
             auto& w = table_.id(looked_at_);
-            bool closed_before = closed.is_settled(w); // calls do not name these: everybody has all of them
+            bool closed_before = closed.is_settled(w); // not in calls: every node has all their entries
             stable_.raise(looked_at_, number_of(last_, w, closed_before));
             settled_.raise(looked_at_, number_of(before_, w, closed_before && !number_in(last_.runs, w)));
         }

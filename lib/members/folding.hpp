@@ -16,7 +16,7 @@ class folding {
 
 public:
     explicit folding(writers const& table) : runs_{{}, table} {}
-    /// Null: no run is settled.
+    /// Returns the settled runs; null if no run is settled.
     folded_runs const* of(closed_runs const& closed) {
         if (closed.closing() < 2) return nullptr;
         if (std::exchange(closing_, closed.closing()) != closed.closing()) looked_at_ = 0;

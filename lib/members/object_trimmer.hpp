@@ -1,9 +1,9 @@
-// Object trimmer: removes from objects what no node needs any more, since runs were closed (closing.hpp).
+// Object trimmer: removes data from objects that no node needs any more after a closing (closing.hpp).
 //
 //   texts and lists   markers of erased elements (common_entries.hpp)
 //   counters          one sum for all settled runs of a node (folding.hpp)
 //
-// All nodes trim alike, as they have the same closings.
+// All nodes trim in the same way, because they have the same closings.
 // Threads  the executor of the space.
 #pragma once
 #include "../../net/gossip/heads.hpp"

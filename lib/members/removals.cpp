@@ -9,8 +9,8 @@ std::vector<node_id> removals::all() const {
     return list;
 }
 
-/// Usually one heir ends a removal. There can be two if the first heir was removed before the others had received its
-/// end. Then the end of the later heir counts.
+/// Usually one heir ends a removal. Two heirs can end it if the first heir was removed before the others had received
+/// its end record. Then the record of the later heir counts.
 std::optional<node_id> removals::ended_by(node_id const& n) const {
     auto it = all_.find(n);
     if (it == all_.end() || it->second.ends.empty()) return {};
@@ -27,7 +27,8 @@ std::optional<node_id> removals::ended_by(node_id const& n) const {
     return last ? last : ends.rbegin()->first;
 }
 
-/// The heir of `n`, or the node that has inherited from that heir. Nothing while the removal of an heir is not ended.
+/// The heir of `n`, or the node that has inherited from that heir. Returns nothing while the removal of an heir is
+/// incomplete.
 std::optional<node_id> removals::present_heir(node_id n) const {
     auto it = all_.find(n);
     for (std::size_t k = 0; it != all_.end() && k <= all_.size(); ++k) {

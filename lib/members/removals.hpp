@@ -24,7 +24,7 @@
 
 namespace dunlin {
 
-/// Which entries of one node somebody has: for each space, the last number of each run of the node.
+/// The entries of one node that another node holds: for each space, the last number of each run of the node.
 using node_holdings = std::map<std::string, id_vector>;
 
 class removals {
@@ -53,7 +53,7 @@ public:
 
     static constexpr char const *known = "k", *told = "t";
     static std::string write(node_holdings const& h);
-    /// Leaves out damaged parts.
+    /// Decodes the output of write(). Leaves out damaged parts.
     static node_holdings read_holdings(node_id const& n, bytes_view bytes);
 
 private:

@@ -20,7 +20,7 @@ public:
     void close(node_id const& n, id_vector const& last, node_id const& heir);
     bool empty() const { return all_.empty(); }
 
-    /// The last entry of that writer that this space takes.
+    /// The highest entry number that this space accepts from the writer.
     std::uint64_t most_of(writer_id const& w) const;
     bool is_closed(node_id const& n) const;
     /// True if `heir` may now spend what the removed node `n` could spend. `here`: the entries that this space has.

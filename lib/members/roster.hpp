@@ -27,14 +27,14 @@ struct roster_entry { // object key: the node id in hex
 };
 DUNLIN_OBJECT_AS("dunlin.node", roster_entry, name, address, member)
 
-/// What the program of a node can read. A node of the first release has no such entry.
+/// The kinds of fields that the program of a node can read. A node of the first release has no such entry.
 struct reader_entry {            // object key: the node id in hex
     latest<std::uint64_t> kinds; // as in `hello` (net/wire/message.hpp)
 };
 DUNLIN_OBJECT_AS("dunlin.reader", reader_entry, kinds)
 
-/// A node that has no file writes this about itself. A new node is neither a guest nor a member until it has written
-/// which of them it is.
+/// A node that has no file writes this about itself. A new node is neither a guest nor a member until it has recorded
+/// whether it has a file.
 struct guest_entry { // object key: the node id in hex
     flag here;
 };

@@ -1,4 +1,4 @@
-// Run closer: takes the steps by which the nodes of a space close runs that have ended (closing.hpp), each at its time.
+// Run closer: decides when this node takes each step of closing the runs that have ended (closing.hpp).
 //
 //   look()   a step is due ─▶ an entry of its own, sent when it is on disk
 //   apply()  the object with the closings has changed ─▶ the space closes these runs
@@ -23,9 +23,10 @@ public:
     /// Makes an entry of the running turn. It is sent when it is on disk, because a crash must not undo it.
     virtual void end_turn_on_disk() = 0;
     virtual void close_runs(closed_runs const& then) = 0;
-    /// All closings that were new are applied.
+    /// Called after all new closings were applied.
     virtual void runs_are_closed() = 0;
-    /// This node has written here in a later run, when its clock was ahead. The next run needs a greater number.
+    /// An earlier run of this node has a higher run number, because its clock was ahead. The next run needs a greater
+    /// number.
     virtual void later_run_found(std::uint32_t run) = 0;
 
 protected:
@@ -41,7 +42,7 @@ public:
 
     /// `closings` is the object with the calls and closings. It must be pinned.
     void start(object& closings);
-    /// Null: it was not read yet.
+    /// The object with the closings; null if it was not read yet.
     object const* get() const { return object_; }
     closing_object const* closings() const {
         return object_ ? static_cast<closing_object const*>(object_->value()) : nullptr;
@@ -60,7 +61,8 @@ public:
     cluster_view const& cluster() const { return cluster_; }
     /// The nodes that must be linked before runs can be closed.
     std::set<node_id> waits_for() const;
-    /// The last entry that this node may take of a run that it has agreed to close. Null: it has not agreed.
+    /// If this node has agreed to close the run `w`, returns the last entry of `w` that it may accept. Otherwise
+    /// returns nothing.
     std::optional<std::uint64_t> last_of(writer_id const& w) const;
 
 private:

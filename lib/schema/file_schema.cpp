@@ -1,4 +1,4 @@
-// File schema: reads the schema from a file whose node does not run. For each space it merges the row of the schema
+// File schema: reads the schema from a file whose node is not running. For each space it merges the row of the schema
 // object with the newer entries of the log.
 #include "../../crdt/json/json_text.hpp"
 #include "../../crdt/type/struct.hpp"

@@ -6,7 +6,7 @@
 namespace dunlin {
 
 namespace {
-/// The struct inside a kind, as in "MsMs{item}"; null: there is none.
+/// The struct nested in a field type, such as `item` in the kind "MsMs{item}"; null if there is none.
 struct_ops const* struct_below(type_ops const& p) { return p.nested(); }
 
 void collect(struct_ops const& ops, std::vector<std::string>& lines, unsigned depth) {

@@ -34,10 +34,10 @@ bool read_line(std::string_view text, schema_line& line);
 /// (type, field) -> kind -> the node that declared it; empty if that is not known.
 using kinds_of_fields = std::map<std::pair<std::string, std::string>, std::map<std::string, std::string>>;
 kinds_of_fields kinds_of(set<std::string> const& lines, writers const& table);
-/// {"player":{"score":{"C":"<node>"}}}: two kinds of one field stand beside each other.
+/// {"player":{"score":{"C":"<node>"}}}: if a field name has two kinds, both are listed.
 void kinds_json(kinds_of_fields const& all, boost::json::object& out);
-/// The schema of each space in the file of a node that does not run, as `dunlin schema` prints it. Opens the file as
-/// its node does at its start. Throws system_error.
+/// The schema of each space in the file of a node that is not running, as `dunlin schema` prints it. Opens the file as
+/// the node would at its start. Throws system_error.
 std::string schema_of_file(std::string const& path);
 
 } // namespace dunlin

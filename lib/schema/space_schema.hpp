@@ -14,9 +14,9 @@ public:
     space_schema(type_registry& types, writers const& table, std::function<void(std::string const&)> alarm)
         : types_(types), table_(table), alarm_(std::move(alarm)) {}
 
-    /// The object was read or made. It stays in memory.
+    /// Sets the schema object, after it was read or created. It stays in memory.
     void take(object& o);
-    /// Null: it was not read yet.
+    /// The schema object; null if it was not read yet.
     object* get() const { return object_; }
 
     /// Adds the lines of this type that the object lacks. They are sent in the same entry, before the change.

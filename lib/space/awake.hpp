@@ -4,8 +4,8 @@
 //
 // It compares two clocks, because there are two cases. While a machine sleeps, its steady clock stands still: then only
 // the wall clock jumps. While a process is stopped, for example by a debugger, or its virtual machine is paused, the
-// steady clock goes on: then it jumps too. A wall clock that was set forward looks like sleep; this costs the caller
-// only a moment.
+// steady clock goes on: then it jumps too. A wall clock that was set forward looks like sleep; this mistake delays the
+// caller only briefly.
 #pragma once
 #include <algorithm>
 #include <chrono>
@@ -22,13 +22,13 @@ class awake {
     std::optional<times> last_;
 
 public:
-    /// One look: returns the time since the last one; 0 at the first look, and at the first after forget().
+    /// Returns the time since the last call. Returns 0 for the first call, and for the first call after forget().
     std::chrono::nanoseconds missed(std::chrono::nanoseconds steady, std::chrono::milliseconds wall) {
         auto before = std::exchange(last_, times{steady, wall});
         if (!before) return {};
         return std::max<std::chrono::nanoseconds>(steady - before->steady, wall - before->wall);
     }
-    /// Call this when nobody will look for a while.
+    /// Call this if missed() is not called for a while.
     void forget() { last_.reset(); }
 };
 

@@ -53,7 +53,7 @@ private:
     awake awake_;
     std::vector<peer_number> distrusted_;
 
-    /// The roster is known, and this node has all that the cluster had.
+    /// True if the roster is known, and this node has caught up with the cluster.
     bool is_synced() const { return others_ && machine_ && machine_->synced(); }
 };
 

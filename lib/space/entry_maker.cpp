@@ -78,7 +78,7 @@ void entry_maker::depend_on_named() {
 }
 
 entry_maker::made entry_maker::next() {
-    std::optional<entry_builder> alone; // nearly always one entry is enough: then this costs nothing
+    std::optional<entry_builder> alone; // for an entry with only dependencies; nearly always unused
     bool const is_last = !ahead_;
     if (!is_last) {
         --ahead_;

@@ -4,7 +4,7 @@
 //
 // An entry depends on everything that this node had applied before it. It lists only the dependencies that our earlier
 // entries have not listed. If these do not fit into one entry, entries that contain only dependencies are made first.
-// Bounds   4,096 dependencies an entry, 61,439 writers whose changes it takes away.
+// Bounds   an entry has at most 4,096 dependencies, and removes the changes of at most 61,439 writers.
 // Threads  the executor of the space.
 #pragma once
 #include "../../net/gossip/heads.hpp"
@@ -20,14 +20,14 @@ public:
 
     /// `fresh`: writers of which this node has applied entries since our last one.
     entry_maker(heads& known, new_dependencies& fresh) : known_(known), table_(known.table()), fresh_(fresh) {}
-    /// The slot of this run.
+    /// Sets the writer slot of this run.
     void own(std::uint32_t self) { self_ = self; }
-    /// The last run of this node: the first entry names it.
+    /// The previous run of this node. The first entry of this run names it.
     std::optional<predecessor> before;
 
-    /// Writes the changes of the objects from `from` on, until there are as many bytes as wanted, and raises `from`.
-    /// Returns the objects that belong to the entry; none: there is no entry. `ephemerals` gets their values,
-    /// and `flushed` is called after each object.
+    /// Writes the changes of the objects, starting at index `from`, until the delta reaches `bytes`. Advances `from`.
+    /// Returns the objects that are in the entry; if there are none, no entry is made. Adds their ephemeral values to
+    /// `ephemerals`, and calls `flushed` after each object.
     std::vector<object*> flush(std::vector<object*> const& all, std::size_t& from, std::size_t bytes,
                                std::uint64_t stamp, std::vector<ephemeral_update>& ephemerals,
                                std::function<void(object& o, bool erased)> const& flushed);
@@ -36,7 +36,7 @@ public:
     struct made {
         entry of; // valid until the next call
         std::uint64_t prior;
-        bool is_first, is_last; // of this run; of this flush()
+        bool is_first, is_last; // the first entry of this run; the last entry of this flush()
     };
     /// Makes the next entry, and advances the head of this run.
     made next();
@@ -52,11 +52,11 @@ private:
     std::uint32_t self_ = writers::none;
     entry_builder builder_;
     entry_writers named_;
-    std::vector<object_type*> types_; // that the entry has named so far
+    std::vector<object_type*> types_; // the types that the entry has named so far
     entry_body body_;
     encoder bytes_;
     std::uint64_t stamp_ = 0;
-    std::size_t ahead_ = 0; // entries with nothing but dependencies
+    std::size_t ahead_ = 0; // how many entries with only dependencies must be made first
     std::size_t removed_before_ = 0; // see delta_writer
     std::size_t tombstones_ = 0;
     bool is_first_ = true;

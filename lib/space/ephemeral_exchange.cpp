@@ -7,7 +7,7 @@
 namespace dunlin {
 
 namespace {
-/// A value whose stamp is further ahead than this is refused: no clock is so wrong, and no later value could replace
+/// A value whose stamp is further ahead than this is refused: no clock is that wrong, and no later value could replace
 /// it. A stamp that is less far ahead is accepted, and nodes that have seen it give their next values later stamps.
 constexpr std::chrono::milliseconds ephemeral_ahead_max = std::chrono::hours(24 * 365);
 
@@ -19,7 +19,7 @@ ephemeral_ops const* ephemeral_in(struct_ops const& type, std::uint32_t field, b
     return member ? member->type->ephemeral_at(path) : nullptr;
 }
 
-/// Passes what is known of an ephemeral value to `show`, which shows it in its field.
+/// Passes the known state of an ephemeral value to `show`, which writes it to the field.
 template <class F>
 void on_its_way(ephemeral_table::value const* known, ephemeral_ops const& type, bytes_view below, F show) {
     decoder path(below);
@@ -43,8 +43,8 @@ void ephemeral_exchange::end_turn() {
     dropped(std::exchange(gone_in_turn_, {}));
 }
 
-/// Puts the collected values into the table. Each gets a later stamp than the known value of its field, and an erase a
-/// later one than all values of the object.
+/// Puts the collected values into the table. Each value gets a later stamp than the known value of its field. An erase
+/// gets a later stamp than all values of the object.
 void ephemeral_exchange::publish() {
     std::vector<ephemeral_table::place> gone;
     auto now_ms = clock_.wall_now().count();
@@ -78,7 +78,7 @@ void ephemeral_exchange::receive(peer_number from, word::ephemerals& received) {
     ask_links();
 }
 
-/// Keeps the value as it came if the program does not know its field.
+/// Puts a received value into the table. If the program does not know the field, the value is kept unchecked.
 void ephemeral_exchange::take(ephemeral_value&& c, peer_number from) {
     if (!is_utf8(c.type) || !is_utf8(c.key)) return;
     auto type = types_.find(c.type);
@@ -103,7 +103,7 @@ void ephemeral_exchange::erased(object_type const& type, std::string_view key, s
     if (!may_have(type, key)) return;
     auto wall = clock_.wall_now();
     if (stamp >
-        hybrid_clock::of(wall + ephemeral_ahead_max)) { // the entry is valid all the same: it erases all known values
+        hybrid_clock::of(wall + ephemeral_ahead_max)) { // the entry is still valid: it erases all known values
         stamp = 0;
         table_.each(type.name, key, [&](auto&, auto& v) { stamp = std::max(stamp, v.stamp + 1); });
     }
@@ -182,7 +182,7 @@ void ephemeral_exchange::send_all() {
         }
 }
 
-/// Each of the fields is made only for this call.
+/// Creates temporary fields, which exist only during this call.
 void ephemeral_exchange::show_undeclared(object const& o, boost::json::object& out) const {
     undeclared_fields made;
     table_.each(o.type->name, o.key, [&](ephemeral_table::place const& at, ephemeral_table::value const& v) {

@@ -21,7 +21,7 @@ public:
     /// Null: the object is not in memory.
     virtual object* in_memory(object_type& type, std::string_view key) = 0;
     virtual void end_running_turn() = 0;
-    /// `impossible`: no clock is that far ahead.
+    /// Reports a stamp from a peer. `impossible`: the stamp is so far ahead that no clock can have made it.
     virtual void see_stamp_of_peer(std::uint64_t stamp, bool impossible) = 0;
     /// Ephemeral fields of this object have changed.
     virtual void ephemerals_changed(object_type& type, std::string_view key, std::uint64_t members, bool remote) = 0;
@@ -44,7 +44,7 @@ public:
     std::vector<ephemeral_update>& flushed() { return flushed_; }
     /// Collects the values in flushed() as values of `o`. `erased`: the turn had erased the object before it set them.
     void collect(object& o, bool erased, std::uint64_t stamp);
-    /// Sends what was collected.
+    /// Sends the values that collect() has gathered.
     void end_turn();
 
     // ---- values of others

@@ -13,11 +13,11 @@ class figure_sender {
 public:
     static constexpr std::chrono::milliseconds pause{100};
 
-    /// `send` makes the figures and sends them. Empty: nothing is sent.
+    /// `send` makes the figures and sends them. If `send` is empty, nothing is sent.
     figure_sender(clock& time, any_io_executor executor, std::function<void()> send)
         : time_(time), executor_(std::move(executor)), send_(std::move(send)) {}
 
-    /// Something has changed that the figures show. Each turn calls this.
+    /// Notes that the figures have changed. Each turn calls this.
     void changed() {
         if (send_ && !is_due_) send_soon();
     }

@@ -17,26 +17,26 @@ class gossip_runner {
 public:
     /// The callbacks by which the runner informs the space.
     struct events {
-        std::function<bool()> tick;           // before the machine's. False: the machine has to wait
+        std::function<bool()> tick;           // called before each tick of the machine. False: skip that tick
         std::function<void()> copies_changed; // more disks may have copies of some entries
         std::function<void()> synced;         // the space has caught up with the cluster
     };
     gossip_runner(space_setup const& setup, cluster_contact const& contact, figure_sender& figures, events events);
 
-    /// Makes the machine. Before that there is none.
+    /// Creates the replication machine. It does not exist before this call.
     void own(replica& space, writer_id const& w) { machine_.emplace(space, w); }
     explicit operator bool() const { return machine_.has_value(); }
     replication& operator*() { return *machine_; }
     replication* operator->() { return &*machine_; }
     replication const* operator->() const { return &*machine_; }
 
-    /// Where the machine writes what it asks for.
+    /// The list to which the machine adds its actions.
     actions& out() { return actions_; }
-    /// Does what is in out().
+    /// Carries out the actions in out().
     void act();
     /// Plans the next tick, if none is planned.
     void schedule();
-    /// No more ticks.
+    /// Stops the ticks.
     void stop();
 
 private:

@@ -16,7 +16,7 @@ namespace dunlin {
 /// What the rereader needs from its space.
 class reread_host {
 public:
-    /// Entries of the space in this row.
+    /// Replays entries of the space that were found in this row.
     virtual void replay(std::uint64_t row, series const& s) = 0;
     /// All rows were read.
     virtual void log_is_reread() = 0;
@@ -32,7 +32,7 @@ protected:
 class log_rereader {
 public:
     using rows_handler = std::function<void(boost::system::error_code, std::vector<log_row> const&)>;
-    /// Reads some rows of the file, from the row `from` on. No rows: there are no more.
+    /// Reads some rows of the file, from the row `from` on. An empty result means that there are no more rows.
     using read_rows = std::function<void(std::uint64_t from, rows_handler handler)>;
 
     log_rereader(reread_host& host, read_rows read) : host_(host), read_(std::move(read)) {}

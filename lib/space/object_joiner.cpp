@@ -2,7 +2,8 @@
 
 namespace dunlin {
 
-/// Makes the version vectors of both sides. Repeats this only for new writers: they may be closed runs, without heads.
+/// Computes the version vectors of both sides. Computes them again only if the table has new writers, because these may
+/// be closed runs, which have no heads.
 void object_joiner::look() {
     auto& table = ours_.table();
     if (std::exchange(writers_, table.size()) == table.size()) return;

@@ -1,4 +1,4 @@
-// Object joiner: joins objects of this space with what a received state has of them.
+// Object joiner: joins objects of this space with their copies in a received state.
 //
 // An element that only one side has was either added there or removed on the other side. The version vectors of both
 // sides tell which: a side that has seen the change, but does not have the element any more, has removed it.
@@ -29,7 +29,7 @@ private:
     std::uint32_t self_;
     dunlin::folding folding_;
     version_vector seen_by_us_, seen_by_them_;
-    std::size_t writers_ = 0; // in the table when these vectors were made
+    std::size_t writers_ = 0; // the size of the writer table when these vectors were made
 
     void look();
 };

@@ -49,7 +49,7 @@ void space_body::close_runs(closed_runs const& then) {
     bool const has_spoken = heads_[self_].number;
     heads_.adopt(then);
     unnamed_.remove_if([&](auto slot) { return heads_.is_closed(slot); });
-    has_more = has_more && !rows_mislead(); // if the rows mislead, the peer's state replaces them all
+    has_more = has_more && !rows_mislead(); // if rows_mislead(), the peer's state replaces all rows
     if (has_more || heads_.is_closed(self_)) run_has_ended(has_more || has_spoken);
     gossip_->closed(gossip_.out());
 }
@@ -64,8 +64,8 @@ void space_body::later_run_found(std::uint32_t run) {
     if (setup_.run_has_ended) setup_.run_has_ended(run, false);
 }
 
-/// This copy of the space does not fit the runs that the other nodes have closed, so its changes must not count any
-/// more. If the file has lost entries, the space waits for the state of a peer instead.
+/// Called if this copy of the space conflicts with the runs that the other nodes have closed. Its changes must not
+/// count any more. If the file has lost entries, the space waits for the state of a peer instead.
 void space_body::outdated() {
     if (shut_out_ || rows_mislead()) return;
     auto why = explained(node_errc::outdated, "space " + setup_.name);
@@ -75,9 +75,9 @@ void space_body::outdated() {
     shut_out(why);
 }
 
-/// The others have closed this run while it was running: its number is too small, because the clock was behind, or it
-/// was away for too long. The next run is a new writer. If this one has made entries, no other node has them, and the
-/// file cannot be used any more.
+/// The other nodes have closed this run while it was running. Either its run number is too small, because the clock was
+/// behind, or it was away for too long. The next run is a new writer. If this run has made entries, no other node has
+/// them, and the file cannot be used any more.
 void space_body::run_has_ended(bool has_spoken) {
     if (setup_.run_has_ended) setup_.run_has_ended(heads_.closed().latest_run(table_.id(self_).node), has_spoken);
     if (has_spoken && store_) return outdated();

@@ -5,9 +5,9 @@ namespace dunlin {
 
 constexpr std::size_t watch_loads_max = 1024; // objects that are loaded at a time
 
-/// Notifies watches of ephemeral values. A cold object is loaded if its type is watched, as only the object itself
-/// shows whether it is erased; once for all values that come meanwhile. If nothing can be loaded now, or too much is
-/// being loaded, the object is reported as not erased.
+/// Notifies watches of ephemeral values. A cold object is loaded if its type is watched, because only the object itself
+/// shows whether it is erased. One load serves all values that arrive meanwhile. If nothing can be loaded now, or too
+/// much is being loaded, the object is reported as not erased.
 void space_body::ephemerals_changed(object_type& type, std::string_view key, std::uint64_t members, bool remote) {
     if (auto o = find(type, key)) return note_change(*o, members, remote, dot(), true);
     if (!type.watches) return;

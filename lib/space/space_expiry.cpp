@@ -28,7 +28,7 @@ void space_body::look_whether_awake() {
 
 void space_body::notify_expired(object& o) { note_change(o, ~std::uint64_t(0) >> 1, false, dot()); }
 
-/// The node stops: ends all that it has announced, while there are links to send this.
+/// Called when the node stops. Ends all its announcements while the links can still send this change.
 void space_body::leave() {
     if (is_busy() || overloaded() || self_ == writers::none) return;
     seal();
@@ -51,7 +51,8 @@ void space_body::find_due(due_query query, std::function<void(std::vector<due_it
                 }));
 }
 
-/// Loads an object that has expired, as its row says. The row may be out of date, so the object is checked in memory.
+/// Loads an object that has expired according to its row. The row may be out of date, so the object is checked in
+/// memory.
 void space_body::load_due(due_item const& item, std::function<void()> done) {
     auto name = store_->name(name_kind::type, item.type);
     auto type = name.empty() ? nullptr : &types_.named(name);
@@ -61,7 +62,7 @@ void space_body::load_due(due_item const& item, std::function<void()> done) {
     open(*type, item.key,
          while_running([this, ends_ms = item.at.ends_ms, done = std::move(done)](boost::system::error_code, object* o) {
              if (o) {
-                 expiry_sweeper_.look_at(*o); // while it is pinned
+                 expiry_sweeper_.look_at(*o); // while the object is pinned
                  if (expiry_sweeper::first_deadline_ms(*o) != ends_ms && !o->dirty)
                      mark_unsaved(*o, log_.next_position());
                  unpin(*o);

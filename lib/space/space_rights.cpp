@@ -1,4 +1,5 @@
-// The rights of bounded counters in a space: what the roster changes, and what a stop leaves to the next run.
+// The rights of bounded counters in a space: how they react to changes of the roster, and how a stopping node returns
+// them to the reserve for its next run.
 #include "space_body.hpp"
 
 namespace dunlin {

@@ -20,10 +20,11 @@ struct space_setup {
     std::size_t memory_bytes = std::size_t(256) << 20;
     std::string memory_setting = "options.memory"; // named in error messages: DUNLIN_MEMORY '1000000'
     std::size_t log_bytes = std::size_t(256) << 20;
-    std::size_t piece_objects = 512; // in one piece of a state that a peer receives
+    std::size_t piece_objects = 512; // objects in each piece of a state that is sent to a peer
     std::chrono::milliseconds sync_deadline{3000};
     closing_pace closing;
-    /// The next run needs a greater number than this. `is_file_spoilt`: no peer accepts the file; do not start with it.
+    /// Reports a run number that the next run must exceed. `is_file_spoilt`: no peer accepts the file any more, so the
+    /// node must not start with it again.
     std::function<void(std::uint32_t, bool is_file_spoilt)> run_has_ended;
     bool alone = true;                                      // there is no peer to wait for: synced at once
     std::function<void(peer_number, space_message&&)> send; // sends on a link; called on the space's executor
@@ -35,11 +36,11 @@ struct space_setup {
     std::shared_ptr<void const> keep;  // owns what the pointers above point to, if the space outlives its node
     /// Runs a function on the space's executor; called on the store's. Empty: both have the same executor.
     std::function<void(std::function<void()>)> on_executor;
-    std::shared_ptr<thread_check> threads = std::make_shared<thread_check>(); // the node's if they share an executor
+    std::shared_ptr<thread_check> threads = std::make_shared<thread_check>(); // the node's, on a shared executor
 
     /// The memory limit for deltas that wait for objects that are not in memory.
     std::size_t pending_bytes_max() const { return memory_bytes / 4; }
-    /// When the log above a checkpoint is longer than this, the next one is due.
+    /// A checkpoint is due when the log above the last checkpoint has more bytes than this.
     std::size_t log_above_checkpoint() const {
         return std::min({std::size_t(64) << 20, log_bytes / 2, memory_bytes / 4});
     }

@@ -3,13 +3,13 @@
 
 namespace dunlin {
 
-/// What the peer lacks. Closed runs have no head: every node has their entries.
+/// How far the peer is behind. Closed runs have no head: every node has their entries.
 static space_figures::lag lag_of(node_id const& node, confirmed::peer& peer, heads const& known, entry_log const& log) {
     space_figures::lag lag;
     auto has = peer.has;
     for (std::uint32_t s = 0; s < known.table().size(); ++s) {
         auto number = known[s].number;
-        if (number > has[s] && known.table().id(s).node != node) // it has made its own entries itself
+        if (number > has[s] && known.table().id(s).node != node) // a peer never lacks its own entries
             lag.changes += number - has[s];
         else
             has.raise(s, dot::number_max);

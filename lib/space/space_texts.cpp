@@ -12,7 +12,7 @@ std::string object_text(object_type const& type, std::string_view key) {
     return type.name + " '" + printable(key) + "'";
 }
 
-/// The text does not have the number of the entry. So if all entries of a writer have the same problem, this is one
+/// The text leaves out the number of the entry. So if all entries of a writer have the same problem, they count as one
 /// alarm.
 std::string alarm_text(action const& a) {
     if (auto x = std::get_if<event::fork_proved>(&a))

@@ -1,4 +1,4 @@
-// Space texts: what messages for people call the objects and writers of a space, and what has happened to it.
+// Space texts: the wording for objects, writers and replication events in error messages and alarms.
 #pragma once
 #include "../../net/gossip/replication.hpp"
 #include "../object/object.hpp"

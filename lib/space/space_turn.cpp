@@ -29,8 +29,8 @@ bool space_body::disk_is_behind() const {
 
 bool space_body::overloaded() const { return changes_ended_ || shut_out_ || disk_is_behind(); }
 
-/// No entries are taken from peers at the moment. Their deltas for cold objects wait in memory until they are written
-/// to rows, so entries must not come faster than rows are written.
+/// True if no entries are accepted from peers at the moment. Their deltas for cold objects wait in memory until they
+/// are written to rows, so entries must not come faster than rows are written.
 bool space_body::full() const {
     return shut_out_ || disk_is_behind() || cold_.received.bytes() > setup_.pending_bytes_max() || rows_mislead() ||
            indexes_.hold_back();
@@ -90,7 +90,7 @@ void space_body::end_turn_before_a_look() {
 }
 
 /// Makes the entries of the running turn: one, or more if it is larger than `bytes`. Returns the number of the last
-/// one; 0: there was nothing to say.
+/// one; 0 if no entry was made.
 std::uint64_t space_body::seal_turn(std::size_t bytes) {
     thread_check::scope inside(threads());
     for (auto o : turn_.drop_unchanged()) unpin(*o);
@@ -99,8 +99,8 @@ std::uint64_t space_body::seal_turn(std::size_t bytes) {
         return 0;
     }
     describe_turn();
-    // The schema comes first, though it may have been changed last. Then comes our lease, before what we announce under
-    // it.
+    // The schema comes first, though it may have been changed last. Our lease comes second, before the announcements
+    // that depend on it.
     auto changed = turn_.take({schema_.get(), leases_.get()});
     std::uint64_t made = 0;
     for (std::size_t from = 0; from < changed.size();)
@@ -120,7 +120,8 @@ std::uint64_t space_body::make_entry(std::vector<object*> const& changed, std::s
     if (written.empty()) return 0;
     for (;;) {
         auto made = entries_.next();
-        // The first entry of a run names the run before it. It is sent when it, and all that it depends on, is on disk.
+        // The first entry of a run names the previous run. The entry is sent only when it and all its dependencies are
+        // on disk.
         auto position = publish(made.of, made.prior, store_ && (made.is_first || hold_entry_));
         if (!made.is_last) continue;
         mark_written(written, made.of, position);
@@ -147,7 +148,8 @@ void space_body::mark_written(std::vector<object*> const& written, entry const& 
     });
 }
 
-/// Passes an entry that was applied to the log, the file and the machine. `hold`: it is sent when it is on disk.
+/// Passes an entry that was applied to the log, the file and the replication machine. `hold`: the entry is sent only
+/// when it is on disk.
 std::uint64_t space_body::publish(entry const& e, std::uint64_t prior, bool hold) {
     auto slot = table_.find(e.writer);
     auto position = log_.append(dot(slot, e.number), e.stamp, prior, e.body);
@@ -184,7 +186,7 @@ void space_body::begin_atomic() {
 std::uint64_t space_body::commit_atomic() {
     describe_turn();
     auto bytes = turn_.bytes();
-    // Its writers are counted only if the space has more than fit into one entry.
+    // The writers of the turn are counted only if the space has more writers than fit into one entry.
     bool names_too_many = table_.size() > writers_erased_max && turn_.writers() > writers_erased_max;
     if (bytes > atomic_bytes_max || names_too_many) {
         roll_back();
@@ -205,7 +207,7 @@ void space_body::roll_back() {
     for (auto o : changed) unpin(*o);
 }
 
-/// Changes are not undone any more, and other spaces may be changed again.
+/// After this call, changes are no longer recorded for undo, and other spaces may be changed again.
 void space_body::end_atomic() {
     undo_to_ = nullptr;
     atomic_now = nullptr;

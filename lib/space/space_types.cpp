@@ -1,4 +1,4 @@
-// Types of a space: the program begins to use one.
+// Types of a space: what happens when the program first uses a type.
 #include "../../net/explain.hpp"
 #include "../schema/schema.hpp"
 #include "space_body.hpp"

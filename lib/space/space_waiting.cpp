@@ -1,4 +1,4 @@
-// What those who wait for a space need to know (space_waits.hpp), and its watches.
+// Waiting for a space: what space_waits.hpp needs from the space, and how watches are added and removed.
 #include "../../net/explain.hpp"
 #include "space_body.hpp"
 #include <boost/asio/post.hpp>
@@ -26,7 +26,7 @@ void space_body::ask_for_room() {
     room_asked_ = true;
     store_->write(checkpoint_write{0}, answers_.to([this](write_result const& r) {
         room_asked_ = false;
-        if (r.error && lost(r.error)) return; // asked again when the file is open again
+        if (r.error && lost(r.error)) return; // the request is repeated after the file is reopened
         waits_.check_room();
     }));
 }

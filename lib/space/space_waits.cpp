@@ -96,7 +96,7 @@ void space_waits::until_copied(dot change, std::size_t copies, nanoseconds deadl
     w.deadline = clock_.make_timer(executor_);
     w.deadline->expires_after(deadline, [this, late = std::move(late), weak = std::weak_ptr(w.handler)] {
         auto one = weak.lock();
-        auto ec = late(); // the timer goes with the wait, and this function with the timer
+        auto ec = late(); // before take(), which destroys the timer and this lambda
         if (take(copied_, weak)) std::move (*one)(ec);
     });
 }

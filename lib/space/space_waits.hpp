@@ -1,8 +1,8 @@
 // Space waits: the calls that wait until a space has saved, copied or synchronised something, or has room for changes.
 //
-// Each handler is called once: with the answer, or with operation_aborted as soon as its caller cancels it. It is
-// posted, because it may change objects, seal, stop or destroy the space. Only next_saved() hands a handler out, to be
-// called at once.
+// Each handler is called once: with the answer, or with operation_aborted as soon as its caller cancels it. The handler
+// is posted, because it may change objects, seal, stop or destroy the space. Only next_saved() hands a handler out, to
+// be called at once.
 //
 // Cost    O(1) for the changes of this run, which are saved in order. All others are looked at after each commit.
 // Threads the executor of the space.
@@ -30,10 +30,10 @@ public:
     virtual bool is_saved(dot change) const = 0;
     /// Why nothing is saved at the moment. Empty: the file is open.
     virtual error_code unsaved() const = 0;
-    /// On how many disks the change is.
+    /// The number of disks that hold the change.
     virtual std::size_t copies_of(dot change) const = 0;
     virtual bool synced() const = 0;
-    /// No change can be made at the moment.
+    /// True if no change can be made at the moment.
     virtual bool overloaded() const = 0;
     /// Calls check_room() when all that is queued now is on disk.
     virtual void ask_for_room() = 0;
@@ -49,7 +49,7 @@ public:
 
     space_waits(waits_host& host, any_io_executor executor, clock& clock, thread_check& threads)
         : host_(host), executor_(std::move(executor)), clock_(clock), threads_(threads) {}
-    /// The slot of this run.
+    /// Sets the writer slot of this run.
     void own(std::uint32_t self) { self_ = self; }
 
     // ---- for programs and the node. Each answers soon if there is nothing to wait for
@@ -58,8 +58,8 @@ public:
     void for_sync(nanoseconds deadline, done_handler handler);
     void for_room(done_handler handler);
 
-    // ---- without asking whether there is something to wait for
-    /// `in_order`: it is a change of this run.
+    // ---- these add a wait without checking first whether it is needed
+    /// `in_order`: `change` was made by this run, so it is saved in order.
     void until_saved(dot change, bool in_order, done_handler handler);
     /// `late` makes the error for when the deadline passes.
     void until_copied(dot change, std::size_t copies, nanoseconds deadline, std::function<error_code()> late,
@@ -67,12 +67,12 @@ public:
     void until_synced(nanoseconds deadline, error_code late, done_handler handler);
     void until_room(done_handler handler);
 
-    /// The handler of the next change that `durable` covers, to be called by the caller. Empty: there is none.
+    /// Returns the handler of the next change that `durable` covers, or an empty handler. The caller must call it.
     done_handler next_saved(version_vector const& durable);
-    /// More changes may be saved, or have copies.
+    /// Completes the waits whose changes are now saved, or have enough copies.
     void check_copies();
     void synced();
-    /// The disk may no longer be behind.
+    /// Completes the waits for room, if the space is no longer overloaded.
     void check_room();
 
     std::size_t size() const { return saved_.size() + copied_.size() + synced_.size() + for_room_.size(); }
@@ -96,8 +96,8 @@ private:
     clock& clock_;
     thread_check& threads_;
     std::uint32_t self_ = ~std::uint32_t(0);
-    error_code no_more_changes_; // why nobody waits for room any more
-    std::deque<wait> saved_;     // by rising number
+    error_code no_more_changes_; // if set, every wait for room fails with this error
+    std::deque<wait> saved_;     // ordered by entry number
     std::vector<wait> copied_, synced_, for_room_;
     std::shared_ptr<char> alive_ = std::make_shared<char>();
 

@@ -15,13 +15,13 @@ public:
     /// `known`: the heads of the space.
     stamp_clock(clock const& time, heads const& known, std::function<void(node_alarm const&)> alarm)
         : time_(time), known_(known), alarm_(std::move(alarm)) {}
-    /// The slot of this run.
+    /// Sets the writer slot of this run.
     void own(std::uint32_t self) { self_ = self; }
 
     std::uint64_t next() { return stamps_.next(time_.wall_now()); }
-    /// The stamp of an entry that this node has had before, or that is part of a state.
+    /// Notes the stamp of an entry that this node already had, or that is part of a state.
     void see(std::uint64_t stamp) { stamps_.see(stamp, time_.wall_now()); }
-    /// The stamp of something that a peer has just sent. `impossible`: no clock is that far ahead.
+    /// Notes a stamp that a peer has just sent. `impossible`: no clock is that far ahead.
     void see_of_peer(std::uint64_t stamp, bool impossible = false) {
         if (stamps_.see(stamp, time_.wall_now()) || impossible) raise_alarm(); // one of the two clocks is wrong
     }

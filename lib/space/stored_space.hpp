@@ -7,7 +7,8 @@
 namespace dunlin {
 
 struct stored_space {
-    /// While a state for the space NAME is received, its rows lie in the file as those of a space `dunlin.staged NAME`.
+    /// While a state for the space NAME is received, its rows are stored in the file under the space name
+    /// `dunlin.staged NAME`.
     static constexpr char const* staging_prefix = "dunlin.staged ";
 
     struct row_heads {
@@ -20,10 +21,11 @@ struct stored_space {
     std::vector<row_heads> rows; // all log rows with entries of the space
     std::deque<log_row> replay;  // the rows to replay, with entry bytes: mostly rows above the checkpoint row
 
-    /// The last damaged log row whose entries may be in no object either. 1: no such row, but the heads or a name is
-    /// damaged. 0: nothing is lost.
+    /// The last damaged log row whose entries may be missing from the stored objects too. 1: there is no such row, but
+    /// the heads or a name is damaged. 0: nothing is lost.
     std::uint64_t last_hole = 0;
-    /// The objects have all entries of rows up to this one, though the heads lack some. 0: the heads lack none.
+    /// The stored objects include all log rows up to this row, although the stored heads lack some of these entries. 0:
+    /// the heads lack no entries.
     std::uint64_t objects_hold = 0;
 };
 

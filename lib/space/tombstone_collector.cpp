@@ -5,7 +5,7 @@ namespace dunlin {
 
 namespace {
 constexpr std::size_t swept_in_a_step = 64, marked_max = 65'536;
-constexpr std::size_t many_tombstone_bytes = 256 << 10; // for fewer, collections have a pause between them
+constexpr std::size_t many_tombstone_bytes = 256 << 10; // below this, collection_pause applies
 constexpr std::chrono::seconds collection_pause{30}, poll_time{30};
 
 /// Returns true if the walk has found something, or if nothing at all is left of the object.
@@ -83,7 +83,7 @@ void tombstone_collector::load_has_ended() {
     wait({});
 }
 
-/// Asks again after pauses that double, up to two seconds.
+/// Waits for the peers to report their progress. Asks them again after pauses that double, up to two seconds.
 void tombstone_collector::wait(std::chrono::milliseconds waited) {
     using std::chrono::milliseconds;
     thread_check::scope inside(*setup_.threads);

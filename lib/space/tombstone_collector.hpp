@@ -1,4 +1,5 @@
-// Tombstone collector: frees what resets and erases leave of counters (crdt/counter.hpp), in memory and in the file.
+// Tombstone collector: frees the tombstones that resets and erases leave in counters (crdt/counter.hpp), in memory and
+// in the file.
 //
 //   idle ─▶ marking: reads all objects, and loads those with tombstones ─▶ waiting: until the peers have seen the
 //             ▲                                                            resets (progress_poll.hpp)
@@ -9,7 +10,8 @@
 // not in memory, and for tombstones of runs that have been closed since.
 //
 // Until the space first closes a run, a node can be downgraded to the first release, which needs tombstones. So until
-// then, the collector also waits until all nodes have saved the resets, and until no start would replay them.
+// then, the collector also waits until all nodes have saved the resets, and until a restart would no longer replay
+// them.
 // Size     the names of at most 65,536 objects. They are not pinned: one that is evicted waits for the next collection.
 // Threads  the executor of the space.
 #pragma once
@@ -23,10 +25,10 @@ namespace dunlin {
 /// What the collector needs from its space.
 class tombstone_host {
 public:
-    /// Objects can be loaded and saved now, and no node of the cluster needs tombstones.
+    /// True if objects can be loaded and saved now, and no node of the cluster needs tombstones.
     virtual bool may_free_tombstones() const = 0;
-    /// True if no start replays the entries before this position of the log. If not, begins a checkpoint. The space
-    /// notes their last row in `row`, which is 0 in the first call.
+    /// True if a restart would not replay the entries before this position of the log. Otherwise begins a checkpoint.
+    /// The space stores the last row of these entries in `row`, which must be 0 in the first call.
     virtual bool is_checkpointed(std::uint64_t position, std::uint64_t& row) = 0;
     virtual std::uint64_t log_position() const = 0;
     virtual std::size_t resident_bytes() const = 0;
@@ -34,7 +36,7 @@ public:
     virtual void open(object_type& type, std::string key, open_handler handler) = 0;
     virtual void unpin(object& o) = 0;
     virtual object* in_memory(object_type& type, std::string_view key) = 0;
-    /// Its row has to be written. The object may be gone after this call.
+    /// Saves the object after its tombstones were freed. The object may be evicted by this call.
     virtual void tombstones_are_freed(object& o) = 0;
     virtual void end_running_turn() = 0;
     /// Calls f soon, unless the space has stopped by then.
@@ -52,13 +54,14 @@ public:
     progress_poll& poll() { return poll_; }
     void receive(peer_number from, word::progress const& theirs);
 
-    /// An entry has made so many tombstones.
+    /// Notes how many tombstones an entry has made.
     void note(std::size_t tombstones) {
         if (!tombstones) return;
         new_bytes_ += tombstones * tombstone_bytes;
         look();
     }
-    /// Begins a collection if one is due. An idle collector has no timer, which would keep the executor running.
+    /// Begins a collection if one is due. An idle collector sets no timer, because a timer would keep the executor
+    /// running.
     void look();
     void stop();
 

@@ -59,7 +59,7 @@ std::vector<object*> turn::roll_back() {
 std::size_t turn::bytes() const {
     std::size_t n = 0;
     for (auto o : objects_)
-        if (!o->was_only_looked_at()) // else it is not in the entry
+        if (!o->was_only_looked_at()) // an object that was only read is not in the entry
             n += o->type->name.size() + o->key.size() + 32 + o->fields().weigh(o->value());
     return n;
 }

@@ -15,7 +15,7 @@ namespace dunlin {
 class turn {
 public:
     // ---- its objects, in the order of their first changes
-    /// The stamp belongs to the entry that will be made.
+    /// Begins the turn. `stamp` is the time stamp of the entry that will be made from it.
     void begin(std::uint64_t stamp) { stamp_ = stamp; }
     /// False: the object is in the turn already.
     bool add(object& o);
@@ -23,21 +23,22 @@ public:
     std::size_t size() const { return objects_.size(); }
     object& operator[](std::size_t n) const { return *objects_[n]; }
     std::uint64_t stamp() const { return stamp_; }
-    /// More has changed than ephemeral fields.
+    /// True if the turn has changed more than ephemeral fields.
     bool makes_entry() const;
     /// Drops the objects that were only read, restores what they held, and returns them.
     std::vector<object*> drop_unchanged();
     /// Ends the turn. The objects in `first` come first, in that order, if they were changed.
     std::vector<object*> take(std::initializer_list<object const*> first = {});
 
-    // ---- when it ends
+    // ---- when the turn ends
     /// Called when the turn has changes. True: the caller must post the end of the turn.
     bool plan_end() {
         if (end_ == end::posted || is_atomic()) return false;
         end_ = end::posted;
         return true;
     }
-    /// The posted end has come. `at_commit`: the turn goes on until the next commit, as the disk is behind.
+    /// Called when the posted end of the turn runs. `at_commit`: the turn goes on until the next commit, as the disk is
+    /// behind.
     void end_has_come(bool at_commit) { end_ = at_commit ? end::at_commit : end::open; }
     bool ends_at_commit() const { return end_ == end::at_commit && !is_atomic(); }
 
@@ -49,7 +50,7 @@ public:
     void end_atomic();
     /// Undoes all changes of the turn, and returns its objects.
     std::vector<object*> roll_back();
-    /// About how many bytes the changes take in an entry, and how many writers it may name.
+    /// Estimates of the bytes that the changes take in an entry, and of the writers that the entry may name.
     std::size_t bytes() const;
     std::size_t writers() const;
     void begin_applying() { phase_ = phase::applying; }

@@ -20,7 +20,7 @@ public:
     void note(object_type const& type, change_record const& c, bool is_saved);
     /// Calls the watches for which a change was noted.
     void notify();
-    /// `durable` is on disk now: watches that wait for that can report what it covers.
+    /// The entries in `durable` are on disk now. Watches that wait for the disk can report these changes.
     void saved(version_vector const& durable);
 
 private:
