@@ -12,8 +12,8 @@ any_io_executor space::executor() const { return body_->executor(); }
 bool space::synced() const { return body_->synced(); }
 
 receipt space::seal() const {
-    auto n = body_->seal();
-    return {body_, n ? dot(body_->self(), n) : dot()};
+    body_->seal(); // the turn may be empty, because something else has ended it since the program's changes
+    return {body_, body_->waits().take_receipt(body_->applied()[body_->self()])};
 }
 
 space::atomic_scope::atomic_scope(std::shared_ptr<space_body> const& b) : body_(b) { body_->begin_atomic(); }
@@ -22,8 +22,7 @@ space::atomic_scope::~atomic_scope() {
 }
 dot space::atomic_scope::commit() {
     open_ = false;
-    auto n = body_->commit_atomic();
-    return n ? dot(body_->self(), n) : dot();
+    return body_->waits().take_receipt(body_->commit_atomic());
 }
 
 pinned space::find(struct_ops const& type, std::string_view key) const {

@@ -72,7 +72,8 @@ public:
             f();
         return receipt(body_, scope.commit());
     }
-    /// Ends the running turn and returns its receipt.
+    /// Ends the running turn. Returns a receipt for all changes of this node since the space's last receipt. Call it
+    /// before you wait for anything: meanwhile, another coroutine may get the receipt for your changes.
     receipt seal() const;
     /// Watches all objects of a type, from now on.
     template <class T> dunlin::watch<T> watch(object_watch::when w = object_watch::when::applied) const {

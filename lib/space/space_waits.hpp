@@ -51,6 +51,12 @@ public:
         : host_(host), executor_(std::move(executor)), clock_(clock), threads_(threads) {}
     /// Sets the writer slot of this run.
     void own(std::uint32_t self) { self_ = self; }
+    /// The dot for a receipt of this run's entries up to `number`. Null if an earlier receipt covers them all.
+    dot take_receipt(std::uint64_t number) {
+        if (number <= last_receipt_) return {};
+        last_receipt_ = number;
+        return {self_, number};
+    }
 
     // ---- for programs and the node. Each answers soon if there is nothing to wait for
     void for_saving(dot change, done_handler handler);
@@ -96,6 +102,7 @@ private:
     clock& clock_;
     thread_check& threads_;
     std::uint32_t self_ = ~std::uint32_t(0);
+    std::uint64_t last_receipt_ = 0; // the last entry of this run for which the program has got a receipt
     error_code no_more_changes_; // if set, every wait for room fails with this error
     std::deque<wait> saved_;     // ordered by entry number
     std::vector<wait> copied_, synced_, for_room_;

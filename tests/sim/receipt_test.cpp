@@ -1,0 +1,67 @@
+// Which changes the receipt of seal() stands for.
+#include <dunlin/dunlin.hpp>
+#include <dunlin/lib/sim/cluster.hpp>
+#include <gtest/gtest.h>
+
+namespace receipt_tests {
+using boost::asio::awaitable;
+using namespace std::chrono_literals;
+
+struct purse {
+    dunlin::indexed<dunlin::counter> coins;
+};
+DUNLIN_OBJECT(purse, coins)
+
+struct sealed_changes : testing::Test {
+    dunlin::sim::cluster c{1, 1};
+
+    /// Changes a purse, calls `between`, and expects that the next receipt still stands for the change.
+    template <class F> void expect_covered_after(F between) {
+        c.run(0, [&](dunlin::node& n) -> awaitable<void> {
+            dunlin::ref<purse> ann = co_await n.open<purse>("ann");
+            c.disk(0).timing.sync = 1s;
+            ann->coins += 1;
+            co_await between(n);
+            dunlin::receipt r = n.seal();
+            EXPECT_FALSE(r.is_saved()) << "the disk cannot have it yet";
+            EXPECT_TRUE(n.seal().is_saved()) << "nothing was changed since the last receipt";
+            co_await r.saved();
+        });
+        c.crash(0);
+        c.disk(0).timing.sync = 1ms;
+        c.restart(0);
+        c.run(0, [&](dunlin::node& n) -> awaitable<void> {
+            dunlin::ref<purse> ann = co_await n.open<purse>("ann");
+            EXPECT_EQ(ann->coins.value(), 1);
+        });
+    }
+};
+
+TEST_F(sealed_changes, include_those_before_a_wait) {
+    expect_covered_after([](dunlin::node& n) -> awaitable<void> { co_await n.open<purse>("ann"); });
+}
+
+TEST_F(sealed_changes, include_those_before_a_query) {
+    expect_covered_after([](dunlin::node& n) -> awaitable<void> {
+        (void)n.all<purse>().order_by(&purse::coins).local();
+        co_return;
+    });
+}
+
+TEST_F(sealed_changes, include_those_before_an_atomic_that_changed_nothing) {
+    expect_covered_after([](dunlin::node& n) -> awaitable<void> {
+        EXPECT_FALSE(n.atomic([] { return false; }));
+        EXPECT_TRUE(n.atomic([] {}).is_saved());
+        co_return;
+    });
+}
+
+TEST_F(sealed_changes, do_not_include_those_of_an_atomic_again) {
+    c.run(0, [&](dunlin::node& n) -> awaitable<void> {
+        dunlin::ref<purse> ann = co_await n.open<purse>("ann");
+        EXPECT_FALSE(n.atomic([&] { ann->coins += 1; }).is_saved());
+        EXPECT_TRUE(n.seal().is_saved());
+    });
+}
+
+} // namespace receipt_tests
