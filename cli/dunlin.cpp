@@ -52,7 +52,8 @@ int schema(std::string const& where, key_source const& key) {
     if (std::filesystem::exists(where)) return print({false, dunlin::schema_of_file(where)}, where);
     bool is_uri = where.starts_with("file:");
     if (is_uri || where == ":memory:" || where.find(':') == where.npos) {
-        std::cerr << "dunlin: '" << dunlin::printable(where) << "' is no file, and no address such as 127.0.0.1:7700"
+        std::cerr << "dunlin: '" << dunlin::printable(where)
+                  << "' is neither a file nor an address such as 127.0.0.1:7700"
                   << (is_uri ? "; name the path alone, without file:" : "") << "\n";
         return 1;
     }

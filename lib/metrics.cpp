@@ -68,8 +68,8 @@ void add_node(exposition& out, node_stats const& s) {
     out.gauge("dunlin_file_bytes", "Size of the data file with its WAL.", s.file_bytes);
     out.gauge("dunlin_log_bytes", "Size of the past changes that are kept for peers.", s.log_bytes);
     out.gauge("dunlin_log_budget_bytes", "The option log_budget.", s.log_budget_bytes);
-    out.gauge("dunlin_save_queue_bytes", "What waits to be written to the data file.", s.save_queue_bytes);
-    out.gauge("dunlin_memory_limit_bytes", "The option memory, which holds for each space.", s.memory_limit_bytes);
+    out.gauge("dunlin_save_queue_bytes", "Bytes that wait to be written to the data file.", s.save_queue_bytes);
+    out.gauge("dunlin_memory_limit_bytes", "The option memory. It applies to each space.", s.memory_limit_bytes);
     out.family("dunlin_alarms_total", "counter", "Alarms by what they are about.");
     for (auto& [kind, times] : s.alarms) out.add({{"kind", kind}}, times);
 }
@@ -84,7 +84,7 @@ void add_spaces(exposition& out, std::vector<space_stats> const& spaces) {
         out.add({{"space", s.name}, {"operation", "open"}}, s.opens);
         out.add({{"space", s.name}, {"operation", "load"}}, s.loads);
     }
-    out.family("dunlin_synced", "gauge", "Whether the space has had all that the cluster had.");
+    out.family("dunlin_synced", "gauge", "Whether the space has caught up with the cluster at least once.");
     for (auto& s : spaces) out.add({{"space", s.name}}, std::uint64_t(s.synced));
     out.family("dunlin_memory_bytes", "gauge", "Size of the objects in memory.");
     for (auto& s : spaces) out.add({{"space", s.name}}, s.memory_bytes);
@@ -107,8 +107,7 @@ void add_peers(exposition& out, std::vector<peer_stats> const& peers) {
          [](auto& p) { return p.lag_changes; });
     each("dunlin_peer_lag_seconds", "Age of the oldest change that the peer has not confirmed to have.",
          [](auto& p) { return p.lag_seconds; });
-    each("dunlin_peer_unsent_bytes", "What waits to be sent on the link to the peer.",
-         [](auto& p) { return p.unsent_bytes; });
+    each("dunlin_peer_unsent_bytes", "Bytes that wait to be sent to the peer.", [](auto& p) { return p.unsent_bytes; });
 }
 
 } // namespace

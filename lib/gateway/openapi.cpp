@@ -84,7 +84,7 @@ constexpr std::string_view description = R"json({
 "deadline":{"name":"deadline","in":"query","description":"How long to wait for `copies`, in milliseconds","schema":{"type":"integer","minimum":1,"maximum":600000,"default":10000}},
 "wait":{"name":"wait","in":"query","description":"`no`: answer before the change is saved","schema":{"type":"string","enum":["no"]}},
 "since":{"name":"since","in":"query","allowEmptyValue":true,"description":"With `text`: send only the edits since this version. Empty: since an empty text","schema":{"type":"string"}},
-"idempotencyKey":{"name":"Idempotency-Key","in":"header","description":"A new random text for each request. Who repeats the request with the same key gets the first answer again","schema":{"type":"string","minLength":1}}},
+"idempotencyKey":{"name":"Idempotency-Key","in":"header","description":"A new random text for each request. A client that repeats the request with the same key gets the first answer again","schema":{"type":"string","minLength":1}}},
 "schemas":{
 "Spaces":{"type":"object","required":["spaces"],"properties":{"spaces":{"type":"array","items":{"type":"string"}}}},
 "Types":{"type":"object","required":["types"],"properties":{"types":{"type":"array","items":{"type":"string"}}}},

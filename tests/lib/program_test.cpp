@@ -87,7 +87,7 @@ TEST_F(program_of_dunlin, names_the_address_that_it_cannot_use) {
     expect("status ::1:7700", 1, {"'::1:7700'", "[::1]:7700"});
     expect("status 127.0.0.1:1", 1,
            {"'127.0.0.1:1'", "refused", "whether the node runs"}); // port: nobody listens there
-    expect("schema nofile.db", 1, {"'nofile.db' is no file, and no address"});
+    expect("schema nofile.db", 1, {"'nofile.db' is neither a file nor an address"});
 }
 
 TEST_F(program_of_dunlin, makes_a_key_in_a_file_that_every_command_takes) {
