@@ -46,8 +46,8 @@ struct erasure {
 };
 struct eraser {
     std::uint32_t slot;
-    /// The erases of this writer that all nodes have (`settled`), and the others. Both are sorted by entry number.
-    std::vector<erasure> settled{}, fresh{};
+    /// The erases of this writer that all nodes have (`obsolete`), and the others. Both are sorted by entry number.
+    std::vector<erasure> obsolete{}, fresh{};
 };
 
 class author {

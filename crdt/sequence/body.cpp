@@ -70,27 +70,27 @@ template <class C> std::uint32_t body<C>::insert_some(std::uint32_t position, pi
     auto left = position ? to.span().at(to.offset - 1) : edge;
     auto right = after ? after.span().at(after.offset) : edge;
     bool follows = left == unit_id{me_, me.end - 1} && !me.insertions.empty() && me.insertions.back().right == right;
-    bool is_settled = after && after.span().state() == state::settled;
-    if (!follows || is_settled) {
-        if (is_settled) turn_->skips.push_back({skip_settled(after), me.end});
-        bool under_right = after && !is_settled && (after.offset || after.span().leans());
+    bool is_obsolete = after && after.span().state() == state::obsolete;
+    if (!follows || is_obsolete) {
+        if (is_obsolete) turn_->skips.push_back({skip_obsolete(after), me.end});
+        bool under_right = after && !is_obsolete && (after.offset || after.span().leans());
         me.insertions.push_back({me.end, left, right, under_right});
     }
     tree_.insert(to, span({me_, me.end}, size.units, state::shown, true), from, pieces, size);
     note_typed(from, pieces);
     me.end += size.units;
-    is_typing_ = !is_settled;
+    is_typing_ = !is_obsolete;
     return size.units;
 }
 
-/// Skips the settled markers from `after` on. The delta names the first unit behind them as the right neighbour of the
+/// Skips the obsolete markers from `after` on. The delta names the first unit behind them as the right neighbour of the
 /// new unit.
-template <class C> typename body<C>::settled_run body<C>::skip_settled(place after) {
+template <class C> typename body<C>::obsolete_run body<C>::skip_obsolete(place after) {
     auto const first = after.span().at(after.offset);
     if (shortcuts_ && shortcuts_->runs.contains(first)) return shortcuts_->runs.at(first);
-    settled_run s;
+    obsolete_run s;
     std::uint32_t spans = 0;
-    for (; after && after.span().state() == state::settled; after = tree::next(after), ++spans) {
+    for (; after && after.span().state() == state::obsolete; after = tree::next(after), ++spans) {
         tree_.count_step();
         auto last = after.span().at(after.span().length - 1);
         auto same = std::find_if(s.markers.begin(), s.markers.end(), [&](auto& m) { return m.author == last.author; });
@@ -214,7 +214,7 @@ template <class C> void body<C>::each_slot(slot_set& s) const {
 }
 
 template <class C> std::size_t body<C>::shortcuts::heap_bytes() const {
-    auto bytes = above.heap_bytes() + runs.bucket_count() * (sizeof(unit_id) + sizeof(settled_run) + 1);
+    auto bytes = above.heap_bytes() + runs.bucket_count() * (sizeof(unit_id) + sizeof(obsolete_run) + 1);
     for (auto& run : runs) bytes += run.second.markers.capacity() * sizeof(unit_id);
     return bytes;
 }
@@ -222,7 +222,7 @@ template <class C> std::size_t body<C>::shortcuts::heap_bytes() const {
 template <class C> std::size_t body<C>::heap_bytes() const {
     auto bytes = tree_.heap_bytes() + authors_.capacity() * sizeof(author) + by_first_.heap_bytes();
     for (auto& a : authors_) bytes += a.heap_bytes();
-    for (auto& e : erasers_) bytes += sizeof e + (e.settled.capacity() + e.fresh.capacity()) * sizeof(erasure);
+    for (auto& e : erasers_) bytes += sizeof e + (e.obsolete.capacity() + e.fresh.capacity()) * sizeof(erasure);
     if (shortcuts_) bytes += sizeof(shortcuts) + shortcuts_->heap_bytes();
     if (turn_) {
         bytes += sizeof(turn) + turn_->typed.heap_bytes() + turn_->removed.heap_bytes();

@@ -14,7 +14,7 @@
 //              | [how 2: u m, m x id] | [kind 1: content]
 //   kind    := 0 erases these units | 1 inserts them | 2 inserts them as erased (inserted and erased in one turn)
 //   how     := 0 | 1 the right unit had been inserted directly behind the left one
-//              | 2 skips settled markers (collect.hpp)
+//              | 2 skips obsolete markers (collect.hpp)
 //              | 3 behind the author's last unit, with the same right neighbour as that unit
 //   id      := u author | [author > 0: i n minus n of the previous id]     0 none, 1 own, k + 1 the k-th of the others
 //   content := UTF-8 of `units` code points | units x cell                                                 cell.hpp
@@ -171,15 +171,15 @@ public:
 private:
     static constexpr std::uint32_t none = ~std::uint32_t(0);
 
-    /// Settled markers that stand side by side.
-    struct settled_run {
+    /// Obsolete markers that stand side by side.
+    struct obsolete_run {
         unit_id right = edge;         // the first unit behind them
         std::vector<unit_id> markers; // for each author, the marker with the greatest n
     };
     /// The results of long walks, so that no walk is repeated. Valid until the next collection.
     struct shortcuts {
         ancestors above;
-        boost::unordered_flat_map<unit_id, settled_run, id_hash> runs; // by their first marker
+        boost::unordered_flat_map<unit_id, obsolete_run, id_hash> runs; // by their first marker
         std::size_t heap_bytes() const;
     };
     static constexpr std::uint32_t short_walk = 8; // walks of up to this many steps get no shortcut
@@ -189,7 +189,7 @@ private:
         std::uint32_t begin = none;   // the first new unit of the own author
         std::uint32_t insertions = 0; // how many insertions the own author had before this turn
         buffer<piece> typed;          // the content of all new units, in the order of their ids
-        struct skip : settled_run {
+        struct skip : obsolete_run {
             std::uint32_t n; // of the insertion
         };
         std::vector<skip> skips;        // in the order of n
@@ -202,7 +202,7 @@ private:
         turn(turn const&) = delete;
         ~turn() { clear(); }
         bool is_empty() const { return begin == none && erased.empty(); }
-        /// The settled markers that were skipped by the insertion that begins with unit n. Null if there are none.
+        /// The obsolete markers that were skipped by the insertion that begins with unit n. Null if there are none.
         skip const* skipped_by(std::uint32_t n) const {
             auto at = std::partition_point(skips.begin(), skips.end(), [n](auto& s) { return s.n < n; });
             return at == skips.end() || at->n != n ? nullptr : &*at;
@@ -246,15 +246,15 @@ private:
     void note_covered(unit_id last);
     place first_known(place const& after, place const& limit, std::vector<unit_id> const& covered);
     place find_right(place const& after, insertion& x, std::vector<unit_id> const& covered);
-    settled_run skip_settled(place after);
+    obsolete_run skip_obsolete(place after);
     shortcuts& use_shortcuts() {
         if (!shortcuts_) shortcuts_ = std::make_unique<shortcuts>();
         return *shortcuts_;
     }
     /// Called when this unit is shown again, or a new unit is inserted behind it. A node with an old copy of a file can
-    /// do that even to a settled marker.
+    /// do that even to an obsolete marker.
     void touch(place const& at) {
-        if (shortcuts_ && at.span().state() == state::settled) shortcuts_->runs.clear();
+        if (shortcuts_ && at.span().state() == state::obsolete) shortcuts_->runs.clear();
     }
     bool is_next(unit_id x) const;
     void integrate(op const& o, writers const* table);
@@ -265,11 +265,11 @@ private:
 
     template <class F> void each_span(range r, F f);
     std::vector<std::uint64_t> erased_later(version_vector const& stable) const;
-    void settle(eraser& e, std::uint64_t up_to, std::vector<std::uint64_t> const& later);
-    void settle_each(eraser& e, erasure done, std::vector<std::uint64_t> const& later);
+    void mark_obsolete(eraser& e, std::uint64_t up_to, std::vector<std::uint64_t> const& later);
+    void mark_each_obsolete(eraser& e, erasure done, std::vector<std::uint64_t> const& later);
     std::vector<std::uint64_t> named_units() const;
     void free_spare_memory();
-    void remove_settled(eraser& e, std::uint64_t up_to, std::vector<std::uint64_t> const& named);
+    void remove_obsolete(eraser& e, std::uint64_t up_to, std::vector<std::uint64_t> const& named);
 
     std::vector<std::uint32_t> sorted_authors(dunlin::state_writer& s) const;
     std::vector<placed_span> all_spans() const;

@@ -7,16 +7,16 @@
 //   entry of   stable                                            settled
 //   insertion  its neighbours are forgotten, because nothing
 //              can be concurrent to it any more
-//   erase      the marker is settled: a new unit names the       the marker is freed, unless a unit that is not
+//   erase      the marker is obsolete: a new unit names the      the marker is freed, unless a unit that is not
 //              first neighbour behind it instead                 stable names it as its neighbour
 //
 // So when a marker is freed, no node names it in new deltas, and all earlier deltas that named it have arrived. Each of
 // these rules is needed. Without any one of them, nodes diverge in some histories (tests/crdt/sequence_model_test.cpp).
 //
 // A list may show a unit again that was erased (crdt/list.hpp). The unit may then be erased once more, and its marker
-// is settled when all these erases are stable.
+// is obsolete when all these erases are stable.
 //
-// A node that still has settled markers between the neighbours L and R may get a unit from a node that has freed them.
+// A node that still has obsolete markers between the neighbours L and R may get a unit from a node that has freed them.
 // R is then the first unit behind L that the author must have known: a stable unit, or a unit that the delta covers.
 #pragma once
 #include "body.hpp"
@@ -85,15 +85,15 @@ template <class C> void body<C>::collect(version_vector const& stable, version_v
     bool any = false;
     auto const later = erased_later(stable);
     for (auto& e : erasers_) {
-        settle(e, stable[e.slot], later);
-        any |= !e.settled.empty() && e.settled[0].number <= settled[e.slot];
+        mark_obsolete(e, stable[e.slot], later);
+        any |= !e.obsolete.empty() && e.obsolete[0].number <= settled[e.slot];
     }
     if (any) {
         auto const named = named_units();
-        for (auto& e : erasers_) remove_settled(e, settled[e.slot], named);
+        for (auto& e : erasers_) remove_obsolete(e, settled[e.slot], named);
     }
     // An encoded state must not contain empty erasers.
-    std::erase_if(erasers_, [](auto& e) { return e.fresh.empty() && e.settled.empty(); });
+    std::erase_if(erasers_, [](auto& e) { return e.fresh.empty() && e.obsolete.empty(); });
     if (any) free_spare_memory();
 }
 
@@ -107,7 +107,7 @@ template <class C> void body<C>::free_spare_memory() {
         shrink(a.batches);
     }
     for (auto& e : erasers_) {
-        shrink(e.settled);
+        shrink(e.obsolete);
         shrink(e.fresh);
     }
     tree_.free_index();
@@ -127,8 +127,8 @@ template <class C> std::vector<std::uint64_t> body<C>::erased_later(version_vect
     return all;
 }
 
-/// The part of `settle` for lists. Skips units that are shown again, or that also have an erase that is not stable.
-template <class C> void body<C>::settle_each(eraser& e, erasure done, std::vector<std::uint64_t> const& later) {
+/// The part of `mark_obsolete` for lists. Skips units that are shown again, or that also have an erase that is not stable.
+template <class C> void body<C>::mark_each_obsolete(eraser& e, erasure done, std::vector<std::uint64_t> const& later) {
     while (done.units) {
         auto one = done;
         if (done.step) {
@@ -141,23 +141,24 @@ template <class C> void body<C>::settle_each(eraser& e, erasure done, std::vecto
         auto p = tree_.find(one.first);
         auto key = std::uint64_t(one.first.author) << 32 | one.first.n;
         if (!p || p.span().is_shown() || std::binary_search(later.begin(), later.end(), key)) continue;
-        if (p.span().state() == state::erased) tree_.erase(p, 1, state::settled);
-        if (e.settled.empty() || !e.settled.back().join(one)) e.settled.push_back(one);
+        if (p.span().state() == state::erased) tree_.erase(p, 1, state::obsolete);
+        if (e.obsolete.empty() || !e.obsolete.back().join(one)) e.obsolete.push_back(one);
     }
 }
 
-/// Marks as settled the units that this writer has erased in its entries up to `up_to`.
-template <class C> void body<C>::settle(eraser& e, std::uint64_t up_to, std::vector<std::uint64_t> const& later) {
+/// Marks as obsolete the units that this writer has erased in its entries up to `up_to`.
+template <class C>
+void body<C>::mark_obsolete(eraser& e, std::uint64_t up_to, std::vector<std::uint64_t> const& later) {
     auto at = e.fresh.begin();
     for (; at != e.fresh.end() && at->number <= up_to; ++at) {
         auto done = at->cut(up_to);
         if constexpr (std::is_same_v<C, cells>) {
-            settle_each(e, done, later);
+            mark_each_obsolete(e, done, later);
         } else {
             each_span({done.first, done.units}, [&](place const& p, std::uint32_t units) {
-                if (p.span().state() == state::erased) tree_.erase(p, units, state::settled);
+                if (p.span().state() == state::erased) tree_.erase(p, units, state::obsolete);
             });
-            if (e.settled.empty() || !e.settled.back().join(done)) e.settled.push_back(done);
+            if (e.obsolete.empty() || !e.obsolete.back().join(done)) e.obsolete.push_back(done);
         }
         if (at->units) break;
     }
@@ -182,10 +183,10 @@ template <class C> std::vector<std::uint64_t> body<C>::named_units() const {
 }
 
 template <class C>
-void body<C>::remove_settled(eraser& e, std::uint64_t up_to, std::vector<std::uint64_t> const& named) {
+void body<C>::remove_obsolete(eraser& e, std::uint64_t up_to, std::vector<std::uint64_t> const& named) {
     std::vector<erasure> kept;
-    auto at = e.settled.begin();
-    for (; at != e.settled.end() && at->number <= up_to; ++at) {
+    auto at = e.obsolete.begin();
+    for (; at != e.obsolete.end() && at->number <= up_to; ++at) {
         auto done = at->cut(up_to);
         auto next = std::lower_bound(named.begin(), named.end(), std::uint64_t(done.first.author) << 32 | done.first.n);
         for (auto id = done.first; id.n < done.first.n + done.units;) {
@@ -200,8 +201,8 @@ void body<C>::remove_settled(eraser& e, std::uint64_t up_to, std::vector<std::ui
         }
         if (at->units) break;
     }
-    kept.insert(kept.end(), at, e.settled.end());
-    e.settled = std::move(kept);
+    kept.insert(kept.end(), at, e.obsolete.end());
+    e.obsolete = std::move(kept);
 }
 
 } // namespace dunlin::sequence

@@ -6,7 +6,7 @@
 //   runs       := {u author, u spans} until each span has an author
 //   n          is written as the difference from the end of the author's previous span
 //   batches    := u k, k x {v number, v n, v units}                    number, n: differences from the previous batch
-//   settled, fresh := u k | k x v number | k x u author | k x w n | k x v {4 * units + step + 1}
+//   obsolete, fresh := u k | k x v number | k x u author | k x w n | k x v {4 * units + step + 1}
 //                                                                      number, n: differences from the previous erasure
 //   the rest   state.hpp
 #pragma once

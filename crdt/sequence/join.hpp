@@ -109,7 +109,7 @@ public:
             }
         }
         for (auto& e : from_.erasers_)
-            for (auto list : {&e.settled, &e.fresh})
+            for (auto list : {&e.obsolete, &e.fresh})
                 for (auto x : *list) {
                     if (x.number <= mine_[e.slot]) x.cut(mine_[e.slot]);
                     if (x.units == 0) continue;

@@ -10,8 +10,8 @@
 //   authors    := u r, r x {v author, v how many}
 //   insertions := k x {u how, [how & 1: id left], [how & 2: id right]} how & 4: under_right is not as guessed
 //   id         := u 0 | u author + 1, w {n of the insertion minus n of this id}
-//   erased     := u writer, settled, fresh
-//   settled, fresh := u k | k x v {4 * units + step + 1} | authors | k x w {number minus the expected one}
+//   erased     := u writer, obsolete, fresh
+//   obsolete, fresh := u k | k x v {4 * units + step + 1} | authors | k x w {number minus the expected one}
 //                     | k x w {n minus the previous n}
 //   v, w, landmark, and what is expected: columns.hpp
 //
@@ -235,7 +235,7 @@ template <class C> void body<C>::encode_erased(dunlin::state_writer& s) const {
     inserting_entries const inserting(authors_);
     for (auto& [index, e] : order) {
         s.out.u(index);
-        for (auto list : {&e->settled, &e->fresh}) encode_erasures(s.out, free_entry(inserting.of(e->slot)), *list);
+        for (auto list : {&e->obsolete, &e->fresh}) encode_erasures(s.out, free_entry(inserting.of(e->slot)), *list);
     }
 }
 

@@ -173,9 +173,9 @@ template <class C> struct body<C>::state_reader {
             if (index >= l.slots.size() || (k && index <= last_index)) return in.fail();
             last_index = index;
             eraser e{l.slots[index]};
-            e.settled = erasures(e.slot);
+            e.obsolete = erasures(e.slot);
             e.fresh = erasures(e.slot);
-            if (e.settled.empty() && e.fresh.empty()) in.fail();
+            if (e.obsolete.empty() && e.fresh.empty()) in.fail();
             to.eraser_of(e.slot) = std::move(e);
         }
     }

@@ -27,8 +27,8 @@ struct id_hash {
 /// Stands for both ends of a sequence: the left neighbour of the first unit, and the right neighbour of the last.
 constexpr unit_id edge{~std::uint32_t(0), 0};
 
-/// `settled` means that the unit is erased, and that the erase is stable: every node has it (collect.hpp).
-enum class state : std::uint32_t { shown, erased, settled };
+/// `obsolete` means that the unit is erased, and that the erase is stable: every node has it (collect.hpp).
+enum class state : std::uint32_t { shown, erased, obsolete };
 
 struct span {
     static constexpr std::uint32_t authors_max = std::uint32_t(1) << 29;

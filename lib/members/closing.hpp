@@ -19,7 +19,7 @@
 //   over     a run that has ended: a later run of its node has written here, or its node is gone
 //   gone     a node that is neither linked nor in the roster
 //   away     a node that may write here but cannot be asked, because it is not linked
-//   closed   a run that a closing has named;   settled   closed by a closing before the latest one
+//   closed   a run that a closing has named;   retired   closed by a closing before the latest one
 //
 // The first closing of a space begins a day after it was announced. Until then a node can be downgraded to the first
 // release. A node that is alone waits until there are many runs, or many entries that may have left markers. The

@@ -28,7 +28,7 @@ public:
         }
         for (; looked_at_ < table_.size(); ++looked_at_) {
             auto& w = table_.id(looked_at_);
-            bool closed_before = closed.is_settled(w); // not in calls: every node has all their entries
+            bool closed_before = closed.is_retired(w); // not in calls: every node has all their entries
             stable_.raise(looked_at_, number_of(last_, w, closed_before));
             settled_.raise(looked_at_, number_of(before_, w, closed_before && !number_in(last_.runs, w)));
         }

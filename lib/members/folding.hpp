@@ -1,5 +1,5 @@
-// Folding: finds the writers that are settled runs (net/gossip/closed_runs.hpp). A counter keeps one sum for all
-// settled runs of a node.
+// Folding: finds the writers that are retired runs (net/gossip/closed_runs.hpp). A counter keeps one sum for all
+// retired runs of a node.
 //
 // The table of writers grows when objects are read. So each use first looks at the writers that are new in it.
 // Threads  the executor of the table's space.
@@ -16,12 +16,12 @@ class folding {
 
 public:
     explicit folding(writers const& table) : runs_{{}, table} {}
-    /// Returns the settled runs; null if no run is settled.
+    /// Returns the retired runs; null if no run is retired.
     folded_runs const* of(closed_runs const& closed) {
         if (closed.closing() < 2) return nullptr;
         if (std::exchange(closing_, closed.closing()) != closed.closing()) looked_at_ = 0;
         for (; looked_at_ < runs_.table.size(); ++looked_at_)
-            if (closed.is_settled(runs_.table.id(looked_at_))) runs_.runs.add(looked_at_);
+            if (closed.is_retired(runs_.table.id(looked_at_))) runs_.runs.add(looked_at_);
         return &runs_;
     }
 };

@@ -1,7 +1,7 @@
 // Object trimmer: removes data from objects that no node needs any more after a closing (closing.hpp).
 //
 //   texts and lists   markers of erased elements (common_entries.hpp)
-//   counters          one sum for all settled runs of a node (folding.hpp)
+//   counters          one sum for all retired runs of a node (folding.hpp)
 //
 // All nodes trim in the same way, because they have the same closings.
 // Threads  the executor of the space.
@@ -25,7 +25,7 @@ public:
         common_.look(known_.closed(), *closings);
         o.fields().forget(o.value(), common_.stable(), common_.settled());
     }
-    /// Makes the counters of an object keep one sum for all settled runs of a node.
+    /// Makes the counters of an object keep one sum for all retired runs of a node.
     void fold(object& o) {
         if (o.in_turn) return;
         if (auto runs = folding_.of(known_.closed())) o.fields().fold(o.value(), *runs);

@@ -47,12 +47,12 @@ bool peer_checks::check(entry const& e, entry_body const& body, heads const& of)
 
 // ---- states
 
-/// True if we have missed at least two closings, and have entries of a run that the peer has settled. The peer then no
+/// True if we have missed at least two closings, and have entries of a run that the peer has retired. The peer then no
 /// longer knows which entries of that run we have. A new node has only its own entries, so it is not outdated.
 static bool is_outdated(heads const& ours, heads const& theirs) {
     if (ours.closed().closing() + 2 > theirs.closed().closing()) return false;
     for (std::uint32_t s = 0; s < ours.size(); ++s)
-        if (ours[s].number && theirs.closed().is_settled(ours.table().id(s))) return true;
+        if (ours[s].number && theirs.closed().is_retired(ours.table().id(s))) return true;
     return false;
 }
 

@@ -9,14 +9,14 @@ bool closed_runs::is_among(id_vector const& runs, writer_id const& w) {
     return after != runs.begin() && std::prev(after)->writer.node == w.node && w.run <= std::prev(after)->writer.run;
 }
 
-bool closed_runs::is_settled(writer_id const& w) const {
-    auto it = std::lower_bound(settled_.begin(), settled_.end(), w.node, [](auto& x, auto& n) { return x.node < n; });
-    return it != settled_.end() && it->node == w.node && w.run <= it->greatest;
+bool closed_runs::is_retired(writer_id const& w) const {
+    auto it = std::lower_bound(retired_.begin(), retired_.end(), w.node, [](auto& x, auto& n) { return x.node < n; });
+    return it != retired_.end() && it->node == w.node && w.run <= it->greatest;
 }
 
 std::uint32_t closed_runs::latest_run(node_id const& n) const {
     std::uint32_t run = 0;
-    for (auto& x : settled_)
+    for (auto& x : retired_)
         if (x.node == n) run = x.greatest;
     for (auto& x : latest_)
         if (x.writer.node == n) run = std::max(run, x.writer.run);
@@ -28,8 +28,8 @@ void closed_runs::close(id_vector runs, std::chrono::milliseconds at) {
         auto& w = latest_[k].writer;
         if (k + 1 < latest_.size() && latest_[k + 1].writer.node == w.node) continue; // use the node's last run
         auto it =
-            std::lower_bound(settled_.begin(), settled_.end(), w.node, [](auto& x, auto& n) { return x.node < n; });
-        if (it == settled_.end() || it->node != w.node) it = settled_.insert(it, {w.node, 0});
+            std::lower_bound(retired_.begin(), retired_.end(), w.node, [](auto& x, auto& n) { return x.node < n; });
+        if (it == retired_.end() || it->node != w.node) it = retired_.insert(it, {w.node, 0});
         it->greatest = std::max(it->greatest, w.run);
     }
     latest_ = std::move(runs);
@@ -51,8 +51,8 @@ void closed_runs::write(encoder& out) const {
     out.u64(mark_);
     out.u64(origin_);
     out.u(at_ms_);
-    out.u(settled_.size());
-    for (auto& x : settled_) {
+    out.u(retired_.size());
+    for (auto& x : retired_) {
         out.raw({reinterpret_cast<char const*>(x.node.data()), x.node.size()});
         out.u(x.greatest);
     }
@@ -76,8 +76,8 @@ bool closed_runs::read(decoder& in) {
         std::copy(id.begin(), id.end(), reinterpret_cast<char*>(one.node.data()));
         auto run = in.u();
         one.greatest = std::uint32_t(run);
-        if (!run || run != one.greatest || (!x.settled_.empty() && !(x.settled_.back().node < one.node))) return false;
-        x.settled_.push_back(one);
+        if (!run || run != one.greatest || (!x.retired_.empty() && !(x.retired_.back().node < one.node))) return false;
+        x.retired_.push_back(one);
     }
     for (auto n = in.count(25); n && in.ok(); --n) {
         writer_number one;

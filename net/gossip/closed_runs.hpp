@@ -5,7 +5,7 @@
 //
 // The runs of a node have ascending numbers, so one number for each node says which runs are closed. The runs of the
 // latest closing are kept separately, with their last entries, because a peer that has not heard of this closing still
-// names them. The runs of all earlier closings are `settled`: every node that may still write knows that they are
+// names them. The runs of all earlier closings are `retired`: every node that may still write knows that they are
 // complete.
 // Size  20 bytes for each node, 40 for each run of the latest closing.   Threads  none.
 #pragma once
@@ -24,8 +24,8 @@ public:
     /// When the latest closing was proposed, in milliseconds since 1970.
     std::chrono::milliseconds at() const { return std::chrono::milliseconds(at_ms_); }
 
-    bool contains(writer_id const& w) const { return closing_ && (is_settled(w) || is_among(latest_, w)); }
-    bool is_settled(writer_id const& w) const;
+    bool contains(writer_id const& w) const { return closing_ && (is_retired(w) || is_among(latest_, w)); }
+    bool is_retired(writer_id const& w) const;
     id_vector const& latest() const { return latest_; }
     /// The last closed run of that node; 0: none.
     std::uint32_t latest_run(node_id const& n) const;
@@ -42,7 +42,7 @@ private:
         std::uint32_t greatest;
     };
     std::uint64_t closing_ = 0, mark_ = 0, origin_ = 0, at_ms_ = 0;
-    std::vector<node_runs> settled_; // by node
+    std::vector<node_runs> retired_; // by node
     id_vector latest_;               // by writer
 
     /// Whether `runs` has this run or a later one of its node.

@@ -38,7 +38,7 @@ void replication::on(peer& p, word::heads& w, instant now, actions& out) {
     version_vector listed;
     for (auto& c : w.list) {
         if (known.closed().contains(c.writer)) {
-            is_old = is_old || (p.apart && known.closed().is_settled(c.writer));
+            is_old = is_old || (p.apart && known.closed().is_retired(c.writer));
             continue;
         }
         if (c.number > space_.most_of(c.writer)) p.has_refused = true;

@@ -58,7 +58,7 @@ void settle_all(busy_chat& chat) {
     chat.a.body.collect(all_entries(chat.a), {});
 }
 
-TEST(sequence_cost, typing_before_many_settled_markers) {
+TEST(sequence_cost, typing_before_many_obsolete_markers) {
     busy_chat chat;
     chat.talk(crowd, side::back);
     settle_all(chat);
@@ -93,7 +93,7 @@ TEST(sequence_shortcuts, markers_are_found_where_an_earlier_search_found_nothing
     }
 }
 
-TEST(sequence_shortcuts, a_run_of_settled_markers_can_grow_and_be_split) {
+TEST(sequence_shortcuts, a_run_of_obsolete_markers_can_grow_and_be_split) {
     busy_chat chat;
     chat.talk(100, side::back);
     auto types_like_a_loaded_one = [&](std::uint32_t at) {

@@ -16,7 +16,7 @@ enum class rule {
     full,
     removes_when_stable, // does not wait until every node knows that an erase is stable
     ignores_neighbours,  // removes markers that a unit names which is not stable
-    names_settled,       // new units name a settled marker as their right neighbour
+    names_obsolete,      // new units name an obsolete marker as their right neighbour
     trusts_delta,        // takes the right neighbour of the delta, not the first unit that its author knew
 };
 
@@ -61,8 +61,8 @@ class node {
             if (units_[n].id == *x) return n;
         throw std::logic_error("a change names a unit that is gone");
     }
-    bool is_settled(unit const& u) const {
-        return rule_ != rule::names_settled &&
+    bool is_obsolete(unit const& u) const {
+        return rule_ != rule::names_obsolete &&
                std::any_of(u.erased.begin(), u.erased.end(), [&](name x) { return covers(stable_, x); });
     }
     void integrate(unit u, vector const& known) {
@@ -140,7 +140,7 @@ public:
         c.inserted = {c.id, {}, {}, false, false, what};
         if (at) c.inserted.left = units_[at - 1].id;
         auto next = at;
-        while (next < end() && is_settled(units_[next])) ++next;
+        while (next < end() && is_obsolete(units_[next])) ++next;
         if (next < end()) c.inserted.right = units_[next].id;
         c.inserted.under_right =
             next == at && at < end() && !units_[at].is_stable && units_[at].left == c.inserted.left;
@@ -235,7 +235,9 @@ unsigned failures(rule r, unsigned runs) {
 TEST(sequence_model, the_full_rule_never_fails) { EXPECT_EQ(failures(rule::full, 1500), 0u); }
 TEST(sequence_model, an_erase_must_be_known_to_be_stable) { EXPECT_GT(failures(rule::removes_when_stable, 500), 0u); }
 TEST(sequence_model, a_unit_keeps_its_neighbours) { EXPECT_GT(failures(rule::ignores_neighbours, 1000), 0u); }
-TEST(sequence_model, a_new_unit_does_not_name_a_settled_marker) { EXPECT_GT(failures(rule::names_settled, 1000), 0u); }
+TEST(sequence_model, a_new_unit_does_not_name_an_obsolete_marker) {
+    EXPECT_GT(failures(rule::names_obsolete, 1000), 0u);
+}
 TEST(sequence_model, the_right_neighbour_is_what_the_author_knew) { EXPECT_GT(failures(rule::trusts_delta, 1000), 0u); }
 
 } // namespace sequence_model_test

@@ -62,10 +62,10 @@ TEST(closed_runs, are_those_up_to_the_latest_that_was_closed_of_their_node) {
     for (std::uint32_t run : {1u, 3u, 4u, 5u}) EXPECT_TRUE(c.contains(run_of(1, run))) << run;
     EXPECT_FALSE(c.contains(run_of(1, 6)));
     EXPECT_FALSE(c.contains(run_of(2, 1)));
-    EXPECT_FALSE(c.is_settled(run_of(1, 3))) << "others may still name it";
+    EXPECT_FALSE(c.is_retired(run_of(1, 3))) << "others may still name it";
     c.close({{run_of(2, 9), 1}}, milliseconds(2));
-    EXPECT_TRUE(c.is_settled(run_of(1, 5)));
-    EXPECT_FALSE(c.is_settled(run_of(1, 6)));
+    EXPECT_TRUE(c.is_retired(run_of(1, 5)));
+    EXPECT_FALSE(c.is_retired(run_of(1, 6)));
     EXPECT_TRUE(c.contains(run_of(2, 8)));
     EXPECT_TRUE(c.contains(run_of(3, 1)));
 }
