@@ -9,8 +9,8 @@
 // fields; a renamed field is a new field. Use the macros in the namespace of the struct. The compiler reports a member
 // that is not a field, and a field or a base that is not listed.
 //
-// Folder crdt/: the types that a user names, one header each. Each type has a header, and often a source, which can be read
-// without the others. Read next: flag.hpp, the shortest, and counter.hpp.
+// Folder crdt/: the types that a user names, one header each. You can read the files of one type without those of
+// the others. Read next: flag.hpp, the shortest, and counter.hpp.
 #pragma once
 #include "type/struct.hpp"
 #include <boost/describe/bases.hpp>

@@ -127,7 +127,7 @@ template <class C> std::vector<std::uint64_t> body<C>::erased_later(version_vect
     return all;
 }
 
-/// The part of `mark_obsolete` for lists. Skips units that are shown again, or that also have an erase that is not stable.
+/// The part of `mark_obsolete` for lists. Skips units that are shown again, or have another erase that is not stable.
 template <class C> void body<C>::mark_each_obsolete(eraser& e, erasure done, std::vector<std::uint64_t> const& later) {
     while (done.units) {
         auto one = done;

@@ -21,7 +21,8 @@ bool delta_saver::save(pending_deltas::place const& where) {
     auto answered = [this, name](write_result const& r) {
         if (r.error) host_.row_not_written(name, r);
     };
-    rows_.write_cold(name, delta_write{codec_.name_of(*name.type, name.key), std::move(records), 0, look}, answered);
+    delta_write write{codec_.name_of(*name.type, name.key), std::move(records), 0, look};
+    rows_.write_cold(name, std::move(write), std::move(answered));
     return true;
 }
 
