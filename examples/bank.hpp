@@ -12,7 +12,7 @@ struct account {
 };
 DUNLIN_OBJECT_AS("bank.account", account, balance)
 
-/// Spends what this node may spend without asking others. False: that is not enough, and nothing has happened.
+/// Spends only the rights that this node holds. If they are not enough, changes nothing and returns false.
 inline bool transfer(dunlin::node& node, dunlin::ref<account>& from, dunlin::ref<account>& to, std::int64_t n) {
     return bool(node.atomic([&] {
         if (!from->balance.try_spend(n)) return false;

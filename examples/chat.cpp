@@ -7,13 +7,13 @@
 #include <iostream>
 
 struct message {
-    dunlin::latest<std::string> from, text, sent; // sent: like 2026-12-24T18:00:00.000Z
+    dunlin::latest<std::string> from, text, sent; // `sent` is a time such as 2026-12-24T18:00:00.000Z
     dunlin::expiry ends;
 };
 DUNLIN_OBJECT(message, from, text, sent, ends)
 
 struct room {
-    dunlin::map<std::string, dunlin::expiry> here; // each browser renews its name
+    dunlin::map<std::string, dunlin::expiry> here; // who is present; each browser renews its user's name
 };
 DUNLIN_OBJECT(room, here)
 

@@ -5,9 +5,9 @@
 namespace feature_flags {
 
 struct feature {
-    dunlin::disable_wins_flag on;         // an off wins over an on at the same time
-    dunlin::latest<std::int64_t> percent; // of all users
-    dunlin::set<std::string> testers;     // have it in any case
+    dunlin::disable_wins_flag on;         // switching off wins over a concurrent switching on
+    dunlin::latest<std::int64_t> percent; // the percentage of users who get the feature
+    dunlin::set<std::string> testers;     // these users get the feature regardless of `percent`
 };
 DUNLIN_OBJECT(feature, on, percent, testers)
 

@@ -18,7 +18,7 @@ struct player {
 };
 DUNLIN_OBJECT(player, name, score)
 
-/// The best n players. `read()` waits until all players are known, `local()` answers from memory.
+/// Returns a query for the best n players. Its `read()` waits until all players are indexed; `local()` never waits.
 inline auto top(dunlin::node const& node, std::size_t n) {
     return node.all<player>().order_by(&player::score, dunlin::descending).limit(n);
 }

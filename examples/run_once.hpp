@@ -6,12 +6,12 @@
 namespace run_once {
 
 struct job {
-    dunlin::bounded_counter ticket; // whoever spends it runs the job
+    dunlin::bounded_counter ticket; // the node that spends the ticket runs the job
     dunlin::latest<std::string> result;
 };
 DUNLIN_OBJECT(job, ticket, result)
 
-/// At one node, where the reason for the job arises.
+/// Creates the job's ticket. Call this on one node only: the node that decides that the job is needed.
 inline void create(dunlin::ref<job> const& j) { j->ticket.deposit(1); }
 
 /// Returns true at one node at most. Returns false if another node has spent the ticket, or if the ticket cannot be
@@ -31,7 +31,7 @@ struct account {
 };
 DUNLIN_OBJECT(account, requests, points, points_by_request)
 
-/// Nothing happens if this request was seen here before.
+/// Adds the points, unless this node has already seen the request.
 inline bool add_points(dunlin::node& node, dunlin::ref<account> const& a, std::string const& request, int points) {
     return bool(node.atomic([&] {
         if (!a->requests.accept(request)) return false;

@@ -15,7 +15,7 @@ inline void sign_in(dunlin::ref<session> const& s, std::string const& user, std:
     s->expires(lifetime);
 }
 
-/// For each request: the user, or an empty name if the session has ended. The session then lasts for another lifetime.
+/// Call this for each request. Extends the session by `lifetime` and returns its user, or "" if the session has ended.
 inline std::string user_of(dunlin::ref<session> const& s, std::chrono::milliseconds lifetime) {
     if (!s.exists()) return "";
     s->expires.keep(lifetime);
