@@ -1,4 +1,4 @@
-// Backpack: a struct of everything nested, one random operation on it, and what is shown of it by place.
+// Backpack: a struct with nested fields, a function that changes it at random, and one that lists its values by path.
 #pragma once
 #include "play.hpp"
 
@@ -17,13 +17,13 @@ struct backpack {
     dunlin::map<std::string, dunlin::map<std::string, dunlin::set<std::string>>> deep;
     dunlin::map<std::string, item> items;
     dunlin::map<std::int64_t, dunlin::latest<std::string>> slots;
-    item best; // a struct in a struct: its members are the outer one's
+    item best; // a nested struct: its members count as members of `backpack`
 };
 DUNLIN_OBJECT(backpack, bag, deep, items, slots, best)
 
 inline std::string any_key(chance& c) { return pick(c, "a", "b", "a key that is too long to stand inline"); }
 
-/// One operation on the fields of an item at a place: through a method of a struct, as users write it.
+/// Does one random operation on a field of the item at path `at`, in the way that users write it.
 inline void change_item(item& x, spec::path at, notes& note, chance& c) {
     auto field = [&](char const* name) {
         auto p = at;
@@ -115,7 +115,7 @@ inline void change_backpack(replica& r, notes& note, chance& c) {
         return note({operation::erase, {}});
     case 4:
         void(x.bag.find(k));
-        return void(bool(x.items[k].exists())); // reading makes nothing
+        return void(bool(x.items[k].exists())); // reading creates no element
     case 5:
     case 6:
         x.bag.erase(k);
@@ -164,7 +164,7 @@ inline void show_item(shown& out, item const& x, spec::path at, bool there) {
     must(!there || (first != out.end() && spec::begins(first->first, at)), "a key is there and nothing below it");
 }
 
-/// All that can be read, by iterating; sizes, find and contains must agree with it.
+/// Collects all values by iterating. Checks that size(), find() and contains() agree with the iteration.
 inline shown show(backpack const& x) {
     shown out;
     std::size_t n = 0;

@@ -13,13 +13,13 @@ DUNLIN_OBJECT(account, balance)
 std::vector<dunlin::struct_ops const*> const types = {&dunlin::struct_of<account>()};
 constexpr auto most = std::numeric_limits<std::int64_t>::max();
 
-/// What is in the reserve here; each writer of the rig is a node of its own.
+/// The number of rights in this replica's reserve. In the rig, each writer is a separate node.
 std::int64_t reserve(replica& r) {
     auto self = r.self();
     return std::int64_t(r.get<account>().balance.reserve([&](std::uint32_t w) { return w == self; }));
 }
 
-/// Deposits, spends that may be refused, and rights on their way between nodes, which change no value.
+/// One random operation: a deposit, a spend that may be refused, or a move of rights, which does not change the value.
 void act(replica& r, notes& note, chance& c) {
     auto& b = r.get<account>().balance;
     std::int64_t n = draw(c, 7);
@@ -48,7 +48,7 @@ void act(replica& r, notes& note, chance& c) {
     case 7:
         if (auto to = r.slot_of(writer(1 + draw(c, 5))); to != r.self()) b.give(to, n);
         return;
-    case 8: { // all of it, as by an erase of the object where all rights are here
+    case 8: { // erases the object, which is allowed only if this node holds all rights
         bool may = dunlin::struct_of<account>().may_erase(r.at().value());
         auto all = b.value();
         must(may == (all == b.available()),
@@ -67,7 +67,7 @@ void act(replica& r, notes& note, chance& c) {
     }
 }
 
-/// Shares as docs/types.md has them: nobody has spent and given more than he had put into his pocket.
+/// Decodes the shares (docs/types.md). Checks that no writer has spent and given away more than it put into its pocket.
 void invariant(replica& r) {
     auto bytes = r.save().member("balance", "B");
     dunlin::decoder in(bytes);
@@ -300,7 +300,7 @@ TEST(bounded_counter, no_more_is_pocketed_than_a_writer_can_say) {
     EXPECT_EQ(t.of_a.available(), most);
 }
 
-// Numbers that somebody made up: nothing overflows, and who reads them goes on.
+// A peer sends invented, huge numbers. No sum overflows, and the receiver keeps working.
 TEST(bounded_counter, sums_that_were_made_up_saturate) {
     two t;
     t.a.turn([&] { t.of_a.deposit(10); });
@@ -337,7 +337,7 @@ TEST(bounded_counter, is_small) {
     EXPECT_LE(t.a.heap_bytes(), 290u);
 }
 
-// What the compiler's refusals go by: of an element of a map with one in it, of an object with one that ends.
+// The compiler uses `holds` to refuse a bounded counter in a map element, or in an object that has an expiry.
 struct with_one {
     dunlin::bounded_counter balance;
 };

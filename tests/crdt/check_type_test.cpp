@@ -1,4 +1,4 @@
-// Broken types are told, each by its law; those of the catalogue pass.
+// check_type reports each broken type with the law that it breaks. The built-in types (the catalogue) pass.
 #include <dunlin/dunlin.hpp>
 #include <dunlin/lib/sim/check_type.hpp>
 
@@ -62,7 +62,7 @@ TEST(check_type, takes_a_struct) {
 
 // ---- lattices -------------------------------------------------------------------------------------------------------
 
-/// A number and what a lattice does with it: one broken law each.
+/// Base of the test lattices: a number whose join is `Self::of`. Each one except `greatest` breaks a law.
 template <class Self> struct number {
     std::uint32_t n = 0;
     bool operator==(number const&) const = default;
@@ -79,13 +79,13 @@ struct sum : number<sum> {
 struct replaced : number<replaced> {
     static std::uint32_t of(std::uint32_t a, std::uint32_t b) { return b ? b : a; }
 };
-struct mean : number<mean> { // of two, and of none
+struct mean : number<mean> { // the mean of two numbers; 0 counts as no number
     static std::uint32_t of(std::uint32_t a, std::uint32_t b) { return !a || !b ? a + b : (a + b) / 2; }
 };
-struct least : number<least> { // 0 is the least, and the bottom is 0
+struct least : number<least> { // join takes the minimum, so the default value 0 is not the bottom
     static std::uint32_t of(std::uint32_t a, std::uint32_t b) { return std::min(a, b); }
 };
-struct rock : number<rock> { // of three the one that beats the other: idempotent and commutative
+struct rock : number<rock> { // rock, paper, scissors: idempotent and commutative, but not associative
     static std::uint32_t of(std::uint32_t a, std::uint32_t b) {
         if (!a || !b) return a + b;
         return a == b || (a + 1) % 3 == b % 3 ? b : a;
@@ -112,7 +112,7 @@ TEST(check_type, tells_a_bottom_that_is_none) {
     EXPECT_EQ(check_type<least>(larger).law(), "L() is not the lattice's bottom: a with L() is not a");
 }
 
-/// Ids in the order in which they came.
+/// A set of ids, encoded in the order in which they were added.
 struct unsorted {
     std::vector<std::uint64_t> ids;
     void add(std::uint64_t id) {
@@ -136,11 +136,11 @@ TEST(check_type, tells_bytes_that_are_not_canonical) {
     EXPECT_EQ(r.law(), "the lattice's encode writes one value in two ways");
 }
 
-struct forgetful : greatest { // writes less than it holds
+struct forgetful : greatest { // encode loses the lowest bit
     void join(forgetful const& x) { n = std::max(n, x.n); }
     void encode(dunlin::encoder& out) const { out.u(n / 2 * 2); }
 };
-struct strict : greatest { // reads less than it writes
+struct strict : greatest { // decode refuses numbers above 10, although encode writes them
     void join(strict const& x) { n = std::max(n, x.n); }
     void decode(dunlin::decoder& in) {
         if ((n = std::uint32_t(in.u())) > 10) in.fail();
@@ -151,7 +151,7 @@ TEST(check_type, tells_bytes_that_lose_something) {
     EXPECT_EQ(check_type<strict>(larger).law(), "the lattice's decode refuses what encode wrote");
 }
 
-/// A pair whose decode takes a width that no join makes: with itself it is another.
+/// Its decode accepts odd numbers, which no join produces. An odd number changes when it is joined with itself.
 struct even {
     std::uint64_t n = 0;
     void join(even const& x) { n = std::max(n, x.n) / 2 * 2; }
@@ -166,7 +166,7 @@ TEST(check_type, tells_a_decode_that_takes_what_is_no_value) {
 
 // ---- classes over fields --------------------------------------------------------------------------------------------
 
-/// Looks before it takes: which two may do at once.
+/// take() checks the stock before it subtracts. Two replicas can both pass the check concurrently.
 struct stock {
     dunlin::counter left;
     bool take(std::int64_t n) { return left >= n && (left -= n, true); }
@@ -181,7 +181,7 @@ TEST(check_type, tells_an_invariant_that_a_merge_breaks) {
     EXPECT_TRUE(check_type<stock>(trade));
 }
 
-/// One that is read and written, as if nobody else were there.
+/// A naive counter: add() reads the value and writes the sum, so concurrent additions are lost.
 struct naive : dunlin::latest<std::int64_t> {
     void add(std::int64_t n) { dunlin::latest<std::int64_t>::operator=(value() + n); }
 };
@@ -206,7 +206,7 @@ TEST(check_type, tells_a_specification_that_a_naive_type_fails) {
     EXPECT_TRUE(check_type<dunlin::counter>(one_more, adds_up));
 }
 
-/// What is in none of its fields is kept nowhere.
+/// A field with an extra data member. Such a member would be neither stored nor sent.
 struct counted : dunlin::counter {
     int calls = 0;
 };

@@ -61,7 +61,7 @@ TEST(codec, signed_numbers_come_back_and_keep_their_order_as_bytes) {
     }
 }
 
-// Every byte string that is accepted is the one that the number is written as: there is no second form.
+// If the decoder accepts some bytes as a number, the encoder writes exactly these bytes for that number.
 TEST(codec, a_number_has_one_encoding_only) {
     std::mt19937_64 r(3);
     for (int n = 0; n < 200'000; ++n) {

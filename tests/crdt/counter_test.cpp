@@ -19,14 +19,16 @@ void act(replica& r, notes& note, chance& c) {
         n.reset();
         note({spec::operation::erase, {}});
     } else {
-        // Small sums, so that different additions reach equal sums: "sums are equal" must not mean "all seen".
+        // The amounts are small, so different additions often give equal sums. The counter must not conclude from equal
+        // sums that a reset has seen all additions.
         std::int64_t by = std::int64_t(draw(c, 7)) - 3;
         what == 9 ? n -= -by : n += by;
         note({spec::operation::add, {}, by});
     }
 }
 
-/// Slots as docs/types.md has them: what is cancelled is not above what there is, an epoch not above the number.
+/// Decodes the slots (docs/types.md). Checks that each base and each epoch fits the number of its slot, and that the
+/// slots add up to the value.
 void invariant(replica& r) {
     auto bytes = r.save().member("n", "C");
     dunlin::decoder in(bytes);
@@ -101,7 +103,7 @@ TEST(counter, a_reset_cancels_what_it_saw_and_not_what_was_added_meanwhile) {
     EXPECT_EQ(t.a.save(), t.b.save());
 }
 
-// The same by states: the tombstone is there for this. Without it the ten would be back.
+// Like the test above, but the replicas join states. Without the tombstone, the cancelled 10 would come back.
 TEST(counter, a_reset_met_as_a_state_does_not_bring_back_what_it_cancelled) {
     two t;
     t.b.absorb(*t.a.turn([&] { t.na += 10; }));
@@ -143,7 +145,7 @@ TEST(counter, two_resets_and_additions_after_them_count_once) {
     EXPECT_EQ(t.nb, 5);
 }
 
-// +1 then +2 against +2 then +1: the slot is the same, what an erase between them saw is not.
+// Adding 1 then 2 gives the same slot as adding 2 then 1. But a reset between the additions cancels different amounts.
 TEST(counter, equal_sums_by_another_way_are_told_apart) {
     for (std::int64_t first : {1, 2}) {
         two t;
@@ -156,7 +158,8 @@ TEST(counter, equal_sums_by_another_way_are_told_apart) {
     }
 }
 
-// The base covers +1, the sum is 1 again by +2 and -2: the slot is not fully cancelled and no new epoch begins.
+// The reset cancels +1. After +2 and -2, the sum equals the base again. Still, the slot is not fully cancelled, so no
+// new epoch may begin.
 TEST(counter, a_reset_is_not_lost_where_sums_happen_to_be_equal) {
     two t;
     replica c(writer(3), types);
@@ -229,7 +232,7 @@ TEST(counter, the_total_saturates_the_same_everywhere_and_comes_back) {
 
 TEST(counter, is_small) {
     two t;
-    auto start = [&](entry const& e) { return e.bytes() - 6; }; // of the struct: count, id, length
+    auto start = [&](entry const& e) { return e.bytes() - 6; }; // without the struct's count, id and length
     EXPECT_LE(start(*t.a.turn([&] { ++t.na; })), 2u);
     EXPECT_LE(start(*t.a.turn([&] {
                   for (int n = 0; n < 1000; ++n) ++t.na;

@@ -1,4 +1,4 @@
-// Damage: bytes from an enemy. What check or decode lets through must join, be stored and be read again.
+// Damaged deltas and states. If check or decode accepts the bytes, they can also be joined, stored and read again.
 #include "backpack.hpp"
 #include <array>
 #include <gtest/gtest.h>
@@ -8,7 +8,7 @@ using namespace rig;
 
 auto const& type() { return dunlin::struct_of<backpack>(); }
 
-/// Deltas and states of a few random histories, with the tables they name.
+/// Deltas and states of a few random histories, with their tables of writers.
 struct material {
     std::vector<entry> entries;
     std::vector<state> states;
@@ -67,11 +67,11 @@ std::string damaged(std::string bytes, chance& r) {
     return bytes;
 }
 
-/// The state of a replica that has taken in anything at all can be stored, read and joined, and it can be written to.
+/// Checks that a replica still works after damaged input: its state can be saved, read, joined and changed.
 void still_works(replica& r) {
     auto s = r.save();
     replica fresh(writer(60), {&type()}, 1);
-    fresh.join(s); // throws if decode refuses it, or reads anything else
+    fresh.join(s); // throws if decode refuses the state or reads it differently
     must(fresh.save() == s, "a state is not what was stored");
     show(r.get<backpack>());
     boost::json::serialize(r.json());
@@ -99,7 +99,7 @@ TEST(damage, a_delta_that_passes_its_check_joins_and_what_comes_of_it_can_be_sto
         auto& e = all[draw(r, unsigned(all.size()))];
         auto bytes = damaged(e.deltas[0].second, r);
         dunlin::decoder in(bytes);
-        auto seen = to->seen(); // as if it were the next of its author
+        auto seen = to->seen(); // the entry gets the next number of its author
         entry hostile{e.author, seen[e.author] + 1, e.stamp, e.table, {}, {{0, bytes}}};
         dunlin::delta_validator c{in, e.table.size(), hostile.number};
         type().check(c);

@@ -1,18 +1,17 @@
-// Differential: entries against whole states, on pairs (state, vector), in random histories over random nesting.
+// Differential test: compares absorbing entries with joining whole states, in random histories of nested fields.
 //
-//   step := a turn, of several parts at times | an entry taken | a whole state joined
+//   step := a turn, sometimes sealed in several parts | absorbing an entry | joining a whole state
 //
-// After every step somebody takes what somebody else has: once entry by entry, in any order in which they connect, once
-// as a state. Both ways must give the same bytes and the same vector. The specification is no part of this:
-// map_test.cpp and the others compare with it; here only the two ways are compared, over shapes that they do not have.
+// After some steps, one replica catches up with another in two ways. It absorbs the entries in a random causal order,
+// and it joins the whole state. Both ways must give the same bytes and the same version vector. This test uses no
+// specification. map_test.cpp and others do that, but they do not cover the nested types that are used here.
 #include "play.hpp"
 #include <gtest/gtest.h>
 
 namespace differential_test {
 using namespace rig;
 
-// ---- a random change of any field, by its type
-// -----------------------------------------------------------------------
+// ---- a random change of any field, by its type ----------------------------------------------------------------------
 
 template <class T> T any_value(chance& c) {
     if constexpr (std::is_same_v<T, std::string>)
@@ -89,8 +88,7 @@ void change(T& x, chance& c) {
     });
 }
 
-// ---- shapes
-// ----------------------------------------------------------------------------------------------------------
+// ---- shapes ---------------------------------------------------------------------------------------------------------
 
 using dunlin::counter, dunlin::flag, dunlin::latest, dunlin::map, dunlin::set;
 
@@ -164,8 +162,7 @@ template <class T> shape shape_of() {
 shape const kind_registry[] = {shape_of<leaf>(),      shape_of<branch>(), shape_of<tree>(),  shape_of<sums>(),
                                shape_of<registers>(), shape_of<sets>(),   shape_of<flags>(), shape_of<policies>()};
 
-// ---- one history
-// -----------------------------------------------------------------------------------------------------
+// ---- one history ----------------------------------------------------------------------------------------------------
 
 class history {
     chance r_;
@@ -194,7 +191,7 @@ class history {
         made->join(s);
         return made;
     }
-    /// What `from` has seen and x has not, entry by entry; some are tried before they connect.
+    /// Gives x the entries that `from` has and x lacks, in random order. Some are offered before their dependencies.
     void catch_up(replica& x, replica const& from) {
         auto wanted = from.seen();
         std::vector<entry const*> missing;
@@ -228,7 +225,7 @@ public:
         for (unsigned k = 0, n = 2 + draw(r_, 3); k < n; ++k)
             all_.push_back(std::make_unique<replica>(writer(k), types_, draw(r_, 4)));
     }
-    /// Empty, or what broke and where.
+    /// Returns the failed check and its step, or an empty string on success.
     std::string run() {
         unsigned step = 0;
         try {

@@ -22,7 +22,7 @@ void act(replica& r, notes& note, chance& c) {
     note({enable ? spec::operation::enable : spec::operation::unsay, {}});
 }
 
-/// Dots of both sorts, sorted, one a writer in all.
+/// Checks the stored state: the enable dots and the disable dots are sorted, and no writer has more than one dot.
 void invariant(replica& r) {
     auto bytes = r.save().member("open", "D");
     if (bytes.empty()) return must(!r.get<gate>().open, "on, and nothing is stored");

@@ -1,4 +1,4 @@
-// Elements of maps by a dot: the same as with the arrow, and reading makes nothing.
+// Map elements: `m[k].f()` does the same as `m[k]->f()`, and reading an element does not create it.
 #include "rig.hpp"
 #include <boost/describe/class.hpp>
 #include <gtest/gtest.h>
@@ -74,7 +74,7 @@ TEST(element, every_type_of_field_takes_a_dot) {
     EXPECT_FALSE(done["a"].accept("id"));
     by_name<dunlin::expiry> online;
     online["a"].keep(10s);
-    EXPECT_EQ(online["a"].left(), 10625ms); // a sixteenth longer
+    EXPECT_EQ(online["a"].left(), 10625ms); // keep() adds a sixteenth
     by_name<dunlin::ephemeral<point>> cursors;
     cursors["a"].set({1, 2});
     EXPECT_EQ(cursors["a"].value().y, 2);
@@ -118,7 +118,7 @@ TEST(element, an_element_is_assigned_by_its_value) {
     n["a"] = 6;
     EXPECT_EQ(n["b"].value(), 5);
     auto name = n["a"];
-    name = n["b"]; // names another
+    name = n["b"]; // `name` now refers to element "b"
     name = 7;
     EXPECT_EQ(n["a"].value(), 6);
     EXPECT_EQ(n["b"].value(), 7);
@@ -156,7 +156,7 @@ TEST(element, a_number_is_counted_up_and_gives_the_value_before) {
     EXPECT_EQ(n, 0);
 }
 
-/// Programs ask what a type can do: what does not compile must not seem to.
+/// Generic code can detect operations with `requires`. So an operation that is forbidden must not appear to exist.
 template <class F> constexpr bool adds = requires(F& f) { f += 1; };
 template <class F> constexpr bool has_keys = requires(F& f) { f[1]; };
 static_assert(adds<dunlin::counter> && !adds<dunlin::latest<int>> && !std::is_assignable_v<dunlin::counter&, int>);

@@ -1,5 +1,5 @@
-// Ephemerals below maps: a key that is there by them alone, elements that hold one, the paths by which they are told,
-// and that no delta, state or digest has anything of it.
+// Ephemeral values inside maps: keys that exist only through such a value, struct elements that hold one, and the paths
+// under which they are sent. No delta, state or digest contains these values.
 #include "lone_object.hpp"
 #include "play.hpp"
 #include <boost/json/serialize.hpp>
@@ -35,7 +35,7 @@ dunlin::struct_ops const& room_type() { return dunlin::struct_of<room>(); }
 std::uint32_t id_of(char const* name, char const* kind) { return dunlin::field_id(name, kind); }
 std::string number(std::int64_t n) { return bytes_of(n); }
 
-/// The path below a map: keys, and of a struct its field.
+/// Builds the path to a value inside a map, from keys and from the field ids of structs.
 struct path {
     dunlin::encoder out;
     template <class K> path& key(K const& k) {

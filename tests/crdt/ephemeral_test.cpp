@@ -1,5 +1,5 @@
-// Ephemeral as a field: what a turn says of it beside the delta, and that delta, state and digest say nothing.
-// Its laws are those of the table that joins it: tests/net/ephemeral_table_test.cpp.
+// Ephemeral fields: a turn sends their updates separately from its delta. No delta, state or digest contains them.
+// tests/net/ephemeral_table_test.cpp tests how concurrent values are merged.
 #include "lone_object.hpp"
 #include "play.hpp"
 #include <boost/describe/class.hpp>
@@ -24,7 +24,7 @@ DUNLIN_OBJECT(gaze, eye, word)
 struct walker {
     dunlin::counter steps;
     ephemeral<std::int64_t> at;
-    gaze looks; // its fields are the walker's
+    gaze looks; // its fields count as fields of `walker`
     dunlin::latest<std::string> name;
 };
 DUNLIN_OBJECT(walker, steps, at, looks, name)
@@ -178,7 +178,7 @@ TEST(ephemeral, a_value_above_16_KiB_is_refused_before_anything_changes) {
     EXPECT_EQ(w->looks.word->front(), 'x');
 }
 
-// Whoever writes such an entry or state is an enemy.
+// No correct node puts an ephemeral field into an entry or a state.
 TEST(ephemeral, named_in_an_entry_or_a_state_is_malformed) {
     dunlin::kind_registry s;
     for (std::string kind : {"Ti", "Ts", "Tv", "MsTi", "MsMiTv"}) {

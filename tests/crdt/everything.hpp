@@ -84,7 +84,7 @@ template <class T> dunlin::kind_registry kinds_of() {
     return all;
 }
 
-/// One replica with the struct, or one that knows only names and kinds.
+/// A replica whose fields are changed by name. Unless `declared` is set, it knows only their names and kinds.
 template <class T> struct named_replica {
     dunlin::kind_registry kinds = kinds_of<T>();
     dunlin::struct_ops nothing{dunlin::struct_of<T>().name()};
@@ -95,7 +95,7 @@ template <class T> struct named_replica {
     void apply(std::string_view operations) {
         for (auto& o : read_operations(operations)) dunlin::apply(r.at().type(), r.at().value(), o, &kinds);
     }
-    /// What the text of the error says; empty: there was none.
+    /// Applies the operations. Returns the error message, or an empty string on success.
     std::string refusal(std::string_view operations) {
         try {
             apply(operations);

@@ -27,11 +27,11 @@ inline std::vector<dunlin::struct_ops const*> const types = {&dunlin::struct_of<
 inline auto& hotel_wall = rig::object::wall_ms;
 constexpr std::int64_t none = dunlin::never_ms;
 
-// ---- the specification: a deadline is the latest of those that nobody has replaced; content says again what it has
-// seen
+// Specification: the deadline is the latest of the written deadlines that no other write has replaced. A change of the
+// content also writes the deadline that it has seen again.
 
 inline std::int64_t deadline(spec::history const& h, spec::moment const& seen, spec::path const& at) {
-    std::int64_t latest = -1; // none is one too, and the latest, where it was said
+    std::int64_t latest = -1; // -1: no deadline was written. A written `none` is later than all others
     for (auto o : spec::siblings(h, seen, at)) latest = std::max(latest, h.all[o].amount);
     return latest < 0 ? none : latest;
 }
@@ -43,8 +43,8 @@ inline bool has_content(spec::history const& h, spec::moment const& seen, spec::
 
 struct teller {
     notes& note;
-    spec::path at; // of the element
-    /// What was changed in this turn goes on as what it was.
+    spec::path at; // the path of the element
+    /// True if this turn has already changed the element. Then the element does not start anew in this turn.
     bool goes_on() const {
         for (auto& o : note.history.all)
             if (o.turn == note.turn && spec::begins(o.at, at)) return true;
@@ -98,9 +98,9 @@ inline void act(replica& r, notes& note, chance& c) {
     }
     case 7:
         if (say.goes_on() && !x.in.contains(key))
-            return; // begun anew in this turn, and taken back: as if nobody had looked
+            return; // this turn started the element anew and left it empty, which counts as no change
         x.in[key]->expires.never();
-        return say.is_over() ? void() : say.ends_at(none); // of what is over: nothing was written
+        return say.is_over() ? void() : say.ends_at(none); // never() on an expired element writes nothing
     case 8:
         if (draw(c, 4) == 0) {
             x.in.clear();

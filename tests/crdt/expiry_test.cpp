@@ -65,7 +65,7 @@ TEST(expiry, of_two_concurrent_deadlines_the_later_wins_and_one_that_has_seen_th
     EXPECT_EQ(t.a.save(), t.b.save());
 }
 
-// b writes before it hears that the time was over and all was taken away: what it writes is of the life that ended.
+// b writes before it learns that the element has expired and was erased. So b's write keeps the old deadline.
 TEST(expiry, what_was_changed_in_the_old_life_ends_with_it) {
     pair t;
     t.b_hears(*t.a.turn([&] {
@@ -136,7 +136,7 @@ TEST(expiry, a_new_life_has_nothing_of_the_old_one) {
     EXPECT_EQ(x->tags.size(), 1u);
 }
 
-/// Who goes through all elements: when they are over, told once; when they go; what is left to do.
+/// A walk visits all elements. It reports each expiry once, erases due elements, and says when to walk again.
 TEST(expiry, a_walk_takes_away_what_is_to_go_and_says_when_to_come_again) {
     pair t;
     t.a.turn([&] {
@@ -174,7 +174,7 @@ TEST(expiry, a_walk_takes_away_what_is_to_go_and_says_when_to_come_again) {
     EXPECT_EQ(t.of_a.in.size(), 8u);
 }
 
-struct bare_hotel { // of a program that is older
+struct bare_hotel { // `hotel` in an older program
     dunlin::counter visits;
 };
 DUNLIN_OBJECT_AS("hotel", bare_hotel, visits)
@@ -271,7 +271,7 @@ TEST(expiry, never_is_later_than_all) {
         t.of_a.expires(10s);
     }));
     auto never = *t.a.turn([&] { t.of_a.expires.never(); });
-    auto more = *t.b.turn([&] { t.of_b.visits += 1; }); // says the deadline again
+    auto more = *t.b.turn([&] { t.of_b.visits += 1; }); // writes the old deadline again
     t.a_hears(more);
     t.b_hears(never);
     EXPECT_FALSE(t.of_a.expires.is_set());
@@ -282,7 +282,7 @@ TEST(expiry, never_is_later_than_all) {
     EXPECT_EQ(t.of_b.expires.left(), 1s) << "who has seen it may set one again";
 }
 
-// b, whose clock is behind, goes on with the old life while a has begun a new one.
+// b's clock is behind, so b still changes the old element. For a, the element has expired, and a starts it anew.
 TEST(expiry, a_new_life_outlives_the_old_deadline) {
     pair t;
     t.b_hears(*t.a.turn([&] {
@@ -310,7 +310,7 @@ TEST(expiry, an_iterator_stays_good_when_its_element_ends) {
     EXPECT_EQ(t.of_a.in.begin(), t.of_a.in.end());
 }
 
-// The one who takes it away is to be the same on all nodes: so all who say the same deadline are named.
+// All nodes must agree on which node erases the object. So deadline_ms() lists every writer of the same deadline.
 TEST(expiry, of_equal_deadlines_all_setters_are_told) {
     pair t;
     t.b_hears(*t.a.turn([&] {

@@ -18,7 +18,7 @@ void act(replica& r, notes& note, chance& c) {
     note({enable ? spec::operation::enable : spec::operation::erase, {}});
 }
 
-/// A dot for each concurrent enable, at most one a writer, none in a flag that is off.
+/// Checks the stored state: one dot for each concurrent enable, at most one per writer, and none if the flag is off.
 void invariant(replica& r) {
     auto bytes = r.save().member("on", "F");
     must(bytes.empty() == !r.get<light>().on.value(), "on without a dot, or off with one");

@@ -1,4 +1,4 @@
-// Runs that are over are folded: counters keep their sum and forget who did what (crdt/counter.hpp).
+// Folding merges runs that have ended. Counters keep the sum, and forget which run added what (crdt/counter.hpp).
 #include "rig.hpp"
 #include "spec.hpp"
 #include <dunlin/lib/sim/random.hpp>
@@ -23,8 +23,9 @@ writer_id run_of(unsigned node, unsigned run) {
     return w;
 }
 
-/// Nodes that restart, each as a new writer. Now and then runs that are over are folded: at each node in its own time,
-/// but only once all have all of these runs, and after whatever was written before that.
+/// Simulates nodes that restart, each time as a new writer. Sometimes ended runs are closed, if every node has all
+/// their entries. Each node folds them at a different time, but only after it has all entries written before the
+/// closing.
 class years {
     struct node {
         std::unique_ptr<replica> self;
@@ -35,11 +36,11 @@ class years {
     struct sealed {
         entry e;
         moment operations;
-        std::size_t folds; // by its author before it: who applies it has what made them fold
+        std::size_t folds; // how many folds its author had done; a receiver must have done as many
     };
     struct closed {
         std::vector<writer_id> runs;
-        ids before; // what each node takes first
+        ids before; // the entries that a node must have before it folds these runs
     };
     chance random_;
     std::vector<node> nodes_;
@@ -96,7 +97,7 @@ class years {
         for (auto& s : log_) all[s.e.author] = std::max(all[s.e.author], s.e.number);
         return all;
     }
-    /// A call that all answer at once: what is over and whole everywhere.
+    /// Closes the ended runs of which every node has all entries. All nodes agree on this at once.
     void close() {
         if (std::any_of(nodes_.begin(), nodes_.end(), [&](auto& x) { return x.folds < folds_.size(); })) return;
         closed c{{}, all_written()};
@@ -157,7 +158,7 @@ public:
             check(x);
         }
     }
-    /// Everything reaches everybody, and all is folded that is over.
+    /// Delivers all entries to all nodes, and folds all runs that have ended.
     void rest() {
         for (int round = 0; round < 4; ++round) {
             for (auto& x : nodes_)
@@ -208,7 +209,7 @@ TEST(folded_runs, a_counter_of_ten_thousand_runs_is_small) {
     EXPECT_EQ(here.heap_bytes(), 0u);
 }
 
-// The author has not folded the run yet and names it; who has folded it has only the sum.
+// The reset names the old run, because b has not folded it yet. The receiver has folded it, and has only the sum.
 TEST(folded_runs, a_reset_on_its_way_cancels_the_sum) {
     replica a(run_of(0, 2), shops), b(run_of(1, 1), shops), old(run_of(0, 1), shops);
     auto seven = *old.turn([&] { old.get<shop>().sold += 7; });
@@ -225,7 +226,7 @@ TEST(folded_runs, a_reset_on_its_way_cancels_the_sum) {
     EXPECT_EQ(a.save(), b.save());
 }
 
-// Sums near the ends of 64 bits stay with their runs: together they might not fit.
+// Sums near the 64-bit limits are not folded, because their total might overflow.
 TEST(folded_runs, great_sums_stay_as_they_are) {
     replica a(run_of(0, 9), shops);
     std::vector<writer_id> over;
@@ -248,7 +249,7 @@ std::int64_t reserve_of(replica& r, unsigned node) {
         r.get<till>().money.reserve([&](auto slot) { return r.id_of(slot).node == run_of(node, 1).node; }));
 }
 
-// What runs that are over had in their pockets is nobody's before they are folded, and then their node's.
+// No node can use the rights in the pockets of ended runs. After the fold, they are in the reserve of their node.
 TEST(folded_runs, of_a_bounded_counter_leave_what_they_had_to_their_node) {
     std::vector<dunlin::struct_ops const*> const tills = {&dunlin::struct_of<till>()};
     replica here(run_of(1, 9), tills), there(run_of(2, 9), tills, 3);

@@ -5,7 +5,7 @@
 namespace joined_test {
 using namespace rig;
 
-/// Names that were seen: a grow-only set as a value, with bytes of its own.
+/// A lattice value: a grow-only set of names, with its own encode and decode.
 struct names {
     std::set<std::string> all;
     void join(names const& other) { all.insert(other.all.begin(), other.all.end()); }
@@ -45,7 +45,8 @@ void act(replica& r, notes& note, chance& c) {
     if (is_new) note({spec::operation::write, {}, 0, n});
 }
 
-/// Each join that adds is a write of all that its author saw: what stands is shown, and what that carries.
+/// Specification: a join that adds a name also writes all names that its author had seen. The value is the union of the
+/// writes that were not erased.
 std::set<std::string> said(spec::history const& h, spec::moment const& seen) {
     std::set<std::string> all;
     for (auto o : spec::standing(h, seen)) {
@@ -61,7 +62,7 @@ player lists() {
                  must(x.value().all == said(h, seen), "not what its specification says");
                  must(x.empty() == x.value().all.empty(), "empty says the wrong thing");
              }};
-    p.steps = 24; // the specification walks every path
+    p.steps = 24; // few steps, because said() recurses over every causal path
     return p;
 }
 
@@ -127,7 +128,7 @@ TEST(joined, is_as_before_when_an_atomic_is_undone) {
     EXPECT_EQ(seen_by(t.a).value().all, (std::set<std::string>{"ada", "bob"}));
 }
 
-/// The same field in a program that writes other bytes: as an enemy, or a later version.
+/// The same field in a program that writes other bytes, such as a hostile peer or a later version.
 struct stranger {
     dunlin::siblings<std::vector<std::uint8_t>> seen;
 };
@@ -186,7 +187,7 @@ struct late_page {
 DUNLIN_OBJECT_AS("page", early_page, size)
 DUNLIN_OBJECT_AS("page", late_page, size)
 
-// A program that does not have a member joins, and what the other has said of that member is not lost.
+// The old program lacks the member `height`. Its joins must not lose the height that the new program wrote.
 TEST(joined, a_member_that_a_program_does_not_have_survives_its_joins) {
     std::vector<dunlin::struct_ops const*> const of_early = {&dunlin::struct_of<early_page>()},
                                                  of_late = {&dunlin::struct_of<late_page>()};
@@ -196,7 +197,7 @@ TEST(joined, a_member_that_a_program_does_not_have_survives_its_joins) {
     fresh.absorb(*old.turn([&] { old.get<early_page>().size.join({100}); }));
     EXPECT_EQ(fresh.get<late_page>().size.value(), (late{100, 24}));
     EXPECT_EQ(old.save(), fresh.save());
-    // The one that has all members reads the other's whole, and leaves one write.
+    // The new program can read all of the old program's write. So its next join leaves only one write.
     old.absorb(*fresh.turn([&] { fresh.get<late_page>().size.join({0, 30}); }));
     auto bytes = old.save().member("size", "Vv");
     EXPECT_EQ(dunlin::decoder(bytes).u(), 1u);
@@ -230,7 +231,7 @@ struct invitation {
 };
 BOOST_DESCRIBE_STRUCT(invitation, (), (from, to))
 
-// A class that writes itself is a value like others, wherever a value may stand.
+// A class with its own encode and decode also works in `latest`, as a member, as a set element and as a map key.
 TEST(joined, its_values_are_values_elsewhere_too) {
     dunlin::latest<names> last;
     last = one("ada");
@@ -250,7 +251,7 @@ TEST(joined, its_values_are_values_elsewhere_too) {
     EXPECT_FALSE(dunlin::ordered_value<names>) << "its bytes have an order, which need not be its own";
 }
 
-/// Throws at what it does not like.
+/// Its decode throws on malformed bytes.
 struct thrower : names {
     void join(thrower const& x) { names::join(x); }
     bool operator==(thrower const&) const = default;
@@ -272,7 +273,7 @@ TEST(joined, is_small) {
     EXPECT_EQ(sizeof(dunlin::joined<late>), 32u);
 }
 
-// ---- a program in which a member is narrower, and what is not even itself
+// ---- a program with a narrower member, and NaN, which is not equal to itself
 
 struct wide_marks {
     std::uint64_t bits = 0;

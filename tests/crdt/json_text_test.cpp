@@ -42,7 +42,7 @@ TEST(json_text, every_double_reads_back_exactly) {
     };
     for (int n = 0; n < 20'000; ++n) {
         if (auto d = std::bit_cast<double>(chance()); std::isfinite(d)) comes_back(d);
-        comes_back(std::ldexp(double(chance() >> 11), -int(chance() % 130))); // where no exponent is written
+        comes_back(std::ldexp(double(chance() >> 11), -int(chance() % 130))); // mostly printed without an exponent
     }
     comes_back(-0.0);
     comes_back(999999999999999868928.0);

@@ -53,7 +53,7 @@ TEST(shape, ids_are_those_of_version_1) {
     EXPECT_EQ(dunlin::field_id("name", "Rs"), 0x95917593u);
 }
 
-/// A program that has no type at all relays a whole history of everything nested, by its shapes alone.
+/// A program that declares no fields relays random histories of nested fields. It knows only their names and kinds.
 TEST(shape, a_program_without_the_types_has_the_same_bytes_in_random_histories) {
     dunlin::kind_registry s;
     for (auto type : {&dunlin::struct_of<backpack>(), &dunlin::struct_of<item>()})

@@ -1,4 +1,4 @@
-// Later: two programs of one service. The later one has a kind of field and of value that the earlier one lacks.
+// Two versions of one program. The later one has a kind of field and a kind of value that the earlier one lacks.
 #pragma once
 #include <dunlin/crdt/counter.hpp>
 #include <dunlin/crdt/latest.hpp>
@@ -9,13 +9,13 @@
 
 namespace later {
 
-/// A kind of value with a letter of its own.
+/// A new kind of value, with its own kind letter 'm'.
 struct money {
     std::int64_t cents = 0;
     bool operator==(money const&) const = default;
 };
 
-/// A kind of field: texts by place. To who does not have it, it is a map.
+/// A new kind of field: strings by position. A program that lacks this kind treats it as a map.
 class list : public dunlin::map<std::uint64_t, dunlin::latest<std::string>> {
 public:
     std::string text() const {

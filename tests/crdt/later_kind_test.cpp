@@ -1,4 +1,4 @@
-// Kinds of a later program, in one that does not have them.
+// How a program handles kinds of fields and values that only a later version knows.
 #include "../heap_bytes.hpp"
 #include "later.hpp"
 #include "play.hpp"
@@ -59,7 +59,7 @@ void change(earlier::order& x, chance& c) {
     }
 }
 
-/// A delta of one element that is taken away and not put in.
+/// True if this kind accepts a delta that only erases one element.
 bool takes_an_erase(std::string_view kind) {
     dunlin::encoder out;
     out.u(2);
@@ -74,7 +74,7 @@ bool takes_an_erase(std::string_view kind) {
     return in.finished();
 }
 
-/// What a register of this kind says that it uses, with a value of a thousand bytes.
+/// The heap bytes that a register of this kind reports when it holds a value of 1000 bytes.
 std::size_t weight_of_a_register(char const* kind) {
     dunlin::kind_registry s;
     auto& type = *s.kind(kind);
@@ -108,7 +108,7 @@ TEST(later_kind, is_a_name_and_a_kind_or_a_new_letter_of_a_value) {
         EXPECT_FALSE(s.kind(bad)) << bad;
 }
 
-// A and L, texts and lists, are the exception: no node of the cluster may be too old for them (roster.hpp).
+// A (text) and L (list) are exceptions. They require that no node of the cluster is too old for them (roster.hpp).
 TEST(later_kind, has_no_capital_letter) {
     dunlin::kind_registry s;
     std::string letters;
@@ -139,7 +139,7 @@ TEST(later_kind, leaves_nothing_in_memory_if_it_is_refused) {
     EXPECT_LT(heap_bytes() - before, 100'000);
 }
 
-/// Two later programs and an earlier one, which erases elements and objects that have fields it does not know.
+/// Two replicas run the later program. A third runs the earlier one, and erases data that has unknown fields.
 TEST(later_kind, has_the_same_bytes_in_a_program_without_it) {
     for (unsigned seed = 0; seed < 60; ++seed) {
         SCOPED_TRACE(seed);
@@ -168,7 +168,7 @@ TEST(later_kind, has_the_same_bytes_in_a_program_without_it) {
             ASSERT_EQ(old.save(), b.save());
             ASSERT_EQ(a.get<later::order>().lines.text(), b.get<later::order>().lines.text());
             auto all = a.json(), kept = old.json();
-            for (auto& [name, shown] : kept.as_object()) { // empty fields are shown only by who has them
+            for (auto& [name, shown] : kept.as_object()) { // empty undeclared fields are not shown
                 if (name == "items") continue;
                 ASSERT_EQ(shown, all.at(name));
             }

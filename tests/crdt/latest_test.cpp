@@ -28,7 +28,7 @@ void act(replica& r, notes& note, chance& c) {
     }
 }
 
-/// One write a writer at most; what is shown is the greatest of those that are kept.
+/// Checks the stored state: at most one write per writer, and the field shows the greatest of these writes.
 void invariant(replica& r) {
     auto bytes = r.save().member("name", "Rs");
     dunlin::decoder in(bytes);
@@ -119,7 +119,7 @@ TEST(latest, the_second_of_two_writes_in_one_tick_is_read) {
     EXPECT_EQ(t.read(t.a), "a");
 }
 
-// A hostile or broken clock says 2^64 - 1: the register is not frozen, since what was seen goes by its dot.
+// A hostile or broken clock gives the stamp 2^64 - 1. Later writes still replace that value, because they name its dot.
 TEST(latest, a_stamp_at_the_end_of_time_freezes_nothing) {
     trio t;
     auto end = t.write(t.a, ~std::uint64_t(0), "end of time");
@@ -132,7 +132,8 @@ TEST(latest, a_stamp_at_the_end_of_time_freezes_nothing) {
     EXPECT_EQ(t.a.save(), t.b.save());
 }
 
-// Who saw only the winner erases it; X met both and then the erase, Y the winner, the erase and then the loser.
+// The eraser has seen only the winning write. c receives both writes and then the erase. b has the winner, and receives
+// the erase and then the loser. Both must show the loser.
 TEST(latest, a_loser_is_kept_until_a_write_replaces_it) {
     trio t;
     auto loser = t.write(t.a, 1, "loser"), winner = t.write(t.b, 2, "winner");
@@ -155,7 +156,7 @@ TEST(latest, a_loser_is_kept_until_a_write_replaces_it) {
     EXPECT_EQ(t.c.heap_bytes(), 0u) << "and not longer";
 }
 
-// A rival that was beaten must not come back into view when its winner is overwritten by somebody with a slow clock.
+// A node with a slow clock overwrites the winning write. The write that had lost must not become visible again.
 TEST(latest, a_beaten_rival_does_not_come_back_when_the_winner_is_overwritten) {
     trio t;
     auto rival = t.write(t.a, 50, "rival"), winner = t.write(t.b, 60, "winner");
@@ -226,7 +227,7 @@ TEST(latest, holds_every_kind_of_value_through_entries_and_states) {
 
 enum class color : std::uint8_t { red = 1, green = 2 };
 enum class level { low = -5, high = 1000 };
-enum unsaid { some }; // its type would change with its enumerators
+enum unsaid { some }; // refused: its underlying type depends on its enumerators
 static_assert(dunlin::value<color> && dunlin::value<level> && !dunlin::value<unsaid>);
 struct circle {
     double radius = 0;
@@ -285,7 +286,8 @@ TEST(latest, holds_enums_optionals_and_variants_through_entries_and_states) {
               R"({"c":2,"l":-5,"o":null,"f":{"name":null,"radius":1.5},"v":true,"colors":[2],"by_level":{"1000":6}})");
 }
 
-// An alternative or a number that this program does not have: T(), and the exact bytes are passed on.
+// A later version has a variant alternative and an enum number that `rich` lacks. `rich` reads the alternative as T()
+// and the number as the nearest one. It passes the exact bytes on.
 struct rich_of_tomorrow {
     dunlin::latest<std::variant<std::monostate, point, circle, std::string, std::vector<std::uint8_t>, std::int64_t>> f;
     dunlin::latest<std::uint64_t> c;

@@ -1,4 +1,4 @@
-// Elements of a list that end: those with an expiry, and those with names that nodes announce.
+// List elements that can expire: those with an `expiry` field, and those with a `presence` field.
 #include "list_plan.hpp"
 #include <dunlin/crdt/map.hpp>
 #include <dunlin/crdt/presence.hpp>

@@ -1,5 +1,5 @@
-// Ephemerals in elements of lists: the paths by which they are sent, what an erase and a move do to them, and values
-// that come before their element.
+// Ephemeral values in list elements: the paths under which they are sent, the effect of an erase or a move, and values
+// that arrive before their element.
 #include "lone_object.hpp"
 #include <boost/json/serialize.hpp>
 #include <dunlin/crdt/ephemeral.hpp>
@@ -37,7 +37,7 @@ struct node {
         of.o.table = &ids;
     }
     tour* operator->() { return &*of; }
-    /// Takes a change that names no writer but its author.
+    /// Absorbs a delta that names no writer except its author.
     void absorb(std::string const& delta, unsigned author, std::uint64_t number) {
         std::uint32_t const slots[] = {ids.intern(writer(author))};
         dunlin::decoder look(delta), in(delta);
@@ -61,7 +61,7 @@ struct node {
     }
 };
 
-/// The path to the n-th element that this writer has inserted, in a list which it began with its first entry.
+/// The path to the n-th element that this writer has inserted. The writer first changed the list in its entry 1.
 std::string path(unsigned writer_number, std::uint32_t n, std::string const& below = {}) {
     auto w = writer(writer_number);
     dunlin::encoder out;
@@ -109,7 +109,7 @@ TEST(list_ephemeral, is_sent_under_a_name_that_all_nodes_know) {
     EXPECT_EQ(sent, right);
 
     node b(2);
-    b.ids.intern(writer(7)); // so the writers have other slots
+    b.ids.intern(writer(7)); // so b gives the writers other slots than a does
     b.absorb(first.delta, 1, 1);
     for (auto& u : first.ephemerals) b.show(u);
     for (auto& u : second.ephemerals) b.show(u);
@@ -142,7 +142,7 @@ TEST(list_ephemeral, stays_when_its_element_is_moved_and_goes_when_it_is_erased)
     EXPECT_EQ(b.of.seal(3).ephemerals.at(0).below, path(1, 0, waiting()));
 
     a->stops.erase(2);
-    a->stops.erase(0); // has none
+    a->stops.erase(0); // this element has no ephemeral value
     a->lamps.clear();
     a->seats.erase(0, 3);
     auto erased = a.of.seal(4);
@@ -156,7 +156,7 @@ TEST(list_ephemeral, stays_when_its_element_is_moved_and_goes_when_it_is_erased)
 
 TEST(list_ephemeral, that_comes_before_its_element_is_shown_with_it) {
     node a(1), b(2);
-    a->title = "Tour"; // so the lists begin in another entry
+    a->title = "Tour";
     fill(a);
     a->stops[1].waiting = 5;
     a->seats[0]["ann"] = 7;
@@ -238,7 +238,7 @@ TEST(list_ephemeral, wrong_paths_of_others_do_no_harm) {
     fill(a);
     a->stops[0].waiting = 5;
     a.of.seal(1);
-    a->stops.move(0, 2); // inserts a unit that is no element: its name is path(1, 3)
+    a->stops.move(0, 2); // the move inserts a unit that is not an element; its path is path(1, 3)
     a.of.seal(2);
     auto before = a.json();
     auto names = [](char const* name, char const* kind, std::string const& bytes) {

@@ -1,4 +1,4 @@
-// Lists changed by name: the same entries as from their functions, also at a program that does not declare them.
+// Changing a list by name gives the same entries as calling its functions, even if the program does not declare it.
 #include "everything.hpp"
 #include <dunlin/crdt/list.hpp>
 #include <gtest/gtest.h>

@@ -53,7 +53,7 @@ struct two {
             }
         }));
     }
-    /// Both change it without knowing of each other. Then each learns what the other has done.
+    /// Runs f on a and g on b concurrently. Then the replicas exchange their changes, as states or as entries.
     template <class F, class G> void at_once(F f, G g, bool by_states) {
         auto one = *a.turn([&] { f(x); });
         auto other = *b.turn([&] { g(y); });

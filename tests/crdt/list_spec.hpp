@@ -1,7 +1,7 @@
-// List, as a specification: what it shows, as a function of the operations that somebody has seen.
+// Specification of lists: computes what a list shows from the operations that a replica has seen.
 //
-// Of crdt/ nothing is used. Each insert and each move makes a unit; units are ordered as in sequence_plain.hpp. An
-// element is called by the number of its insert.
+// It uses no code from crdt/. Each insert and each move creates a unit (a place in the list). Units are ordered as in
+// sequence_plain.hpp. An element is identified by the number of its insert operation.
 #pragma once
 #include <algorithm>
 #include <dunlin/lib/sim/play.hpp>
@@ -16,14 +16,13 @@ struct operation {
     enum kind_of { insert, move, set, add, erase };
     kind_of kind;
     std::size_t list;
-    std::vector<std::size_t> elements{}; // one; of an erase any number
+    std::vector<std::size_t> elements{}; // exactly one, but an erase can have any number
     std::string value{};
     std::int64_t amount = 0;
     unsigned turn = 0;
     std::uint64_t clock = 0;
     dunlin::writer_id author{};
-    std::optional<std::size_t> left{}, right{},
-        end{}; // of its unit: what it was put behind; what it hangs on; what followed
+    std::optional<std::size_t> left{}, right{}, end{}; // of its unit, as in plain::unit (sequence_plain.hpp)
     moment past{};
 
     bool is_of(std::size_t e) const { return std::find(elements.begin(), elements.end(), e) != elements.end(); }
@@ -37,7 +36,7 @@ struct version {
 struct history {
     std::vector<operation> all;
 
-    /// True if all that this turn has inserted was erased in it, and nothing else: then nothing is sent.
+    /// True if the turn of `of` erased all elements that it inserted, and moved or erased no others. It sends nothing.
     bool sends_nothing(operation const& of) const {
         auto is_same = [&](operation const& o) {
             return o.turn == of.turn && o.author == of.author && o.list == of.list;
@@ -54,7 +53,7 @@ struct history {
         }
         return true;
     }
-    /// All units that were seen, in their order; also those at which nothing is shown. `turn`: is still running.
+    /// All units that were seen, in list order, including those that show no element. `turn` is the running turn.
     std::vector<std::size_t> units(std::size_t list, moment const& seen, unsigned turn = 0) const {
         std::vector<std::size_t> order;
         auto find = [&](std::optional<std::size_t> x, std::ptrdiff_t missing) {
@@ -79,8 +78,8 @@ struct history {
         }
         return order;
     }
-    /// Of the moves or writes of an element, the one that wins. In one turn only the last one counts, and none if the
-    /// element was erased in that turn.
+    /// Returns the winning move or write of element e. Within one turn only the last one counts, and none counts if
+    /// that turn erased the element.
     std::optional<std::size_t> latest(std::size_t e, operation::kind_of kind, moment const& seen,
                                       std::vector<std::size_t> const& order) const {
         std::optional<std::size_t> best;
@@ -110,7 +109,7 @@ struct history {
         auto now = all[n].clock;
         return now > before.stamp ? version{now, 0} : version{before.stamp, before.count + 1};
     }
-    /// Something was done with the element that no erase of it has seen.
+    /// True if the element has an operation that no erase of the element has seen.
     bool is_there(std::size_t e, moment const& seen) const {
         for (std::size_t n = e; n < all.size(); ++n) {
             if (!seen.has(n) || !all[n].is_of(e) || all[n].kind == operation::erase) continue;
@@ -139,7 +138,7 @@ struct history {
         }
         return items;
     }
-    /// Notes an operation, and where its unit goes: before what is shown at this position.
+    /// Records an operation. If it has a position, its unit is placed before the element that is shown there.
     std::size_t note(operation o, moment& seen, std::optional<std::size_t> position) {
         if (position) {
             auto order = units(o.list, seen, o.turn);

@@ -1,4 +1,4 @@
-// Lists against their specification, in random histories; and what each function promises.
+// Compares lists with their specification in random histories, and tests each function of a list.
 #include "list_plan.hpp"
 #include "list_spec.hpp"
 #include <dunlin/crdt/map.hpp>
@@ -59,7 +59,7 @@ struct play_lists {
     bool was_used(std::size_t element, unsigned turn) const {
         return std::any_of(h.all.begin(), h.all.end(), [&](auto& o) { return o.turn == turn && o.is_of(element); });
     }
-    /// Time passes, and the replica erases the tasks that have expired, but none that this turn has used.
+    /// Advances the time and erases the expired tasks, except those that this turn has used.
     void end_some(replica& r, doing& now, operation o, std::vector<list_spec::history::item> const& items) {
         rig::object::wall_ms += 5;
         auto& tasks = std::as_const(r.get<plan>().tasks);

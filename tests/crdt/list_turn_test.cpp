@@ -1,4 +1,4 @@
-// Turns of lists: what is undone, what is sent, and when nothing is left of what was erased.
+// Lists within a turn: undoing changes, the size of deltas, and freeing the markers of erased elements.
 #include "list_plan.hpp"
 #include <random>
 
@@ -42,7 +42,8 @@ TEST(list_turn, a_refused_first_change_leaves_no_trace) {
 
 TEST(list_turn, sends_little) {
     two t{"a"};
-    auto bytes = [&](auto change) { return t.a.turn([&] { change(t.x); })->bytes() - 6; }; // without the struct's
+    // The size of the delta, without the 6 bytes that the struct adds.
+    auto bytes = [&](auto change) { return t.a.turn([&] { change(t.x); })->bytes() - 6; };
     t.a.turn([&] {
         for (int n = 0; n < 10'000; ++n) {
             t.x.words.push_back("word");
@@ -56,7 +57,7 @@ TEST(list_turn, sends_little) {
     EXPECT_LE(bytes([](plan& p) { p.words.erase(10, 5000); }), 30u);
 }
 
-/// Frees what no node needs any more, if all have the entries up to these vectors.
+/// Frees the markers that no node needs any more, given which entries are stable and which are settled.
 void forget(replica& r, dunlin::version_vector const& stable, dunlin::version_vector const& settled) {
     r.at().type().forget(r.at().value(), stable, settled);
 }
@@ -65,7 +66,8 @@ TEST(list_turn, leaves_nothing_when_every_node_knows_of_the_erase) {
     two t{"a", "b", "c"};
     t.at_once([](plan& p) { p.words.move(0, 2); }, [](plan& p) { p.words.move(0, 1); }, false);
     t.b.absorb(*t.a.turn([&] { t.x.words.push_back("d"); }));
-    t.a.absorb(*t.b.turn([&] { t.y.words.push_back("e"); })); // whose move has lost, erases its place now
+    // The node whose move has lost erases the unused place with its next change.
+    t.a.absorb(*t.b.turn([&] { t.y.words.push_back("e"); }));
     t.b.absorb(*t.a.turn([&] {
         t.x.words.clear();
         t.x.tasks.clear();
@@ -102,7 +104,7 @@ TEST(list_turn, can_be_loaded_after_it_has_forgotten_an_erase_that_did_not_last)
     EXPECT_EQ(loaded.json(), t.a.json());
 }
 
-/// Two replicas that forget, beside one that never does.
+/// Compares two replicas that free their markers with one that keeps them all.
 TEST(list_turn, shows_the_same_with_and_without_forgetting) {
     for (unsigned seed = 0; seed < 200; ++seed) {
         chance c(seed);
@@ -132,8 +134,8 @@ TEST(list_turn, shows_the_same_with_and_without_forgetting) {
                 }
             }
         };
-        std::vector<dunlin::version_vector> known[2] = {{{}}, {{}}}; // after each round
-        std::size_t told[2] = {0, 0};                                // the last round after which each has forgotten
+        std::vector<dunlin::version_vector> known[2] = {{{}}, {{}}}; // each replica's vector after each round
+        std::size_t told[2] = {0, 0};                                // the last round in which each called forget()
         for (int round = 0; round < 12; ++round) {
             std::vector<entry> of[2];
             replica* both[] = {&t.a, &t.b};

@@ -1,4 +1,4 @@
-// One object without a space: what its turns say, and what a space would show in it.
+// One object without a space. Tests can see what its turns would send, and can give it ephemeral values.
 #pragma once
 #include "rig.hpp"
 #include <gtest/gtest.h>
@@ -30,7 +30,7 @@ template <class T> struct lone_object {
         return all;
     }
     void erase() { o.type().erase(o.value()); }
-    /// As a space that has heard it.
+    /// Puts an ephemeral value into the object, as a space does when it receives one.
     void show(char const* name, char const* kind, dunlin::bytes_view path, std::optional<std::string> value,
               std::uint64_t stamp) {
         auto& m = *dunlin::struct_of<T>().ephemeral_at(dunlin::field_id(name, kind));

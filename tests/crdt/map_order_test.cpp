@@ -1,4 +1,4 @@
-// Maps by key, and names of elements that lie deep.
+// Iterating maps in key order, and `element` handles for deeply nested elements.
 #include "rig.hpp"
 #include <gtest/gtest.h>
 #include <random>
@@ -106,7 +106,7 @@ TEST(map_order, has_what_is_shown_and_of_this_turn_too) {
     EXPECT_TRUE(keys_of(m.range(7, 3)).empty());
 }
 
-// The name is of the key, whatever was above it meanwhile.
+// An `element` handle refers to a path of keys. It stays valid when a parent element is erased and created again.
 TEST(map_order, a_name_below_a_struct_outlives_the_struct) {
     replica a{writer(1), types, 2}, b{writer(2), types};
     auto& x = a.get<depot>();

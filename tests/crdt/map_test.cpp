@@ -60,7 +60,7 @@ TEST(map, a_child_made_only_to_be_looked_at_is_swept) {
     EXPECT_EQ(t.a.save().objects[0], "");
 }
 
-// review 1.4, by entries and by states: the ten are gone, the one that was added meanwhile is there.
+// The erase cancels the 10 that it has seen, but not the concurrent 1. This holds for entries and for states.
 TEST(map, an_erased_counter_keeps_exactly_what_was_added_meanwhile) {
     for (bool by_states : {false, true}) {
         two t;
@@ -211,7 +211,7 @@ TEST(map, is_small) {
     EXPECT_LE(t.a.heap_bytes() / t.x.bag.size(), 190u);
     EXPECT_LE(t.a.save().objects[0].size() / t.x.bag.size(), 14u);
     t.b.join(t.a.save());
-    t.y.deep["a"]; // no counters below: an erase of everything is as long as its writers
+    t.y.deep["a"]; // `deep` holds no counters, so the size of a clear depends only on the number of writers
     t.b.turn([&] {
         for (int n = 0; n < 1000; ++n) t.y.deep["a"][std::to_string(n)]->insert("x");
     });

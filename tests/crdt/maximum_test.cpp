@@ -28,7 +28,7 @@ template <bool Least> void act(replica& r, notes& note, chance& c) {
     note({spec::operation::add, {}, n});
 }
 
-/// The state holds what is shown, and nothing that is beyond it.
+/// Compares the field with the specification. Also checks that the shown value is the most extreme stored value.
 template <bool Least> void compare(replica& r, spec::history const& h, spec::moment const& seen) {
     auto& x = r.get<weather>();
     auto all = spec::said(h, seen, Least);
@@ -92,7 +92,7 @@ TEST(maximum, what_is_not_a_number_is_neither) {
     EXPECT_EQ(m.value(), 1);
 }
 
-// From an enemy: it would be beyond everything for ever.
+// A hostile peer could send NaN. No later value could ever replace it.
 TEST(maximum, of_what_is_not_a_number_is_refused_from_outside_too) {
     for (auto kind : {"Xd", "Nd", "Rd"}) {
         dunlin::kind_registry kind_registry;
@@ -116,7 +116,7 @@ struct trio {
     static std::int64_t high(replica& r) { return r.get<weather>().high; }
 };
 
-// The lesser one waits behind the greater: who has seen only the greater takes only that away.
+// The smaller concurrent value is kept, but hidden. A reset that has seen only the greater value removes only that one.
 TEST(maximum, the_lesser_of_two_concurrent_ones_stays_when_the_greater_is_reset) {
     trio t;
     auto less = t.raise(t.a, 3), more = t.raise(t.b, 9);

@@ -83,7 +83,7 @@ TEST(more_values, a_time_point_is_exact) {
 
 TEST(more_values, time_points_of_all_units_are_stored_in_one) {
     using namespace std::chrono;
-    comes_back(sys_time<microseconds>(-1us)); // the clock of libc++
+    comes_back(sys_time<microseconds>(-1us)); // the resolution of system_clock in libc++
     comes_back(sys_seconds(5s));
     comes_back(sys_days(2026y / 12 / 18));
     EXPECT_EQ(bytes_of(sys_seconds(5s)), bytes_of(time_point(5s)));
@@ -157,7 +157,7 @@ TEST(more_values, lists_nested_without_end_are_refused) {
     for (int n = 0; n < 10; ++n) deep = tree{{deep}};
     EXPECT_FALSE(value_fits(deep));
     std::string bytes;
-    for (int n = 0; n < 20'000; ++n) { // a list in a list in a list, far deeper than the stack
+    for (int n = 0; n < 20'000; ++n) { // lists nested so deeply that recursion would overflow the stack
         encoder out;
         open_list(out, 'y');
         if (n) out.bytes(bytes);

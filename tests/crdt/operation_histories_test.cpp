@@ -1,4 +1,4 @@
-// Both ways to change a field are one: operations by name give the same entries as the functions of the fields.
+// Operations by name give the same entries as calls of the fields' functions, in random histories.
 #include "everything.hpp"
 #include <gtest/gtest.h>
 
@@ -70,8 +70,8 @@ both_ways any_change(chance& c) {
     }
 }
 
-/// Three replicas of one writer: one is changed by functions, one by name, and one by name without the struct. Another
-/// writer changes all of them at the same time. Every entry must have the same bytes.
+/// Three replicas have the same writer id. The first is changed by function calls, the second by name, and the third by
+/// name without declaring the struct. All three also absorb another writer's entries. Their entries must be equal.
 TEST(operation_histories, give_the_same_entries_as_functions) {
     for (unsigned seed = 0; seed < 60; ++seed) {
         chance c(seed);

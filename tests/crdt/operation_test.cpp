@@ -1,4 +1,4 @@
-// Operations by name: what each type can do, what it refuses, and that both ways to change a field are one.
+// Operations by name: which ones each type accepts and refuses, on declared and on undeclared fields.
 #include "everything.hpp"
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@ using namespace by_name;
 
 struct example {
     char const *field, *operation, *result;
-    bool only_declared = false; // JSON alone does not tell the type of the value
+    bool only_declared = false; // true if the type of the value cannot be derived from the JSON
 };
 
 std::vector<example> const examples = {
@@ -111,7 +111,7 @@ TEST(operation, fields_that_the_program_does_not_declare_are_changed_in_the_same
         auto other = declared.r.seal();
         ASSERT_EQ(bool(delta), bool(other)) << e.operation;
         if (delta) { EXPECT_EQ(delta->deltas, other->deltas) << e.operation; }
-        auto shown = s.shown(e.field); // undeclared fields are shown only while something is in them
+        auto shown = s.shown(e.field); // an undeclared field is shown only if it is not empty
         if (!shown.empty() && e.field != std::string("bag")) {
             EXPECT_EQ(shown, declared.shown(e.field)) << e.operation;
         }
@@ -219,7 +219,7 @@ TEST(operation, a_path_is_written_and_read_back) {
     EXPECT_EQ(dunlin::read_path("bag/sword"), (std::vector<std::string>{"bag", "sword"}));
 }
 
-/// Two kinds are two fields. The one that the program does not declare has its kind in its name.
+/// Fields with the same name but different kinds are separate. The undeclared one is called "name:kind".
 TEST(operation, two_kinds_of_one_name_are_two_fields) {
     named_replica<guarded> s(true);
     ASSERT_TRUE(s.kinds.add("guarded", "seats", "Rs"));

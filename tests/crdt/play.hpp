@@ -1,4 +1,4 @@
-// Play: histories of lib/sim/play.hpp, whose operations are noted for the specifications of spec.hpp.
+// Plays the random histories of lib/sim/play.hpp, and records their operations for the specifications in spec.hpp.
 #pragma once
 #include "rig.hpp"
 #include "spec.hpp"
@@ -15,7 +15,7 @@ template <class... T> std::string pick(chance& r, T... of) {
     return all[draw(r, sizeof...(of))];
 }
 
-/// Notes the operations of one replica in the history.
+/// Records the operations of one replica in the history.
 struct notes {
     spec::history& history;
     spec::moment& seen;
@@ -34,14 +34,14 @@ struct player {
     std::vector<dunlin::struct_ops const*> types;
     /// One random operation.
     std::function<void(replica&, notes&, chance&)> act;
-    /// Throws `broken` if what is read is not what the specification says, or the invariant does not hold.
+    /// Throws `broken` if the replica differs from the specification, or if an invariant does not hold.
     std::function<void(replica&, spec::history const&, spec::moment const&)> compare;
     dunlin::kind_registry const* kinds = nullptr;
-    bool clocks = true; // wild ones
+    bool clocks = true; // the clocks show random times
     unsigned steps = 60;
 };
 
-/// Seeds first .. first + count - 1, or the one of DUNLIN_SEED. Empty, or the first that failed.
+/// Plays `count` seeds from `first` on, or only DUNLIN_SEED if it is set. Returns the first failure, or "".
 inline std::string play_seeds(player const& p, unsigned first, unsigned count) {
     if (auto chosen = std::getenv("DUNLIN_SEED")) {
         first = unsigned(std::atoi(chosen));

@@ -22,11 +22,11 @@ void act(replica& r, notes& note, chance& c) {
     case 0:
         x.who.leave(name);
         return note({spec::operation::erase, {name}});
-    case 1: // somebody fails, or is back: what is kept does not depend on it
+    case 1: // a node fails or returns; this must not change the stored state
         lease_of[writer(1 + draw(c, 4))] = draw(c, 2) ? 1 : dunlin::never_ms;
         return;
     default: {
-        // Where all who announced the name are gone it begins anew, which takes what was seen of it away.
+        // If all nodes that announced the name are gone, announce() first erases the announcements that it has seen.
         auto value = pick(c, "x", "y", "z");
         x.who.announce(name, value);
         return note({spec::operation::write, {name}, author, value});
@@ -34,7 +34,7 @@ void act(replica& r, notes& note, chance& c) {
     }
 }
 
-/// The latest of those writes that stand whose authors are there.
+/// Each name must show the latest announcement that was not replaced or erased, and whose author still has a lease.
 void compare(replica& r, spec::history const& h, spec::moment const& seen) {
     auto& x = r.get<room>();
     auto json = r.json().at("who").as_object();

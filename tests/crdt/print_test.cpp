@@ -1,11 +1,11 @@
-// Fields on streams: a field prints as its value does, what has no single value prints its JSON.
+// Printing fields with <<. A field prints like its value. A field without a single printable value prints as JSON.
 #include "rig.hpp"
 #include <boost/describe/class.hpp>
 #include <gtest/gtest.h>
 #include <iomanip>
 #include <sstream>
 
-/// A program may have its own << for a type of somebody else's, outside of that type's namespace.
+/// A program may define << for a type from another library, outside the namespace of that type.
 namespace geometry {
 struct place {
     int x = 0, y = 0;
@@ -114,7 +114,7 @@ TEST(print, operators_of_the_program_come_first) {
     EXPECT_EQ(printed(dunlin::latest<short>()), "short 0");
 
     dunlin::latest<double> height;
-    height += 2; // an int, where the operator takes a double
+    height += 2; // passes an int, although the operator takes a double
     EXPECT_EQ(height.value(), 2);
 }
 } // namespace

@@ -1,24 +1,24 @@
-// Collecting the markers of sequences: nodes that do it end like lists that keep everything.
+// Nodes that free the markers of erased units must end with the same text as plain lists that keep all markers.
 #include "sequence_plain.hpp"
 #include <gtest/gtest.h>
 
 namespace sequence_collect_test {
 using namespace sequence_rig;
 
-/// Nodes that tell each other what they have. All that one sends to another arrives in order, but at any time. Beside
-/// each stands a plain list that keeps every marker and every neighbour.
+/// Nodes that tell each other which entries they have. Each link delivers in order, but with any delay. For comparison,
+/// each node also has a plain list that keeps every marker and every neighbour.
 class nodes {
     struct sent {
         std::optional<message> m;
         plain::change c;
-        std::vector<std::uint64_t> has, stable; // of the sender; for a message: what it was made on
+        std::vector<std::uint64_t> has, stable; // the sender's vectors; `has` does not include `m`
     };
     struct node {
         explicit node(std::uint32_t k) : r(k + 1), p{k} {}
         replica<> r;
         plain p;
         std::vector<std::uint64_t> has, stable;
-        std::vector<std::vector<std::uint64_t>> known, known_stable; // of each other one
+        std::vector<std::vector<std::uint64_t>> known, known_stable; // the vectors last received from each node
         bool collects = true;
     };
     using vector = std::vector<std::uint64_t>;
@@ -83,7 +83,7 @@ public:
         }
         auto before = n.has;
         auto m = n.r.seal();
-        if (!m) return void(n.p = plain_before); // it has erased all that it had inserted
+        if (!m) return void(n.p = plain_before); // the turn erased all that it had inserted
         n.has[k] = m->number;
         send(k, {m, done, before, n.stable});
         learn(k, k, n.has, n.stable);
@@ -150,7 +150,7 @@ TEST(sequence_collect, nodes_end_like_one_that_never_collects) {
         kept += all.beside(0).units.size();
         collected += units(all[0]);
     }
-    EXPECT_LT(collected * 2, kept); // or the test says little
+    EXPECT_LT(collected * 2, kept); // otherwise too little was freed to test anything
 }
 
 } // namespace sequence_collect_test

@@ -1,12 +1,12 @@
-// The cost of an insertion does not depend on how much stands at its place, and the shortcuts for that are never stale.
-// These tests count steps, not time.
+// The cost of an insertion does not depend on how many units were inserted at the same place. The cached shortcuts that
+// achieve this must never be stale. These tests count steps, not time.
 #include "sequence_crowd.hpp"
 #include <gtest/gtest.h>
 
 namespace sequence_cost_test {
 using namespace sequence_rig;
 
-constexpr std::uint32_t crowd = 40'000; // a walk along these units takes as many steps
+constexpr std::uint32_t crowd = 40'000; // a linear scan of these units would take this many steps
 constexpr std::size_t steps_max = 500;
 
 /// The mean number of steps for a delta.
@@ -34,7 +34,7 @@ TEST(sequence_cost, hundreds_of_members_return_to_one_place) {
     }
 }
 
-// Each climb ends at another depth, and the order of the authors there decides.
+// For each late insertion, the climb up the tree ends at a different depth. There the order of the authors decides.
 TEST(sequence_cost, members_that_left_one_by_one_return) {
     busy_chat chat;
     std::vector<message> late;
@@ -51,7 +51,7 @@ TEST(sequence_cost, members_that_left_one_by_one_return) {
     EXPECT_TRUE(chat.a.text() == expected + std::string(crowd, '.') + std::string(150, '>'));
 }
 
-/// Erases all that a and b have said. Only a learns that this is stable.
+/// Erases all text that a and b have written after the start. Only a learns that the erase is stable.
 void settle_all(busy_chat& chat) {
     chat.a.body.erase(1, chat.a.body.size() - 1);
     chat.b.take(*chat.a.seal());
@@ -72,7 +72,7 @@ TEST(sequence_cost, typing_before_many_obsolete_markers) {
     EXPECT_TRUE(chat.b.text() == "|" + std::string(1000, 'x') + std::string(crowd, 'b'));
 }
 
-// A replica that was just loaded has no shortcuts. So it shows what one with shortcuts has to do.
+// A freshly loaded replica has no shortcuts. So it gives the expected result for a replica that has them.
 TEST(sequence_shortcuts, markers_are_found_where_an_earlier_search_found_nothing) {
     for (bool is_stable : {false, true}) {
         busy_chat chat;
@@ -109,7 +109,7 @@ TEST(sequence_shortcuts, a_run_of_obsolete_markers_can_grow_and_be_split) {
         chat.a.body.collect(all_entries(chat.a), {});
         EXPECT_TRUE(types_like_a_loaded_one(at));
     }
-    chat.b.insert(30, "b"); // like an old copy of a file, it does not know of the erases
+    chat.b.insert(30, "b"); // b does not know of the erases, like a node on an old copy of its file
     chat.a.take(*chat.b.seal());
     EXPECT_TRUE(types_like_a_loaded_one(3));
 }

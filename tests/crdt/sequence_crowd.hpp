@@ -11,14 +11,15 @@ inline message write_at(replica<>& r, side where, std::string_view text) {
     return *r.seal();
 }
 
-/// All entries that the writers which a replica knows have made, or will make.
+/// A version vector that covers all past and future entries of the writers that the replica knows.
 inline dunlin::version_vector all_entries(replica<> const& r) {
     dunlin::version_vector all;
     for (std::uint32_t slot = 0; slot < r.table.size(); ++slot) all.raise(slot, 1'000'000'000);
     return all;
 }
 
-/// Two members take turns in a chat that was collected once. So each unit is a span, and hangs on the one before.
+/// Two members take turns in a chat, after one call of collect(). So each unit is a separate span, and a child of the
+/// unit before it.
 struct busy_chat {
     replica<> a{500}, b{502};
     message start = write_at(a, side::back, "|");
@@ -33,7 +34,7 @@ struct busy_chat {
             a.take(write_at(b, where, "."));
         }
     }
-    /// The deltas of members that have only seen the start. The first 250 of them sort before a and b.
+    /// Returns the deltas of members that have seen only the start. The ids of the first 250 sort before a and b.
     std::vector<message> written_apart(std::uint32_t members, std::uint32_t each, side where) const {
         std::vector<message> all;
         for (std::uint32_t k = 0; k < members; ++k) {

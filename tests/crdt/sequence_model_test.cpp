@@ -1,8 +1,8 @@
-// Collecting markers, as a model: each part of the rule in crdt/sequence/collect.hpp is needed.
+// A model of freeing markers. It shows that each part of the rule in crdt/sequence/collect.hpp is needed.
 //
-// The model is a plain list of units with one character each. Nodes draw random edits, tell each other at random times
-// what they have, and collect. Beside each node stands one that keeps everything. A run fails if their texts differ, or
-// if a change names a unit that is gone. The full rule never fails; each weaker one does.
+// The model is a plain list of units with one character each. Nodes make random edits, exchange their version vectors
+// at random times, and free markers. Each node has a reference node that keeps all markers. A run fails if their texts
+// differ, or if a change names a freed unit. The full rule never fails. Each weaker rule sometimes fails.
 #include <algorithm>
 #include <gtest/gtest.h>
 #include <optional>
@@ -15,12 +15,12 @@ enum class rule {
     none, // collects nothing
     full,
     removes_when_stable, // does not wait until every node knows that an erase is stable
-    ignores_neighbours,  // removes markers that a unit names which is not stable
+    ignores_neighbours,  // frees markers that an unstable unit still names as its neighbour
     names_obsolete,      // new units name an obsolete marker as their right neighbour
-    trusts_delta,        // takes the right neighbour of the delta, not the first unit that its author knew
+    trusts_delta,        // uses the delta's right neighbour, not the first unit that its author knew
 };
 
-using vector = std::vector<unsigned>; // how many changes of each node
+using vector = std::vector<unsigned>; // a version vector: the number of changes of each node
 struct name {
     unsigned node, number;
     bool operator==(name const&) const = default;
@@ -42,8 +42,8 @@ struct unit {
 };
 struct change {
     unit inserted;
-    std::optional<name> erased; // or this
-    vector has{}, stable{};     // of its author
+    std::optional<name> erased; // if set, the change is an erase and `inserted` is unused
+    vector has{}, stable{};     // the author's vectors before the change
     name id{};
 };
 
@@ -124,7 +124,7 @@ public:
     }
     vector const& stable() const { return stable_; }
 
-    /// `position`: of the unit to erase, or where to insert.
+    /// `position` is the position of the unit to erase, or the position at which to insert.
     change edit(std::size_t position, bool erases, char what) {
         change c;
         c.has = has;
@@ -167,11 +167,11 @@ public:
 };
 
 struct sent {
-    std::optional<std::pair<change, change>> changes; // of the node, and of the one beside it
+    std::optional<std::pair<change, change>> changes; // the change of the node, and of its reference node
     vector has, stable;
 };
 
-/// False if the nodes do not end like those that keep everything.
+/// Returns false if the nodes end with another text than the reference nodes, or if a change names a freed unit.
 bool run(rule r, unsigned seed) {
     std::mt19937 c(seed);
     auto draw = [&](std::size_t n) { return unsigned(c() % n); };

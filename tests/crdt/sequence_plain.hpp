@@ -1,4 +1,4 @@
-// Sequence, plain: a second implementation in its simplest form, as a specification for tests.
+// A second implementation of sequences, as simple as possible. Tests use it as the specification.
 #pragma once
 #include "sequence_rig.hpp"
 
@@ -9,8 +9,8 @@ struct plain {
     using id = std::pair<std::uint32_t, std::uint32_t>;
     struct unit {
         id name;
-        std::optional<id> left, right; // what it was inserted behind; what it hangs on, if that is not `left`
-        std::optional<id> end;         // the unit that followed
+        std::optional<id> left, right; // the unit it was inserted behind; its parent, if that is not `left`
+        std::optional<id> end;         // the next unit at the time of the insertion
         char32_t what;
         bool erased = false;
     };

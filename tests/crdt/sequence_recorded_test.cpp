@@ -1,5 +1,5 @@
-// Sequences: histories and recorded sessions whose results others have computed. They are read from a folder outside
-// the project; without it, the tests are skipped by name.
+// Sequences: histories and recorded sessions whose results other implementations have computed. They are read from a
+// folder outside the project. If a file is missing, its test is skipped with a message that names the file.
 #include "sequence_replay.hpp"
 #include <gtest/gtest.h>
 #include <map>
@@ -102,7 +102,7 @@ INSTANTIATE_TEST_SUITE_P(sequence_recorded, recorded,
                          testing::Values("sequential-automerge-paper.json.gz", "sequential-friendsforever_flat.json.gz",
                                          "sequential-json-crdt-blog-post.json.gz", "sequential-seph-blog1.json.gz"));
 
-/// Every session in the folder, with any number of people.
+/// Replays every concurrent session in the folder.
 TEST(sequence_recorded, sessions_of_several_people_end_as_they_did) {
     if (!std::filesystem::is_directory(material())) GTEST_SKIP() << "there is no folder " << material();
     unsigned sessions = 0;
@@ -124,7 +124,8 @@ TEST(sequence_recorded, sessions_of_several_people_end_as_they_did) {
     EXPECT_GT(sessions, 0u);
 }
 
-/// Each person hears of others only through third ones, and writes their own letter at the front, then one behind it.
+/// Each person also receives changes indirectly, through other people. Each types a capital letter at the front, and
+/// then the same small letter behind it. These pairs must stay together.
 TEST(sequence_recorded, a_session_of_hundreds_of_people_keeps_what_each_has_typed_together) {
     chance c(1);
     trace t;
@@ -151,15 +152,15 @@ TEST(sequence_recorded, a_session_of_hundreds_of_people_keeps_what_each_has_type
     EXPECT_EQ(session.refused, 0u);
 }
 
-/// In these histories an agent is concurrent with itself. So each transaction has an author of its own, and is made on
-/// a document with exactly what came before it.
+/// In these histories, two transactions of one agent can be concurrent. So each transaction is made on a new replica,
+/// which has received exactly the ancestors of that transaction.
 TEST(sequence_recorded, graphs_of_concurrent_changes_end_as_recorded) {
     READ_MATERIAL(text, "egwalker-conformance.json.gz");
     auto histories = boost::json::parse(text);
     for (auto& h : histories.as_array()) {
         struct made {
             message m;
-            std::set<std::size_t> before; // with itself
+            std::set<std::size_t> before; // the ancestors of this transaction, and the transaction itself
         };
         std::vector<made> all;
         std::map<std::uint64_t, std::size_t> by_last; // the last number of a span -> transaction

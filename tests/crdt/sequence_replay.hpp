@@ -7,8 +7,8 @@ namespace sequence_rig {
 /// Before each transaction, its agent receives exactly the transactions that came before that one.
 class replay {
     trace const& trace_;
-    std::vector<std::optional<message>> made_; // of each transaction
-    std::vector<std::vector<bool>> has_;       // of each agent: which transactions
+    std::vector<std::optional<message>> made_; // the delta of each played transaction
+    std::vector<std::vector<bool>> has_;       // for each agent: which transactions it has
     std::vector<std::uint32_t> missing_;
 
     void note_missing(std::uint32_t agent, std::vector<std::uint32_t> const& transactions) {
@@ -28,7 +28,7 @@ class replay {
 
 public:
     std::deque<replica<>> agents; // their writer ids ascend
-    std::size_t refused = 0;      // deltas
+    std::size_t refused = 0;      // the number of refused deltas
 
     explicit replay(trace const& t) : trace_(t), has_(t.agents, std::vector<bool>(t.all.size())) {
         for (std::uint32_t k = 0; k < t.agents; ++k) agents.emplace_back(k + 1);
@@ -43,7 +43,7 @@ public:
             made_.push_back(agents[one.agent].seal());
         }
     }
-    /// Gives the agent all that was played.
+    /// Delivers all played transactions to the agent.
     void finish(std::uint32_t agent) {
         for (std::uint32_t n = 0; n < made_.size(); ++n) deliver(agent, {n});
     }

@@ -1,4 +1,4 @@
-// Sequence rig: replicas of one sequence that send each other deltas, and the places of conformance data.
+// Sequence rig: replicas of one sequence that send each other deltas, and functions that read conformance data.
 #pragma once
 #include <boost/json.hpp>
 #include <cstdio>
@@ -17,14 +17,14 @@ namespace seq = dunlin::sequence;
 using chance = std::mt19937;
 inline unsigned draw(chance& c, std::size_t n) { return unsigned(c() % n); }
 
-/// Writer ids sort like k.
+/// Returns a writer id. A greater k gives a greater id.
 inline dunlin::writer_id writer(std::uint32_t k) {
     dunlin::writer_id w;
     for (unsigned byte = 0; byte < 4; ++byte) w.node[byte] = std::uint8_t(k >> (24 - 8 * byte));
     return w;
 }
 
-/// One delta, with everything that an entry tells about it.
+/// One delta, with the number and the writers of its entry.
 struct message {
     std::uint64_t number = 0;
     std::vector<dunlin::writer_id> writers; // the first one is the author
@@ -38,7 +38,7 @@ template <class Content> std::string shown(seq::body<Content> const& b) {
     return out;
 }
 
-/// Each replica numbers the writers in its own order.
+/// A replica of one sequence. Each replica numbers the writers in its own order.
 template <class Content = seq::code_points> class replica {
 public:
     explicit replica(std::uint32_t k) : self(table.intern(writer(k))) {}
@@ -50,7 +50,7 @@ public:
     dunlin::encoder out;
     dunlin::entry_writers named;
 
-    /// Ends the turn. Its entry has this number, or the next one.
+    /// Ends the turn. The entry gets the number `at`, or the next number if `at` is 0.
     std::optional<message> seal(std::uint64_t at = 0) {
         out.clear();
         named.begin(self);
@@ -103,7 +103,7 @@ public:
         all.state = to.take();
         return all;
     }
-    /// Joins a whole state. `seen`: what this replica has of the writers.
+    /// Joins a whole state. `seen` is the version vector of this replica.
     bool join(saved const& from, dunlin::version_vector const& seen) {
         std::vector<std::uint32_t> slots;
         for (auto& w : from.writers) slots.push_back(table.intern(w));
@@ -127,7 +127,7 @@ public:
     void insert(std::uint32_t at, std::string_view text) { body.insert(at, text.data(), text.size()); }
 };
 
-/// As after a restart. Then the replica goes on with the same ids.
+/// Saves and loads the state, as in a restart, but keeps the writer id. Returns true if nothing has changed.
 inline bool reload(replica<>& r) {
     auto state = r.save();
     auto text = r.text();
@@ -136,7 +136,7 @@ inline bool reload(replica<>& r) {
     return r.text() == text && r.save() == state;
 }
 
-/// The folder of data that others have computed (docs/verification.md).
+/// The folder with results that other implementations have computed (docs/verification.md).
 inline std::filesystem::path material() {
     if (auto named = std::getenv("DUNLIN_CONFORMANCE")) return std::filesystem::path(named) / "text";
     return std::filesystem::path(__FILE__).parent_path() / "../../../shared/conformance/text";
@@ -158,7 +158,7 @@ inline std::string material(std::string const& name) {
     return out;
 }
 
-/// A recorded session: transactions of one agent each, with those that came right before.
+/// A recorded editing session. Each transaction has one agent, and lists its direct predecessors in `parents`.
 struct trace {
     struct patch {
         std::uint32_t at, erased;

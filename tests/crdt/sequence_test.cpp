@@ -1,5 +1,5 @@
-// Sequences: the tree against a plain list, replicas against a second implementation in its simplest form, histories
-// whose results others have computed.
+// Sequences: compares one replica with a plain string, and several replicas with a simple second implementation
+// (sequence_plain.hpp).
 #include "sequence_plain.hpp"
 #include "sequence_rig.hpp"
 #include <gtest/gtest.h>
@@ -96,7 +96,7 @@ TEST(sequence, offsets_in_utf8_and_utf16_never_split_a_code_point) {
 
 // ---- several replicas -----------------------------------------------------------------------------------------------
 
-/// Replicas with a plain list beside each, and everything that is still on its way.
+/// Replicas, a plain list for each to compare with, and the changes that they send each other.
 struct cluster {
     std::deque<replica<>> all;
     std::vector<plain> plains;
@@ -105,7 +105,7 @@ struct cluster {
         plain::change c;
         std::vector<std::size_t> seen;
     };
-    std::vector<std::vector<sent>> log; // of each replica
+    std::vector<std::vector<sent>> log; // the changes that each replica has made
     std::vector<std::vector<std::size_t>> seen;
 
     explicit cluster(unsigned n) : log(n), seen(n, std::vector<std::size_t>(n)) {
@@ -132,11 +132,11 @@ struct cluster {
             }
         }
         auto m = r.seal();
-        if (!m) return void(plains[k] = before); // it has erased all that it had inserted
+        if (!m) return void(plains[k] = before); // the turn erased all that it had inserted
         ++seen[k][k];
         log[k].push_back({*m, done, seen[k]});
     }
-    /// The next change of `from` that `to` lacks, if it has everything that this one builds on.
+    /// Delivers the next change of `from` to `to`. Returns false if there is none, or if `to` lacks a dependency.
     bool deliver(unsigned to, unsigned from) {
         if (seen[to][from] == log[from].size()) return false;
         auto& next = log[from][seen[to][from]];
@@ -147,13 +147,13 @@ struct cluster {
         ++seen[to][from];
         return true;
     }
-    /// Everything that `from` has, as one state.
+    /// Joins the whole state of `from` into `to`.
     void join(unsigned to, unsigned from) {
         dunlin::version_vector mine;
         for (unsigned k = 0; k < seen.size(); ++k)
             if (seen[to][k]) mine.raise(all[to].table.intern(writer(k + 1)), log[k][seen[to][k] - 1].m.number);
         EXPECT_TRUE(all[to].join(all[from].save(), mine));
-        for (bool again = true; again;) { // the plain list gets the same as changes
+        for (bool again = true; again;) { // the plain list gets the same changes one by one
             again = false;
             for (unsigned k = 0; k < seen.size(); ++k)
                 while (seen[to][k] < seen[from][k]) {
@@ -202,11 +202,11 @@ TEST(sequence, replicas_agree_with_a_second_implementation) {
     }
 }
 
-// Each finds its place among everything that the others have written there meanwhile.
+// Each insertion must find its place among all the text that the others have inserted there concurrently.
 TEST(sequence, many_replicas_agree_after_a_long_time_apart) {
     for (unsigned seed = 0; seed < 4; ++seed) {
         chance c(seed);
-        constexpr unsigned n = 20; // more authors than are compared one by one
+        constexpr unsigned n = 20; // more than the 16 recent authors that are compared one by one
         cluster all(n);
         all.edit(0, c, true);
         for (unsigned k = 1; k < n; ++k) all.deliver(k, 0);
@@ -238,7 +238,7 @@ TEST(sequence, neighbours_in_the_wrong_order_do_no_harm) {
     ASSERT_TRUE(other.take(*typed_backwards.seal()));
     other.insert(1, "x");
     ASSERT_TRUE(receiver.take(*typed.seal()));
-    ASSERT_TRUE(receiver.take(*other.seal())); // says: behind the last unit, and before the first one
+    ASSERT_TRUE(receiver.take(*other.seal())); // its left neighbour is the last unit, its right one the first
     receiver.body.check();
     EXPECT_EQ(receiver.text(), "abx");
 }

@@ -1,4 +1,4 @@
-// Sets with another policy than add wins: remove_wins, grow_only.
+// Sets with the policies remove_wins and grow_only, instead of the default add_wins.
 #include "play.hpp"
 #include <gtest/gtest.h>
 
@@ -55,7 +55,8 @@ void act_on_rights(replica& r, notes& note, chance& c) {
     }
 }
 
-/// By element; each with a dot, at most one a writer in both sorts; in digests only what is in.
+/// Checks the stored state. Elements are sorted. Each has at least one dot, and at most one insert or erase dot per
+/// writer. Erased elements do not count for the digest.
 void state_of_rights(replica& r, std::set<std::string> const& is) {
     auto bytes = r.save().member("allowed", "Ws");
     dunlin::decoder in(bytes);
@@ -145,8 +146,8 @@ struct teams {
 };
 DUNLIN_OBJECT(teams, by)
 
-// A key below which there are only erased elements is not shown; a clear or an erase forgets them all the same,
-// everywhere.
+// A key whose set has only erased elements is not shown. Still, a clear of the map or an erase of the key removes these
+// tombstones on every node.
 TEST(remove_wins, a_clear_or_an_erase_of_a_key_forgets_what_is_erased_below_it) {
     std::vector<dunlin::struct_ops const*> const type = {&dunlin::struct_of<teams>()};
     for (bool clear : {true, false}) {
@@ -158,7 +159,7 @@ TEST(remove_wins, a_clear_or_an_erase_of_a_key_forgets_what_is_erased_below_it) 
         }));
         EXPECT_EQ(by.size(), 1u);
         EXPECT_FALSE(by.contains("red"));
-        auto late = *c.turn([&] { c.get<teams>().by["red"]->insert("x"); }); // by who has seen nothing
+        auto late = *c.turn([&] { c.get<teams>().by["red"]->insert("x"); }); // c has seen no other change
         auto gone = a.turn([&] {
             if (clear)
                 by.clear();
@@ -227,7 +228,7 @@ TEST(grow_only, an_insert_of_what_is_in_says_nothing_and_nothing_is_taken_out) {
     auto& s = a.get<visits>().seen;
     a.turn([&] { EXPECT_TRUE(s.insert("x")); });
     EXPECT_FALSE(a.turn([&] { EXPECT_FALSE(s.insert("x")); }));
-    dunlin::encoder erase; // by an enemy
+    dunlin::encoder erase; // a delta that erases "x", as a hostile peer could send it
     erase.u(2);
     erase.bytes("x");
     erase.u(2);

@@ -29,7 +29,7 @@ void act(replica& r, notes& note, chance& c) {
     }
 }
 
-/// What is iterated, counted, asked for and stored is the same; nothing is stored of what is not in.
+/// Checks that iteration, size(), contains() and the stored state agree. Erased elements leave nothing in the state.
 void invariant(replica& r, std::set<std::string> const& is) {
     auto& names = r.get<group>().names;
     must(names.size() == is.size() && names.empty() == is.empty(), "the size is not the number of elements");
@@ -80,7 +80,7 @@ TEST(set, detached_is_a_plain_set) {
     EXPECT_TRUE(moved.contains(7));
 }
 
-// review 1.3: what is not idempotent without its vector is with it.
+// Applying the insert twice would bring the element back. The version vector detects the duplicate.
 TEST(set, a_late_duplicate_of_an_insert_does_not_bring_back_what_was_erased) {
     replica a(writer(1), types), b(writer(2), types, 2);
     auto add = *a.turn([&] { a.get<group>().names.insert("x"); });

@@ -29,7 +29,7 @@ std::set<std::string> shown(replica& r) {
     return {all.begin(), all.end()};
 }
 
-/// What is stored is what is shown, a dot a writer at most; JSON says the same.
+/// Checks that the stored state and the JSON hold the shown values, and that each writer has at most one write.
 void invariant(replica& r, std::set<std::string> const& is) {
     auto& page = r.get<note_book>().page;
     must(page.empty() == is.empty() && page.conflict() == (is.size() > 1), "empty or conflict say the wrong thing");
@@ -95,7 +95,7 @@ TEST(siblings, show_a_conflict_until_somebody_who_has_seen_it_decides) {
     EXPECT_EQ(b.heap_bytes(), 0u);
 }
 
-// Undone, the conflict is there again: a write of the turn only hides it.
+// A write only hides the conflict until its turn is sealed. So the conflict is back when the write is undone.
 TEST(siblings, are_as_before_when_an_atomic_is_undone) {
     replica a(writer(1), types), b(writer(2), types, 2);
     b.absorb(*a.turn([&] { a.get<note_book>().page = "x"; }));
@@ -119,7 +119,7 @@ struct narrow_book {
 DUNLIN_OBJECT_AS("book", wide_book, page)
 DUNLIN_OBJECT_AS("book", narrow_book, page)
 
-// 300 and 127 are two values, whatever a program that only knows small numbers can show of them.
+// 300 and 127 are different values, even if a program with 8-bit numbers shows both as 127.
 TEST(siblings, are_in_conflict_in_a_narrower_program_too) {
     std::vector<dunlin::struct_ops const*> const wide = {&dunlin::struct_of<wide_book>()};
     replica a(writer(1), wide), b(writer(2), wide), n(writer(3), {&dunlin::struct_of<narrow_book>()});
@@ -140,7 +140,7 @@ TEST(siblings, hold_bools_too) {
     EXPECT_FALSE(yes.conflict());
 }
 
-// As many writes as there are writers: nothing of it takes a step for each pair of them.
+// Each of many writers has one write. No operation may take quadratic time in the number of writes.
 TEST(siblings, of_many_writers_are_read_joined_and_dropped) {
     constexpr unsigned many = 50'000;
     dunlin::kind_registry kind_registry;

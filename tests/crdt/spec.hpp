@@ -1,7 +1,7 @@
-// Specifications: what each type means, as a function from the visible operations and what happened before what.
+// Specifications: the value of each type, as a function of the visible operations and their happened-before order.
 //
-// Written from the words of the design and of docs/types.md; of crdt/ nothing is used. An operation is visible
-// at a replica once it has seen it; `before(a, b)` says that b was done by somebody who had seen a.
+// They follow the design and docs/types.md, and use no code from crdt/. An operation is visible at a replica once the
+// replica has seen it. `before(a, b)` is true if the author of b had seen a.
 #pragma once
 #include <algorithm>
 #include <cstdint>
@@ -13,7 +13,7 @@
 
 namespace spec {
 
-using path = std::vector<std::string>; // field, keys from the outside in; of a set, the element last
+using path = std::vector<std::string>; // the field, then the keys from outermost to innermost, then a set's element
 
 using dunlin::sim::rig::moment;
 
@@ -23,15 +23,15 @@ struct operation {
     path at;
     std::int64_t amount = 0;
     std::string value = {};
-    std::uint64_t clock = 0; // of the turn
+    std::uint64_t clock = 0; // the clock of its turn
     unsigned turn = 0;
 };
 
 struct history {
     std::vector<operation> all;
     std::vector<moment> past;
-    mutable std::map<std::size_t, std::uint64_t> stamps; // of writes, once worked out
-    mutable std::map<std::size_t, bool> beyond;          // of what is said of a maximum, likewise
+    mutable std::map<std::size_t, std::uint64_t> stamps; // caches the stamp of each write
+    mutable std::map<std::size_t, bool> beyond;          // caches whether each raise() exceeded the known maximum
     bool before(std::size_t a, std::size_t b) const { return past[b].has(a); }
 };
 
@@ -39,7 +39,7 @@ inline bool begins(path const& whole, path const& with) {
     return with.size() <= whole.size() && std::equal(with.begin(), with.end(), whole.begin());
 }
 
-/// Visible operations that are no erase and that no visible erase of their place, or of a place above, has seen.
+/// The visible operations, except erases, that no visible erase of their path or of a parent path has seen.
 inline std::vector<std::size_t> standing(history const& h, moment const& seen) {
     std::vector<std::size_t> erases, stand;
     for (std::size_t o = 0; o < h.all.size(); ++o)
@@ -79,9 +79,9 @@ inline std::vector<std::size_t> siblings(history const& h, moment const& seen, p
     return left;
 }
 
-/// The operations at this place that no visible one there, and no forgetting of it, has seen: what a disable-wins flag
-/// and an element of a remove-wins set go by. An operation is an enable, a disable, an insert or an `unsay` (an erase
-/// of the element that is itself an operation); `erase` forgets.
+/// The operations at this path that no visible operation at this path, and no visible `erase`, has seen. They decide
+/// the value of a disable-wins flag, and of an element of a remove-wins set. A disable, or an erase of one element, is
+/// recorded as `unsay` and can be among the results. An `erase` only removes operations.
 inline std::vector<std::size_t> last_words(history const& h, moment const& seen, path const& at) {
     std::vector<std::size_t> here, left;
     for (auto o : standing(h, seen))
@@ -91,14 +91,14 @@ inline std::vector<std::size_t> last_words(history const& h, moment const& seen,
     return left;
 }
 
-/// Disable-wins flag: on if somebody has had the last word and nobody's last word is a disable.
+/// Disable-wins flag: on if last_words() is not empty and contains no disable.
 inline bool disable_wins(history const& h, moment const& seen, path const& at = {}) {
     auto last = last_words(h, seen, at);
     return !last.empty() &&
            std::none_of(last.begin(), last.end(), [&](auto o) { return h.all[o].what == operation::unsay; });
 }
 
-/// Remove-wins set: the same for each element.
+/// Remove-wins set: each element behaves like a disable-wins flag.
 inline std::set<std::string> remove_wins(history const& h, moment const& seen) {
     std::set<std::string> in;
     for (auto o : standing(h, seen))
@@ -113,8 +113,8 @@ inline std::set<std::string> values(history const& h, moment const& seen) {
     return all;
 }
 
-/// Maximum: what was said and not taken away by a reset; the greatest is shown. What does not exceed what its author
-/// saw was not said. `least`: the minimum.
+/// Maximum: the raised values that no reset has removed. The field shows the greatest. A value counts only if it
+/// exceeded all values that its author saw. With `least`, the same for a minimum.
 inline std::set<std::int64_t> said(history const& h, moment const& seen, bool least) {
     std::set<std::int64_t> all;
     for (auto o : standing(h, seen)) {
@@ -129,7 +129,7 @@ inline std::set<std::int64_t> said(history const& h, moment const& seen, bool le
     return all;
 }
 
-/// A stamp: the turn's clock, or one more than the greatest stamp that the register held when the turn began.
+/// The stamp of a write: the turn's clock, but at least one more than any stamp in the register when the turn began.
 inline std::uint64_t stamp(history const& h, std::size_t write) {
     if (auto known = h.stamps.find(write); known != h.stamps.end()) return known->second;
     moment before;
@@ -150,8 +150,8 @@ inline std::string latest(history const& h, moment const& seen, path const& at =
     return greatest.second;
 }
 
-/// Map, and struct: a place shows what stands at it; a key is there while something below it stands. Additions of one
-/// turn that cancel each other are no addition.
+/// Map and struct: each path shows the result of its standing() operations. A key exists while a path below it has such
+/// an operation. Additions of one turn that sum to zero do not count.
 inline std::map<path, std::string> map(history const& h, moment const& seen) {
     std::map<path, std::string> shown;
     std::map<path, std::int64_t> sums;

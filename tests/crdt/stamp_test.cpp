@@ -1,4 +1,4 @@
-// The hybrid clock: greater than all it has seen, near the wall clock, and no prey of a clock that is far off.
+// The hybrid clock: its stamps exceed those it has seen and stay near the wall clock, even if a peer's clock is wrong.
 #include <dunlin/crdt/causal/stamp.hpp>
 #include <gtest/gtest.h>
 #include <random>
@@ -17,7 +17,7 @@ TEST(stamp, grows_whatever_the_wall_clock_does) {
         std::uint64_t last = 0;
         auto wall = noon;
         for (int k = 0; k < 500; ++k) {
-            wall += std::chrono::milliseconds(std::int64_t(chance() % 4001) - 2000); // back as often as forth
+            wall += std::chrono::milliseconds(std::int64_t(chance() % 4001) - 2000); // goes back as often as forward
             if (chance() % 3 == 0) {
                 auto foreign = chance() % 4 ? at(wall) + chance() % 1000 : chance();
                 clock.see(foreign, wall);
@@ -32,14 +32,14 @@ TEST(stamp, grows_whatever_the_wall_clock_does) {
 
 TEST(stamp, is_greater_than_every_foreign_one_within_the_bound) {
     hybrid_clock a, b;
-    auto first = a.next(noon + 59s); // a minute ahead at most
+    auto first = a.next(noon + 59s); // within the limit of one minute ahead
     EXPECT_FALSE(b.see(first, noon));
     auto second = b.next(noon);
     EXPECT_GT(second, first);
     EXPECT_FALSE(a.see(second, noon + 59s));
     EXPECT_GT(a.next(noon + 59s), second);
     EXPECT_EQ(b.last(), second);
-    b.see(at(noon) - 1, noon); // older than what is known: nothing moves
+    b.see(at(noon) - 1, noon); // an older stamp changes nothing
     EXPECT_EQ(b.last(), second);
 }
 
@@ -48,7 +48,7 @@ TEST(stamp, of_a_clock_that_stands_still_counts_on) {
     auto first = clock.next(noon);
     EXPECT_EQ(first, at(noon));
     std::uint64_t last = first;
-    for (int k = 1; k < 70'000; ++k) { // more than the count has bits for: it carries into the milliseconds
+    for (int k = 1; k < 70'000; ++k) { // overflows the 16-bit count, which carries into the milliseconds
         auto next = clock.next(noon);
         ASSERT_EQ(next, last + 1);
         last = next;

@@ -95,8 +95,8 @@ void change_world(replica& r, notes&, chance& c) {
     }
 }
 
-// New, old, and one that knows no field at all, in turn: all states are equal, by entries and by states, also with
-// undone changes.
+// Mixes replicas of the new version, of the old version, and of a version without any fields. Replicas that have seen
+// the same changes must have equal states, whether they got entries or states. Some changes are undone.
 std::string mixed_versions(unsigned seed) {
     static dunlin::struct_ops const nothing("world");
     chance r(seed);
@@ -181,7 +181,8 @@ TEST(structs, an_erase_takes_along_what_this_program_does_not_know) {
     EXPECT_EQ(a.get<new_version::world>().name, "");
 }
 
-// Counters above all: no removal of dots speaks of them, each is cancelled by name. Also those in a map's children.
+// Counters are the hard case. Removing dots does not cancel them, so the erase must name each counter. This includes
+// the counters inside map elements.
 TEST(structs, an_erase_larger_than_an_entry_takes_along_all_that_this_program_does_not_know) {
     for (std::size_t full_at_bytes : {1, 40, 100, 1000, 100'000}) {
         replica a(writer(1), {&new_type()}), b(writer(2), {&old_type()}, 0, &schema()), c(writer(3), {&new_type()}, 1);
@@ -198,7 +199,7 @@ TEST(structs, an_erase_larger_than_an_entry_takes_along_all_that_this_program_do
         b.absorb(e), c.absorb(e);
         b.erase();
         b.get<old_version::world>().score += 1;
-        b.get<old_version::world>().things["new"]->uses += 2; // written again: that is not taken along
+        b.get<old_version::world>().things["new"]->uses += 2; // written after the erase, so it stays
         for (auto& part : b.seal_in_parts(full_at_bytes)) a.absorb(part), c.absorb(part);
         SCOPED_TRACE(full_at_bytes);
         EXPECT_EQ(b.save(), a.save());
@@ -226,7 +227,7 @@ TEST(structs, an_erased_object_that_is_changed_again_in_the_turn_has_only_the_ne
 }
 
 TEST(structs, a_field_of_an_unknown_kind_is_refused_and_nothing_is_joined) {
-    replica a(writer(1), {&new_type()}), b(writer(2), {&old_type()}); // without a schema
+    replica a(writer(1), {&new_type()}), b(writer(2), {&old_type()}); // b has no kind registry
     auto e = *a.turn([&] { a.get<new_version::world>().score += 1, a.get<new_version::world>().name = "x"; });
     EXPECT_THROW(b.absorb(e), broken);
     EXPECT_EQ(b.save().objects[0], "");
@@ -265,7 +266,7 @@ TEST(structs, a_field_whose_name_is_no_utf8_is_shown_as_bytes) {
     dunlin::kind_registry s;
     ASSERT_TRUE(s.add("changed", "\xff\xfe", "F"));
     replica a(writer(1), {&dunlin::struct_of<first_kind>()}, 0, &s);
-    dunlin::encoder off; // an entry of a program that has it: on
+    dunlin::encoder off; // the delta of a program that has this flag and enables it
     off.u(2), off.u32(dunlin::field_id("\xff\xfe", "F")), off.bytes("\1");
     ASSERT_EQ(a.absorb({writer(2), 1, 1, {writer(2)}, {}, {{0, off.take()}}}), absorbed::yes);
     EXPECT_EQ(boost::json::serialize(a.json()), R"({"n":0,"$bytes://4=":true})");
@@ -292,7 +293,7 @@ TEST(structs, what_a_delta_touches_is_told_by_member) {
     EXPECT_TRUE(new_type().touched_by(gone.deltas[0].second) & bit(&world::name));
 }
 
-// A member's list without a macro.
+// The members of this struct are listed by hand, without DUNLIN_OBJECT.
 struct by_hand {
     dunlin::counter n;
     dunlin::flag f;
@@ -310,7 +311,7 @@ TEST(structs, members_are_listed_by_hand_as_well) {
     EXPECT_EQ(boost::json::serialize(a.json()), R"({"n":2,"flag":true})");
 }
 
-// 40 members: those from the thirtieth on share a bit.
+// A struct with 40 members. The members from the thirtieth on share one dirty bit.
 struct many {
     dunlin::counter a0, a1, a2, a3, a4, a5, a6, a7, a8, a9, b0, b1, b2, b3, b4, b5, b6, b7, b8, b9;
     dunlin::counter c0, c1, c2, c3, c4, c5, c6, c7, c8, c9, d0, d1, d2, d3, d4, d5, d6, d7, d8, d9;

@@ -1,4 +1,4 @@
-// What sets and maps take in memory, while they grow and after most of them was erased.
+// The memory use of sets and maps while they grow, and after most elements were erased.
 #include "lone_object.hpp"
 
 namespace table_memory_test {

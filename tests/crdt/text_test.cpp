@@ -7,11 +7,11 @@ namespace text_test {
 // ---- random histories -----------------------------------------------------------------------------------------------
 
 /// The specification: a plain list of code points (sequence_plain.hpp), to which the visible operations are applied.
-/// What a turn has typed and erased again, without any other change, has not happened.
+/// A turn that only types text and erases the same text again counts as no change.
 class history {
     struct operation {
         plain::change change;
-        std::pair<std::uint32_t, unsigned> turn; // whose, and which
+        std::pair<std::uint32_t, unsigned> turn; // the writer's rank, and the number of the turn
     };
     std::vector<operation> all_;
 
@@ -28,7 +28,7 @@ class history {
 
 public:
     void clear() { all_.clear(); }
-    /// `running`: the turn that is not over.
+    /// The text that results from the operations in `seen`. `running` is the turn that is not sealed yet.
     plain visible(moment const& seen, std::uint32_t self = 0, unsigned running = ~0u) const {
         plain p{self, std::uint32_t(all_.size() * 1000)};
         for (std::size_t n = 0; n < all_.size(); ++n)
@@ -41,7 +41,7 @@ public:
     }
 };
 
-/// Its place in the order of the writers.
+/// A number that sorts like the writer id of this replica.
 std::uint32_t rank(replica const& r) {
     auto& id = r.id_of(r.self()).node;
     return std::uint32_t(id[0] << 8 | id[15]);
@@ -194,7 +194,7 @@ TEST(text, an_assignment_keeps_the_common_beginning_and_end) {
     EXPECT_EQ(a.get<note>().body, "The dog sat. Then it slept.");
     EXPECT_EQ(b.get<note>().body, a.get<note>().body);
     EXPECT_FALSE(a.turn([&] { a.get<note>().body = a.get<note>().body.str(); })) << "nothing has changed";
-    for (auto now : {"na\u00efve \u20ac", "na\u00efve \u00ac", "na\u00f6ve \u00ac"}) // with common bytes, at either end
+    for (auto now : {"na\u00efve \u20ac", "na\u00efve \u00ac", "na\u00f6ve \u00ac"}) // they share bytes at both ends
         EXPECT_EQ(a.get<note>().body = now, now);
 }
 
@@ -288,7 +288,7 @@ TEST(text, frees_its_markers_when_every_node_has_the_erase) {
     EXPECT_EQ(a.heap_bytes(), 0u);
     a.join(b.save());
     EXPECT_EQ(a.heap_bytes(), 0u) << "the markers of b do not come back";
-    auto again = b.turn([&] { b.get<note>().body = "again"; }); // b has forgotten nothing yet
+    auto again = b.turn([&] { b.get<note>().body = "again"; }); // b has not freed its markers yet
     EXPECT_EQ(a.absorb(*again), absorbed::yes);
     b.absorb(*a.turn([&] { a.get<note>().body += " and again"; }));
     EXPECT_EQ(a.get<note>().body, "again and again");

@@ -53,7 +53,7 @@ TEST(text, an_editor_repeats_what_has_changed) {
             if (sequence_rig::draw(c, 3)) continue;
             auto& t = a.get<note>().body;
             ASSERT_EQ(seen.size(), shown.size());
-            for (std::size_t at = 0; at <= shown.size(); ++at) { // where it would be after the same edits
+            for (std::size_t at = 0; at <= shown.size(); ++at) { // each old position must map into the current text
                 auto place = t.hold(seen, at);
                 ASSERT_LE(t.position(place), t.size());
             }
@@ -104,7 +104,7 @@ TEST(text, an_edit_of_an_old_version_goes_before_what_came_there_meanwhile) {
 
 // ---- visible characters ---------------------------------------------------------------------------------------------
 
-/// The places at which a caret stops, forwards. Backwards it has to stop at the same ones.
+/// Returns the positions at which a caret stops when it moves forward. Checks that it stops at the same ones backward.
 std::vector<std::size_t> stops(std::string const& all) {
     dunlin::text t;
     t = all;
@@ -179,7 +179,7 @@ TEST(text, visible_characters_are_those_of_unicode) {
                 should.push_back(all.size());
             else if (word != "×")
                 all += char32_t(std::stoul(word, nullptr, 16));
-        if (all.empty() || all.find(U'\xD800') != all.npos) continue; // no text has half a pair of UTF-16
+        if (all.empty() || all.find(U'\xD800') != all.npos) continue; // a text cannot hold a lone UTF-16 surrogate
         ++lines;
         EXPECT_EQ(stops(utf8(all)), should) << line;
     }

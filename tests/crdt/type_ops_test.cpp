@@ -1,11 +1,12 @@
-// A turn that is larger than an entry: its parts are entries like others, and say together what one would.
+// A large turn is split into several ordinary entries. Together they have the same effect as one entry would have.
 #include "backpack.hpp"
 #include <gtest/gtest.h>
 
 namespace parts_test {
 using namespace rig;
 
-/// Two write at once, seal in parts that are full after 1 to 60 bytes, and hear of each other. Empty, or what broke.
+/// Two replicas write concurrently, split their turns into entries that are full after 1 to 60 bytes, and exchange
+/// them. Returns the failed check, or an empty string.
 std::string histories(unsigned seed) {
     chance c(seed);
     std::vector<dunlin::struct_ops const*> types = {&dunlin::struct_of<backpack>()};

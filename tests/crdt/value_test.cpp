@@ -42,7 +42,7 @@ struct outer {
     inner in;
 };
 BOOST_DESCRIBE_STRUCT(outer, (), (n, d, b, in))
-struct outer_later { // one member more, one fewer, another order
+struct outer_later { // `outer` with one member added, one removed, and in another order
     inner in;
     std::string extra = "default";
     std::int64_t n = 0;

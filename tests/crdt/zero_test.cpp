@@ -1,5 +1,5 @@
-// -0.0 and 0.0 are one key and one element. Older releases have stored -0.0: that stays as it is, and both zeros find
-// it.
+// -0.0 and 0.0 are the same map key and the same set element. A -0.0 that an older release has stored stays unchanged,
+// and a lookup of either zero finds it.
 #include "rig.hpp"
 #include <boost/json/serialize.hpp>
 #include <cmath>
@@ -27,7 +27,7 @@ struct numbers {
 };
 DUNLIN_OBJECT(numbers, plain, removable, growing, spots, lists, keys, deep, sign)
 
-/// The same as an older release has it: a value is stored as it was given.
+/// The same types as in an older release, which stored -0.0 as it was given.
 namespace old {
 template <class T, class Policy = dunlin::add_wins> struct exact_set : dunlin::set<T, Policy> {
     void put(T const& x) {
@@ -61,7 +61,7 @@ struct old_and_new {
     old::numbers& theirs = before.get<old::numbers>();
     numbers& x = now.get<numbers>();
 
-    /// Both zeros, in all places.
+    /// Stores the given zero in every field, as the older release does.
     void store(double zero) {
         before.turn([&] {
             theirs.plain.put(zero);
@@ -153,7 +153,7 @@ TEST(zeros, that_were_stored_with_a_sign_are_found_by_either) {
     }
 }
 
-// Of two that an older release has stored, both are shown, as everywhere; one erase takes both.
+// If an older release has stored both zeros, both are shown, as on every other node. One erase removes both.
 TEST(zeros, of_both_signs_go_together) {
     old_and_new t;
     t.store(-0.0);

@@ -1,4 +1,4 @@
-// Closed runs: they are in no list any more, and all that is named of them counts as seen.
+// Closed runs: no list of heads contains them any more, and all their entries count as seen.
 #include <dunlin/net/gossip/heads.hpp>
 #include <gtest/gtest.h>
 
@@ -35,7 +35,7 @@ struct known_space {
     }
 };
 
-/// An entry that follows what `x` knows of its writer, with these dependencies.
+/// The next entry of writer `w` after those that `x` knows, with the given dependencies.
 struct next_entry {
     std::string bytes;
     entry_body body;
@@ -124,7 +124,7 @@ TEST(closed_runs, count_as_seen_where_an_entry_or_a_list_names_them) {
     EXPECT_EQ(ahead.known.digest(), behind.known.digest());
 }
 
-// After a restart a file has only this list; the names come with the objects.
+// After a restart, a node has only this list from its file. It learns the ids of closed runs later, from the objects.
 TEST(closed_runs, are_known_from_a_list_before_anything_names_them) {
     auto old = run_of(1, 1), other = run_of(2, 1);
     known_space x, again;

@@ -1,4 +1,4 @@
-// Conformance: data that others computed, read from a folder outside the project; a test without it is skipped by name.
+// Reads test vectors from a folder outside the project. If a file is missing, the test is skipped and names the file.
 #pragma once
 #include <boost/json.hpp>
 #include <cstdlib>

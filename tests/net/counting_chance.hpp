@@ -1,4 +1,4 @@
-// Counting chance: bytes that a test knows before, 0, 1, 2 and so on.
+// A predictable source of "random" bytes for tests: 0, 1, 2 and so on.
 #pragma once
 #include <cstdint>
 #include <dunlin/net/system/seams.hpp>

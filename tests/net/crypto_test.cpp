@@ -6,7 +6,7 @@ namespace {
 
 using namespace conformance;
 
-// Expected values: Python's hashlib, which is another implementation.
+// The expected values come from an independent implementation, Python's hashlib.
 TEST(crypto, hashes_are_blake2b_of_the_size_they_name) {
     EXPECT_EQ(hex(view_of(hash256(""))), "0e5751c026e543b2e8ab2eb06099daa1d1e5df47778f7787faab45cdf12fe3a8");
     EXPECT_EQ(hex(view_of(hash128("dunlin"))), "154e8a7c72c354d4ebf21bd2643c9ee7");
@@ -73,7 +73,7 @@ TEST(crypto, hkdf_sha256_agrees_with_wycheproof) {
             auto size = t.at("size").to_number<std::size_t>();
             ++seen;
             if (t.at("result") != "valid") {
-                EXPECT_GT(size, 255u * 32) << t.at("tcId"); // the one reason there is
+                EXPECT_GT(size, 255u * 32) << t.at("tcId"); // the only reason for an invalid vector
                 continue;
             }
             std::vector<std::uint8_t> out(size);
@@ -99,7 +99,7 @@ TEST(crypto, x25519_agrees_with_wycheproof_and_refuses_an_all_zero_result) {
                 EXPECT_EQ(shared->bytes(), wanted) << t.at("tcId");
                 ++agreed;
             } else if (shared) {
-                EXPECT_EQ(shared->bytes(), wanted) << t.at("tcId"); // "acceptable": right or refused, never wrong
+                EXPECT_EQ(shared->bytes(), wanted) << t.at("tcId"); // an "acceptable" vector may also be refused
             }
         }
     EXPECT_GT(agreed, 200);
@@ -114,7 +114,7 @@ TEST(crypto, chacha20_poly1305_agrees_with_wycheproof_both_ways) {
             auto& t = test.as_object();
             auto iv = bytes_at(t, "iv");
             if (iv.size() != 12) {
-                ++wrong_size; // cannot be said: the type has 12 bytes
+                ++wrong_size; // cannot be tested: the nonce type has exactly 12 bytes
                 continue;
             }
             secret32 key(octets_of<32>(bytes_at(t, "key")));
@@ -187,7 +187,7 @@ TEST(crypto, base64url_is_strict) {
     EXPECT_FALSE(from_base64url("-__-A", out));
     EXPECT_FALSE(from_base64url("-__-AQA", out)); // too long
     EXPECT_FALSE(from_base64url("-__-", out));    // too short
-    EXPECT_FALSE(from_base64url("+//+AQ", out));  // the other alphabet
+    EXPECT_FALSE(from_base64url("+//+AQ", out));  // the alphabet of standard base64
 }
 
 TEST(crypto, the_machine_gives_different_bytes_each_time) {

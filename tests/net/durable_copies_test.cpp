@@ -1,4 +1,4 @@
-// What a witness is: witness_test.cpp.
+// Tests of durable_copies. The tests of witnesses are in witness_test.cpp.
 #include <dunlin/net/gossip/durable_copies.hpp>
 #include <gtest/gtest.h>
 

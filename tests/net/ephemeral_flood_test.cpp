@@ -1,4 +1,4 @@
-// Ephemeral values in several tables: all of them come to every node, over any links, and then nothing more is sent.
+// Ephemeral values reach every node of any connected graph of tables. After that, nothing more is sent.
 #include "ephemeral_values.hpp"
 #include <deque>
 #include <gtest/gtest.h>
@@ -35,7 +35,7 @@ struct flood {
         on_way.erase({a, b});
         on_way.erase({b, a});
     }
-    /// Everybody whose link is free says his next word.
+    /// Each table sends its next message on every link that has something to send.
     void speak() {
         for (std::size_t i = 0; i < all.size(); ++i)
             for (auto p : all[i]->wanting())
@@ -72,7 +72,7 @@ TEST(ephemeral_table, come_to_all_and_to_an_end_over_any_links) {
         std::mt19937_64 random(seed);
         flood f(2 + random() % 5);
         auto n = f.all.size();
-        for (std::size_t i = 1; i < n; ++i) f.link(random() % i, i); // a tree, and more
+        for (std::size_t i = 1; i < n; ++i) f.link(random() % i, i); // a spanning tree; more links are added below
         std::uint64_t stamp = 0;
         for (int step = 0; step < 150; ++step) {
             switch (random() % 8) {
@@ -87,7 +87,7 @@ TEST(ephemeral_table, come_to_all_and_to_an_end_over_any_links) {
                 break;
             }
             case 2:
-                if (f.wires.size() > n) f.cut(f.wires.size() - 1); // not of the tree
+                if (f.wires.size() > n) f.cut(f.wires.size() - 1); // never a link of the spanning tree
                 break;
             case 3:
                 f.all[random() % n]->tick();

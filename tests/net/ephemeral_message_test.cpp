@@ -1,4 +1,4 @@
-// The bytes of ephemeral values: what no honest peer sends is refused.
+// Decoding of `ephemerals` messages: bytes that no correct peer sends are refused.
 #include "ephemeral_values.hpp"
 #include <dunlin/net/wire/message.hpp>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
-// One table of ephemeral values: the newest wins in any order, and a link has a set of what it still has to send, not a
-// queue.
+// One table of ephemeral values. The newest value wins, in any order of arrival. Each link has a set of fields that it
+// still has to send, not a queue.
 #include "ephemeral_values.hpp"
 #include <gtest/gtest.h>
 #include <random>
@@ -11,7 +11,7 @@ std::string shown(ephemeral_table const& t, std::string_view key, std::uint32_t 
     auto v = t.find("avatar", key, field);
     return v && v->held ? v->bytes : "-";
 }
-/// Both know each other as speakers.
+/// Tells the table that peer p accepts ephemeral values, and to which nodes p is linked.
 void speaks(ephemeral_table& t, peer_number p, std::vector<node_id> links = {}) {
     word::ephemerals hello;
     hello.has_links = true;
@@ -100,7 +100,7 @@ TEST(ephemeral_table, a_newer_value_takes_the_place_of_one_that_waits) {
     EXPECT_TRUE(t.wanting().empty());
 }
 
-// Some are written again before each frame; the others have their turn all the same, and so have they.
+// Three fields are written again before each frame. They are sent repeatedly, and all other fields are sent too.
 TEST(ephemeral_table, all_fields_of_a_link_have_their_turn) {
     ephemeral_table t({.frame_bytes = 100});
     t.peer_up(7, some_node(7));
@@ -153,7 +153,7 @@ TEST(ephemeral_table, who_is_linked_later_is_told_all_that_is_known) {
     EXPECT_EQ(all_due(t, 8).size(), 50u) << "what was on its way may be lost";
 }
 
-// An older build skips the word, and says none.
+// An older build ignores the `ephemerals` message, and never sends one.
 TEST(ephemeral_table, who_never_says_the_word_hears_it_once) {
     ephemeral_table t;
     t.peer_up(7, some_node(7));
@@ -227,14 +227,14 @@ TEST(ephemeral_table, a_full_table_drops_the_oldest) {
     for (std::uint64_t k = 1; k <= 50; ++k)
         t.take(taken_back("gone" + std::to_string(k), 0, 1000 + k, 1), ephemeral_table::here, 1, dropped);
     EXPECT_EQ(shown(t, "p21"), "v") << "an erase costs nobody a value";
-    ephemeral_table busy({.count = 3}); // what is taken back has a minute to be told
+    ephemeral_table busy({.count = 3}); // a reset value counts as only a minute older, so it can still be sent
     for (std::uint64_t k = 1; k <= 3; ++k)
         busy.take(said("p" + std::to_string(k), 1, k << 16, 1, "v"), ephemeral_table::here, std::int64_t(k), dropped);
     busy.take(taken_back("p3", 1, 100'000 << 16, 1), ephemeral_table::here, 100'000, dropped);
     busy.take(said("p4", 1, 100'000 << 16, 1, "v"), ephemeral_table::here, 100'000, dropped);
     EXPECT_EQ(shown(busy, "p1"), "-") << "the oldest";
     EXPECT_TRUE(busy.find("avatar", "p3", 1));
-    // A clock that is a day ahead has filled it: what is said now is kept all the same, and there it comes to an end.
+    // A peer whose clock is a day ahead fills the table. New local values are still kept, but its further keys are not.
     std::int64_t now_ms = 1'700'000'000'000, day_ms = 86'400'000;
     auto at = [](std::int64_t ms) { return std::uint64_t(ms) << 16; };
     ephemeral_table wild({.count = 10});

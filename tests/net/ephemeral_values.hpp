@@ -1,4 +1,4 @@
-// Ephemeral values for tests: of the writers 1, 2, 3 ... and the type `avatar`.
+// Helpers that build ephemeral values for tests. The writers are numbered 1, 2, 3 ..., and the type is `avatar`.
 #pragma once
 #include <dunlin/net/gossip/ephemeral_table.hpp>
 
@@ -24,7 +24,7 @@ inline bool take(ephemeral_table& t, ephemeral_value c, peer_number from = ephem
     std::vector<ephemeral_table::place> dropped;
     return t.take(std::move(c), from, 1, dropped);
 }
-/// Everything, as text.
+/// The values of the objects "a", "b" and "c", as text.
 inline std::string content(ephemeral_table const& t) {
     std::string all;
     for (std::string key : {"a", "b", "c"})

@@ -1,5 +1,5 @@
-// World of gossip: toy replicas under a scheduler that loses, doubles and reorders what they say, cuts links, cuts
-// logs, restarts nodes and completes disk work late. Every message passes the codec.
+// A simulated cluster of toy replicas. Its scheduler loses, duplicates and reorders messages, cuts links, truncates
+// logs, restarts nodes and delays disk work. Every message is encoded and decoded.
 #pragma once
 #include "toy_replica.hpp"
 #include <cstdlib>
@@ -16,7 +16,7 @@ struct flight {
 
 struct faults {
     double lose = 0, twice = 0, reorder = 0;
-    std::size_t budget = 0; // of a range; 0 is the shipped one
+    std::size_t budget = 0; // the byte limit of a range message; 0: the default
     bool cuts_logs = false, restarts = false, slow = false;
 };
 
@@ -28,12 +28,12 @@ struct world {
     std::vector<std::unique_ptr<toy>> nodes;
     std::vector<std::unique_ptr<toy>> gone;
     std::vector<std::uint32_t> runs;
-    std::map<std::pair<std::size_t, std::size_t>, std::uint64_t> links; // (a < b) up, with its number
-    std::set<std::pair<std::size_t, std::size_t>> edges;                // that may be up
+    std::map<std::pair<std::size_t, std::size_t>, std::uint64_t> links; // the links that are up (a < b), with numbers
+    std::set<std::pair<std::size_t, std::size_t>> edges;                // the pairs of nodes that can be linked
     std::deque<flight> wire;
     std::uint64_t last_link = 0, said_beside_digests = 0, messages = 0, alarms = 0, proofs = 0, refusals = 0;
 
-    std::map<std::size_t, std::size_t> clone_of; // runs under another's node id
+    std::map<std::size_t, std::size_t> clone_of; // node -> the other node whose id it uses
 
     node_id node(std::size_t i) const {
         auto it = clone_of.find(i);
@@ -110,7 +110,7 @@ struct world {
             }
         }
     }
-    /// A run's first entry is on disk before it is anywhere else.
+    /// Checks that a node sends the first entry of its run only after that entry is on its disk.
     void check_sent(std::size_t i, space_message const& said) {
         auto& n = *nodes[i];
         auto first_is_safe = n.durable_[n.table.find(n.own)] >= 1;
@@ -163,7 +163,7 @@ struct world {
         auto& n = *nodes[i];
         for (std::uint32_t s = 0; s < old->floor_.size(); ++s)
             if (old->floor_[s]) n.floor_.raise(n.table.intern(old->table.id(s)), old->floor_[s]);
-        // Everything durable, and that is a prefix of the log; what the floor covers is in the state.
+        // The node keeps its durable entries, which are a prefix of the log. Dropped entries are only in `contents`.
         for (auto& [dot, text] : old->contents)
             if (dot.second <= old->durable_[old->table.find(dot.first)]) n.contents[dot] = text;
         for (auto& s : old->log)
@@ -172,7 +172,7 @@ struct world {
         n.durable_ = n.known_.applied();
         gone.push_back(std::move(old));
     }
-    /// Heads again from the contents: each chain from its first entry.
+    /// Rebuilds the heads from `contents`, by applying the entries of each writer from the first one on.
     static void rebuild(toy& n) {
         entry_body body;
         for (auto& [dot, text] : n.contents) {
@@ -222,7 +222,7 @@ struct world {
             if (n->machine.waiting_entries() > 1024 || n->machine.waiting_bytes() > 1 << 20)
                 violations().insert("the buffer is above its bound");
     }
-    /// Everything that can happen without time passing.
+    /// Delivers messages and completes disk work until nothing is left to do. No time passes.
     void rest() {
         for (std::size_t turns = 0; turns < 200'000; ++turns) {
             bool idle = true;
@@ -265,7 +265,7 @@ struct world {
             for (std::size_t b = 0; b < nodes.size(); ++b) n->machine.congested(peer_number(b), false, now, n->out);
         collect();
     }
-    /// Time from healing to equality, at most `most`.
+    /// Runs until all nodes are equal, but at most for `most`. Returns the simulated time that this took.
     std::chrono::milliseconds settle(std::chrono::milliseconds most) {
         auto begin = now;
         rest();

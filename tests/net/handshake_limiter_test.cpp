@@ -13,7 +13,7 @@ handshake_limits without_rate() {
     return l;
 }
 
-/// Strangers that come one after the other, and who of them was put out.
+/// Lets unknown callers enter one after the other, and records which of them the limiter evicts.
 struct crowd {
     handshake_limiter door;
     std::vector<std::optional<handshake_limiter::pass>> passes;
@@ -94,7 +94,7 @@ TEST(handshake_limiter, twenty_handshakes_a_second_and_no_more_however_they_are_
     int entered = 0;
     for (int ms = 0; ms < 10'000; ++ms)
         entered += g.enter("h" + std::to_string(ms % 50))->shows_key(std::chrono::milliseconds(ms));
-    EXPECT_GE(entered, 20 + 199); // a burst, and ten seconds of twenty
+    EXPECT_GE(entered, 20 + 199); // a burst of 20, then 20 a second for ten seconds
     EXPECT_LE(entered, 20 + 200);
 }
 

@@ -1,4 +1,4 @@
-// Two nodes about to talk: their options, a pipe between them, and what became of each.
+// Fixture for a handshake of two nodes: their options, a pipe between them, and the outcome on each side.
 #pragma once
 #include "pipe.hpp"
 #include "run.hpp"
@@ -52,7 +52,7 @@ struct link_test : testing::Test {
                                   into.link = std::move(l);
                               });
     }
-    /// Until nothing moves; then, if somebody still waits, the deadlines ring.
+    /// Runs until no handler is ready. If a side is still waiting, fires the timers and runs again.
     void finish() {
         do {
             io.restart();
@@ -79,7 +79,7 @@ struct link_test : testing::Test {
         } catch (system_error const& e) { return e.code(); }
         return {};
     }
-    /// A new pair of nodes and pipes with the same keys.
+    /// Resets both outcomes and makes a new pipe. The keys stay the same.
     void again() {
         called = {};
         answered = {};

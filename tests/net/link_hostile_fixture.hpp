@@ -84,7 +84,7 @@ inline awaitable<void> raw_call(raw& r, stream& s, chance& source) {
     EXPECT_EQ(ready.substr(0, ready.size() - tag_size), "\x03");
 }
 
-/// Knows mac key and key id, as one who listens to a careless member might, but not the psk.
+/// Answers a handshake by hand. With a wrong `r.psk`, it plays an attacker who knows only the MAC key and the key id.
 inline awaitable<void> raw_answer(raw& r, stream& s, chance& source) {
     auto h = r.handshake(noise::role::answerer, source);
     std::string message2, payload;
@@ -102,7 +102,7 @@ inline awaitable<void> raw_answer(raw& r, stream& s, chance& source) {
 struct hostile : link_test {
     raw peer{key, identity::make(cluster_chance)};
 
-    /// The answerer alone, with a stranger that sends these bytes and then ends or stays silent.
+    /// Runs only the answerer. A stranger sends it these bytes, and then closes the pipe (`end`) or stays silent.
     void hear(std::string const& bytes, bool end) {
         again();
         start(answer(), answered);
@@ -117,7 +117,7 @@ struct hostile : link_test {
         EXPECT_TRUE(h.write("", message1));
         return peer.first(message1);
     }
-    /// A link of the answerer with `peer`.
+    /// Completes a handshake between the answerer and `peer`.
     void join_raw() {
         again();
         start(answer(), answered);

@@ -1,5 +1,5 @@
-// What strangers, thieves of single keys and members that lie may try on a link. `raw` speaks the wire by hand, as
-// link.hpp draws it, so these are also a second reading of the format.
+// Attacks on a link by strangers, by holders of a single stolen key, and by members that lie. `raw` writes the wire
+// format by hand, as link.hpp describes it. So these tests also check that description.
 #include "link_hostile_fixture.hpp"
 
 namespace dunlin::test::hostile_links {
@@ -21,7 +21,7 @@ TEST_F(hostile, a_first_frame_with_any_bit_changed_costs_no_key_and_gets_no_link
     auto good = good_first();
     ASSERT_EQ(good.size(), 73u);
     hear(good, false);
-    EXPECT_EQ(answered.error, net_error::timed_out); // the good one was worth waiting for
+    EXPECT_EQ(answered.error, net_error::timed_out); // a valid frame: the answerer waits for the next one
     auto drawn = answerer_chance.drawn;
     for (std::size_t at = 0; at < good.size(); ++at)
         for (int bit = 0; bit < 8; ++bit) {
@@ -34,7 +34,7 @@ TEST_F(hostile, a_first_frame_with_any_bit_changed_costs_no_key_and_gets_no_link
     EXPECT_EQ(answerer_chance.drawn, drawn) << "keys were made for a stranger";
 }
 
-// Repeated by who overheard it, a first frame is right: whoever stands at the door says how many of those there may be.
+// An eavesdropper can replay a valid first frame. So the `admit` callback limits how many such frames are answered.
 TEST_F(hostile, a_right_first_frame_that_is_not_admitted_costs_no_key_and_no_answer) {
     auto good = good_first();
     int asked = 0;
@@ -115,7 +115,7 @@ TEST_F(hostile, a_node_that_hears_its_own_words_does_not_make_a_link) {
     EXPECT_EQ(called.error, net_error::not_dunlin) << called.what;
 }
 
-// Direction, number of the write, byte: the side that reads it must not come out of it with a link.
+// Changes each byte of each handshake write, in both directions. The side that reads the byte must not get a link.
 TEST_F(hostile, no_byte_of_the_handshake_can_be_changed_either_way) {
     std::size_t refused = 0;
     for (bool from_caller : {true, false})
@@ -133,7 +133,7 @@ TEST_F(hostile, no_byte_of_the_handshake_can_be_changed_either_way) {
                 ASSERT_TRUE(called.ended && answered.ended);
                 auto& reader = from_caller ? answered : called;
                 ASSERT_FALSE(reader.link) << from_caller << " " << write << " " << at;
-                // The caller has no link either unless the answerer had one before: nobody talks alone.
+                // If the answerer refuses the handshake, the caller must not get a link either.
                 ASSERT_FALSE(from_caller && called.link);
                 ++refused;
             }
@@ -205,7 +205,7 @@ TEST_F(hostile, a_frame_changed_repeated_dropped_or_swapped_breaks_the_link) {
         for (auto text : {"one", "two", "three"}) frames.push_back(peer.sealed(std::string(1, '\0') + text));
         auto good = frames[0];
         c(frames);
-        if (frames[0] == good) { // the first is fine, the trouble comes after it
+        if (frames[0] == good) { // the first frame is intact, and a later one is wrong
             run(io, send(*between.near, good));
             EXPECT_EQ(received(*answered.link), "one");
             frames.erase(frames.begin());
@@ -253,7 +253,7 @@ TEST_F(hostile, a_member_that_breaks_the_grammar_of_frames_is_closed) {
 TEST_F(hostile, frame_65537_opens_only_under_the_new_key) {
     for (bool rekeys : {true, false}) {
         join_raw();
-        // The link's own ready was its first frame, so only this direction is counted here.
+        // The answerer's `ready` frame went in the other direction, so it does not count here.
         std::string batch;
         std::string const zero(1, '\0');
         for (int i = 0; i < 65536; ++i) batch += peer.sealed(zero);

@@ -73,7 +73,7 @@ TEST_F(link_test, it_works_over_tcp_with_large_messages_and_a_goodbye) {
 awaitable<void> chatter(dunlin::link& l) {
     try {
         for (;;) co_await l.send(std::string(3000, 'c'));
-    } catch (system_error const&) {} // the other has gone
+    } catch (system_error const&) {} // the peer has closed the link
 }
 
 awaitable<std::size_t> hear_all(dunlin::link& l, error_code& end) {
@@ -91,7 +91,7 @@ awaitable<void> say_and_leave(dunlin::link& l, int messages) {
     co_await l.close();
 }
 
-// A socket with something unread in it is reset when it is closed, and what was sent last is lost.
+// Closing a socket that has unread data resets the connection. The last bytes sent could then be lost.
 TEST_F(link_test, the_last_words_arrive_while_the_other_talks) {
     tcp_transport transport;
     machine_clock real;
@@ -136,7 +136,7 @@ TEST_F(link_test, dialling_gives_up_after_its_time_when_nobody_answers_the_hands
             auto more = co_await s->read_some(room);
             n += more;
         }
-        c.ring_all(); // five seconds of silence
+        c.ring_all(); // as if five seconds had passed without an answer
         co_return s;
     }(*listening, clock));
     io.restart();
@@ -216,7 +216,7 @@ TEST_F(link_test, a_message_of_one_mebibyte_goes_in_chunks_and_the_bound_is_exac
     for (std::size_t i = 0; i < text.size(); ++i) text[i] = char(i * 2654435761u >> 13);
     run(io, called.link->send(text));
     EXPECT_EQ(received(*answered.link), text);
-    for (std::size_t size : {65518u, 65519u, 2 * 65518u}) { // one frame, two, and two exactly
+    for (std::size_t size : {65518u, 65519u, 2 * 65518u}) { // one full frame, one byte more, two full frames
         run(io, called.link->send(text.substr(0, size)));
         EXPECT_EQ(received(*answered.link), text.substr(0, size));
     }

@@ -1,4 +1,4 @@
-// Names are looked up beside each other, and nobody waits for a name server that does not answer.
+// Name lookups run concurrently, and a name server that does not answer blocks nothing else.
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/cancellation_signal.hpp>
 #include <boost/asio/io_context.hpp>
@@ -16,7 +16,8 @@
 
 namespace {
 
-/// Names "slow..." are answered when the test says so, by 127.0.0.1; "nobody" has no address. No name server is asked.
+/// A fake resolver. Names "slow..." resolve to 127.0.0.1, but only after answer_all(). "nobody" has no address. No name
+/// server is asked.
 struct slow_names {
     std::mutex mutex;
     std::condition_variable changed;
@@ -32,7 +33,7 @@ struct slow_names {
         std::lock_guard lock(mutex);
         return asked;
     }
-    /// And waits for their threads.
+    /// Lets all waiting lookups continue, and waits until their threads have woken up.
     void answer_all() {
         std::unique_lock lock(mutex);
         answer = true;
@@ -59,7 +60,7 @@ int slow_names::look_up(char const* service, addrinfo const* hints, addrinfo** f
 
 } // namespace
 
-/// In the place of the system's, for this program.
+/// Replaces the system's getaddrinfo in this test program.
 extern "C" int getaddrinfo(char const* host, char const* service, addrinfo const* hints, addrinfo** found) {
     if (host && std::string_view(host) == "nobody") return EAI_NONAME;
     bool is_slow = host && std::string_view(host).starts_with("slow");
@@ -74,7 +75,7 @@ namespace asio = boost::asio;
 struct a_lookup : testing::Test {
     std::map<std::string, std::string> answers;
     asio::io_context io;
-    /// Each test has its own name: a new lookup could still join the last one of the test before.
+    /// Each test uses its own host name. Otherwise a lookup could share the result of one from the previous test.
     std::string const host = std::string("slow.") + testing::UnitTest::GetInstance()->current_test_info()->name();
 
     a_lookup() {
@@ -153,7 +154,7 @@ TEST_F(a_lookup, of_a_forked_process_waits_for_no_thread_of_its_parent) {
     slow.wait_until_asked(1);
     auto child = ::fork();
     if (child == 0) {
-        slow.answer = true; // its own threads may go on at once
+        slow.answer = true; // lookups in the child process do not wait
         asio::io_context own;
         bool found = false;
         lookup::begin(own.get_executor(), host, [&](auto error, auto const&) { found = !error; });

@@ -38,7 +38,7 @@ struct listener : space_side {
     }
 };
 
-/// TCP that counts what is written.
+/// A TCP stream that counts the calls of write().
 struct counted_stream : stream {
     std::unique_ptr<stream> inner;
     std::size_t& writes;

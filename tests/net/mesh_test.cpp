@@ -1,4 +1,4 @@
-// Meshes on loopback, on one io_context; what is awaited is a condition, never a time.
+// Meshes on loopback, all on one io_context. The tests wait for conditions, never for a fixed time.
 #include "mesh_fixture.hpp"
 
 namespace dunlin::mesh_tests {
@@ -34,7 +34,8 @@ TEST_F(mesh_test, a_word_on_an_idle_link_is_one_write) {
     EXPECT_EQ(net.writes - before, 1u);
 }
 
-// What may wait is said when nothing else is unsent: behind what was said before, once for each time it was asked.
+// After when_idle(), the space gets one idle() call when all earlier messages are sent.
+// Two requests that wait at the same time get only one call.
 TEST_F(mesh_test, a_space_is_told_when_its_link_is_idle) {
     auto& a = make();
     auto& b = make({a.address()});
@@ -57,7 +58,7 @@ TEST_F(mesh_test, a_space_is_told_when_its_link_is_idle) {
     ASSERT_TRUE(until([&] { return a.main->idles.size() == 3; }));
 }
 
-// Each says as much as a link sends at once, again and again: what the last one said is away before the next is asked.
+// Each space sends a large message whenever it gets idle(). The next space gets idle() only after it is sent.
 TEST_F(mesh_test, spaces_that_wait_for_an_idle_link_go_on_one_by_one) {
     struct talker : listener {
         mesh_test::node* at = nullptr;

@@ -139,7 +139,7 @@ struct maker {
     }
     static constexpr std::size_t kinds = std::variant_size_v<space_message> + 7;
     static constexpr char const* spaces[] = {"main", "dunlin", "a space with a longer name than usual"};
-    /// The n-th kind, in the frame; what was said is in `said`.
+    /// Writes a random message of this kind into `frame`, and returns the message in `content`.
     void say(std::size_t kind, session& s, encoder& frame, message& content) {
         if (kind < std::variant_size_v<space_message>) {
             content = in_space{spaces[below(3)], in_a_space(kind)};
@@ -368,7 +368,7 @@ TEST(hello, survives_its_bytes_and_lets_later_versions_append) {
     ASSERT_TRUE(back.read(bytes));
     EXPECT_EQ(h, back);
     EXPECT_TRUE(back.read(bytes + "later"));
-    auto first = bytes.substr(0, bytes.size() - 1); // of the first release
+    auto first = bytes.substr(0, bytes.size() - 1); // a hello as the first release wrote it
     EXPECT_TRUE(back.read(first));
     EXPECT_EQ(back.kinds, 0u);
     EXPECT_EQ(back.write(), first);

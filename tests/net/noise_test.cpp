@@ -30,7 +30,7 @@ handshake side_of(object const& v, pattern const& p, role r) {
     return handshake(p, r, bytes_at(v, (who + "prologue").c_str()), k);
 }
 
-// Message i is the caller's where i is even, in the handshake and after it.
+// The caller sends the messages with an even index, during the handshake and after it.
 void replay(object const& v, pattern const& p) {
     auto caller = side_of(v, p, role::caller), answerer = side_of(v, p, role::answerer);
     std::optional<ciphers> callers, answerers;
@@ -72,7 +72,7 @@ TEST(noise, published_vectors_of_sha256_are_met_byte_for_byte) {
         std::string name(v.at("protocol_name").as_string());
         SCOPED_TRACE(name + " of " + std::string(v.at("source").as_string()));
         if (name.ends_with("BLAKE2b")) {
-            ++other_hash; // not dunlin's hash; see the header
+            ++other_hash; // dunlin's Noise does not support this hash (noise.hpp)
             continue;
         }
         auto p = pattern_named(name.substr(6, name.find('_', 6) - 6));
@@ -103,8 +103,8 @@ two xx_psk3(std::uint8_t caller_psk = 7, std::uint8_t answerer_psk = 7, bytes_vi
     return {handshake(p, role::caller, prologue, a), handshake(p, role::answerer, other_prologue, b)};
 }
 
-/// Runs the handshake with byte `at` of message `in` changed by `flip`: true if both sides finish on one hash and
-/// all messages open.
+/// Runs the handshake, and XORs byte `at` of message `in` with `flip`. Returns true if all messages are accepted and
+/// both sides end with the same hash, or if that message has no byte `at`.
 bool completes(two t, std::size_t in, std::size_t at, std::uint8_t flip) {
     std::string payload;
     for (std::size_t i = 0; i < 3; ++i) {
@@ -127,7 +127,7 @@ TEST(noise, any_flipped_bit_of_any_message_is_refused_before_the_handshake_ends)
         for (std::size_t at = 0; at < sizes[in]; ++at)
             for (int bit = 0; bit < 8; ++bit)
                 ASSERT_FALSE(completes(xx_psk3(), in, at, std::uint8_t(1 << bit))) << in << " " << at << " " << bit;
-    ASSERT_TRUE(completes(xx_psk3(), 2, sizes[2], 1)); // and the sizes above are the whole messages
+    ASSERT_TRUE(completes(xx_psk3(), 2, sizes[2], 1)); // checks that the loop covered the whole last message
 }
 
 TEST(noise, another_psk_or_prologue_does_not_get_in) {
@@ -149,7 +149,7 @@ TEST(noise, a_truncated_message_kills_the_handshake_for_good) {
 TEST(noise, a_point_of_low_order_is_refused) {
     keys k(pair_of(1));
     k.own = pair_of(2);
-    handshake answerer(*pattern_named("XX"), role::answerer, "", k); // without psk message 1 is only a key
+    handshake answerer(*pattern_named("XX"), role::answerer, "", k); // without a psk, message 1 is only a key
     std::string message, payload;
     ASSERT_TRUE(answerer.read(std::string(32, '\0'), payload));
     EXPECT_FALSE(answerer.write("", message));
@@ -186,7 +186,7 @@ TEST(noise, a_cipher_opens_only_the_next_message_and_follows_a_rekey) {
     EXPECT_FALSE(in.open({}, copy)); // still under the old key
     in.rekey();
     EXPECT_TRUE(in.open({}, third));
-    EXPECT_EQ(in.next_number(), 3u); // numbers go on
+    EXPECT_EQ(in.next_number(), 3u); // a rekey does not reset the message number
 }
 
 TEST(noise, pattern_names_are_those_of_the_table_only) {

@@ -1,5 +1,5 @@
-// Pipe: two ends of a stream in memory, whose bytes a test can see, change, keep back and bring from outside; and a
-// clock that stands still until the test rings.
+// Pipe: an in-memory stream with two ends. A test can inspect, change, hold back and inject its bytes. This file also
+// has a clock that stands still. Its timers fire only when the test calls ring_all().
 #pragma once
 #include <algorithm>
 #include <boost/asio/error.hpp>
@@ -13,10 +13,10 @@
 namespace dunlin::test {
 
 using boost::system::error_code;
-/// One direction. What was written before it closes can still be read.
+/// One direction of a pipe. Bytes that were written before close() can still be read.
 struct byte_queue {
     any_io_executor executor;
-    std::size_t held_max; // writes that need not wait for their reader
+    std::size_t held_max; // how many writes are buffered before a write waits for the reader
     std::deque<std::string> held;
     bool closed = false;
     std::vector<std::function<void()>> waiting;
@@ -49,7 +49,7 @@ class pipe_end final : public stream {
     }
 
 public:
-    std::function<void(std::string&)> on_write = [](std::string&) {}; // may change, keep or empty what is sent
+    std::function<void(std::string&)> on_write = [](std::string&) {}; // may change, copy or clear the bytes
     std::size_t writes = 0;
 
     pipe_end(std::shared_ptr<byte_queue> in, std::shared_ptr<byte_queue> out, std::string remote)
@@ -125,7 +125,7 @@ public:
     std::chrono::nanoseconds steady_now() const override { return {}; }
     std::chrono::milliseconds wall_now() const override { return {}; }
     std::unique_ptr<timer> make_timer(any_io_executor) override { return std::make_unique<bell>(*this); }
-    /// Every alarm that is set goes off. True if there was one.
+    /// Fires every timer that is set. Returns true if there was one.
     bool ring_all() {
         bool any = false;
         for (auto b : std::vector(bells_.begin(), bells_.end())) {

@@ -1,4 +1,4 @@
-// When an answer proves that a writer has seen all that this node had.
+// Tests when a peer's answer proves that its writer has seen all entries that this node had at the start of the poll.
 #include <dunlin/net/gossip/progress_poll.hpp>
 #include <gtest/gtest.h>
 

@@ -5,7 +5,7 @@
 namespace dunlin {
 namespace {
 
-/// A space that notes what it is told.
+/// A space that records the calls that it gets.
 struct noting_space : space_side {
     std::vector<std::string> told;
     void peer_up(peer_number p, node_id const&) override { told.push_back("up " + std::to_string(p)); }

@@ -6,7 +6,7 @@ namespace dunlin::replication_bounds_tests {
 
 using namespace toys;
 
-/// Four nodes; the last is a running copy of the first, made after three entries that all have.
+/// Four nodes. The last is a running clone of the first, made after the first three nodes had the same three entries.
 struct cloned : world {
     cloned() : world(1, 4, {}) {
         for (std::size_t b = 1; b < 3; ++b) up(0, b);

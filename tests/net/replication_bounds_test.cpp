@@ -1,4 +1,4 @@
-// Clones, bounds, states in chains, and peers that say anything at all.
+// Replication with cloned nodes, at its limits, with states relayed over several nodes, and with hostile peers.
 #include "replication_bounds_fixture.hpp"
 #include <cstdlib>
 
@@ -60,7 +60,7 @@ TEST(fork, a_branch_is_never_spliced_onto_another) {
     w.pass(2s);
     ASSERT_EQ(w.has(1), 4u);
     ASSERT_EQ(w.has(2), 5u);
-    w.up(1, 2); // the log of 2 goes on where 1 has another entry
+    w.up(1, 2); // node 2 offers entry 5, but its entry 4 differs from that of node 1
     w.pass(3s);
     EXPECT_EQ(w.has(1), 4u);
     EXPECT_GE(w.alarms, 1u);
@@ -326,7 +326,7 @@ TEST(full, takes_in_nothing_asks_for_nothing_and_pulls_when_there_is_room) {
     w.nodes[0]->write("before");
     w.pass(2s);
     auto& middle = *w.nodes[1];
-    middle.is_full = true; // the toy says if anything is absorbed nevertheless
+    middle.is_full = true; // the toy records a violation if it still has to absorb an entry
     for (int i = 0; i < 5; ++i) {
         w.nodes[0]->write("pushed");
         w.nodes[2]->write("pushed");

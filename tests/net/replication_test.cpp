@@ -1,4 +1,4 @@
-// Seeds of the world of gossip: it converges after healing, in time, and is silent then.
+// Runs gossip_world.hpp with many seeds. After the faults end, the nodes converge in time and then send only digests.
 #include "gossip_world.hpp"
 #include <cstdlib>
 

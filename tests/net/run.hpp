@@ -1,4 +1,4 @@
-// Runs a coroutine to its end on an io_context of the test; what it throws, the test sees. Others go on meanwhile.
+// Runs a coroutine to its end on the test's io_context, and rethrows its exception. Other coroutines run meanwhile.
 #pragma once
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>

@@ -128,7 +128,7 @@ TEST_F(tcp, no_program_that_is_started_inherits_a_socket) {
     EXPECT_EQ(sockets, 3);
 }
 
-// Its destructors run there too.
+// The child process runs the destructors of the sockets too.
 TEST_F(tcp, a_forked_process_that_ends_leaves_the_links_of_its_parent) {
     linked_pair both;
     test::run(io, link_both(transport, executor, both));
@@ -199,7 +199,7 @@ TEST_F(tcp, a_lookup_that_is_cancelled_ends_at_once_and_once) {
     boost::asio::post(executor, [&] { stop.emit(boost::asio::cancellation_type::terminal); });
     io.run();
     EXPECT_EQ(ended, 1);
-    // The answer may have come in that very moment.
+    // The lookup may have finished just before it was cancelled.
     EXPECT_TRUE(!how || how == boost::asio::error::operation_aborted) << how.message();
 }
 

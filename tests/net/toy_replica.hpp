@@ -1,6 +1,6 @@
-// Toy replica: the shipped replication machine over a log in memory whose disk answers when complete() is called.
+// Toy replica: the real replication state machine over a log in memory. Its disk answers when complete() is called.
 //
-// What breaks a promise is put into violations(), so that a scheduler can add its seed.
+// Broken guarantees are recorded in violations(), so that the test can report them together with its seed.
 #pragma once
 #include <algorithm>
 #include <deque>
@@ -36,7 +36,7 @@ struct toy : replica {
     version_vector durable_, floor_, last_dependencies;
     writer_id own;
     std::uint64_t stamp = 0;
-    std::vector<series> log; // single entries in the order of their application, above the floor
+    std::vector<series> log; // the entries above the floor, one per series, in the order they were applied
     std::map<std::pair<writer_id, std::uint64_t>, std::string> contents;
     replication machine;
     actions out;
@@ -64,7 +64,7 @@ struct toy : replica {
     version_vector const& last_dropped() const override { return floor_; }
     bool full() const override { return is_full; }
 
-    /// The delta says the author's whole vector, so that causality is checked by what is written and not by heads.
+    /// Each delta contains its author's whole version vector. So causal order is checked independently of the heads.
     bool absorb(entry const& e, entry_body const& body) override {
         if (body.delta == "poison") return false;
         decoder in(body.delta);
@@ -206,7 +206,7 @@ struct toy : replica {
         }
         EXPECT_TRUE(in.finished());
         staged.clear();
-        // The log has holes now below what came: it answers only above.
+        // The log lacks the entries that came with the state. So from now on it serves only later entries.
         for (std::uint32_t s = 0; s < known_.size(); ++s)
             if (known_[s].number) floor_.raise(s, known_[s].number);
         log.clear();

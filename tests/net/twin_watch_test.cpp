@@ -1,4 +1,4 @@
-// Which nodes count as twins: twins_test.cpp.
+// Tests of twin_watch. The rules for which nodes count as twins are tested in twins_test.cpp.
 #include <boost/asio/io_context.hpp>
 #include <dunlin/net/mesh/twin_watch.hpp>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// Witnesses: who had an entry of ours on disk, and of other runs of our node no more than we had seen.
+// A witness is a node that has our entry on disk, and had no entries of our node's other runs that we had not seen.
 #include "toy_replica.hpp"
 
 namespace dunlin {
@@ -60,7 +60,7 @@ TEST_F(witnesses, are_none_who_had_a_run_that_is_not_known_here) {
     EXPECT_EQ(t.machine.witnesses(1, {{t.table.find(copy), 2}}), 1u);
 }
 
-// What a witness says of one node is as of one moment: the entry, and all that it had of the node's other runs then.
+// A witness reports on all runs of a node in one message. So the report describes a single moment.
 TEST_F(witnesses, tell_of_all_runs_of_a_node_at_once) {
     toy witness{{node_named(1), 1, 1}, &now}, old{before, &now}, present{own, &now};
     witness.machine.peer_up(2, node_named(2), true, now, witness.out);
