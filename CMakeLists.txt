@@ -1,13 +1,13 @@
 # dunlin: three layers, crdt <- net <- lib, each a static library; see docs/architecture.md.
 #
-#   dunlin::crdt  values     dunlin::net  words between nodes     dunlin::dunlin  a node's life, all a service needs
+#   dunlin::crdt  the data types     dunlin::net  messages between nodes     dunlin::dunlin  the node, all that a service needs
 #   dunlin::gateway  HTTP, for services that want it
 #
-# Files are found by their place: a new source, test, benchmark or example needs no line here.
+# Files are found by their folder and name, so a new source, test, benchmark or example needs no line here.
 cmake_minimum_required(VERSION 3.25)
 project(dunlin VERSION 0.1.0 LANGUAGES CXX)
 
-# As a part of another project, dunlin is compiled as that project says, in batches, without its tests and its program.
+# As a subproject, dunlin uses the settings of the parent project and a unity build. Its tests and its program are not built.
 if(PROJECT_IS_TOP_LEVEL)
   set(is_part OFF)
   if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
@@ -36,7 +36,7 @@ if(NOT UNIX OR NOT CMAKE_SIZEOF_VOID_P EQUAL 8)
   message(FATAL_ERROR "dunlin needs a 64-bit POSIX system: it keeps keys and files private by POSIX calls, and counts in 128 bits")
 endif()
 
-# Imported targets reach whoever takes dunlin in by add_subdirectory.
+# Make imported targets global, so that a project that uses add_subdirectory sees them.
 set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON)
 list(PREPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 find_package(Boost 1.81 REQUIRED COMPONENTS json)
@@ -55,7 +55,7 @@ if(DUNLIN_MUTANTS)
   include(tests/mutants/copies.cmake)
 endif()
 
-# Users write <dunlin/crdt/set.hpp>; the folders have no dunlin/ above them, so the build makes one of links.
+# Users write <dunlin/crdt/set.hpp>, but the source tree has no folder dunlin/. So the build creates one, with symbolic links.
 set(dunlin_include ${PROJECT_BINARY_DIR}/include)
 file(MAKE_DIRECTORY ${dunlin_include}/dunlin)
 foreach(folder crdt net lib)
@@ -68,16 +68,17 @@ file(MAKE_DIRECTORY ${dunlin_compat})
 file(CREATE_LINK ${PROJECT_SOURCE_DIR}/compat ${dunlin_compat}/dunlin SYMBOLIC)
 
 add_library(dunlin_warnings INTERFACE)
-if(is_part) # a project that makes every warning an error means its own code
+if(is_part) # the parent project's -Werror is meant for its own code, not for dunlin
   target_compile_options(dunlin_warnings INTERFACE -w)
 else()
   target_compile_options(dunlin_warnings INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion
-    # The first two g++ does not count among the above. The others clang finds in [x = x] and in the headers of libstdc++ 12.
+    # The flags above do not enable the first two warnings in g++. clang gives the other two for [x = x] and in libstdc++ 12.
     $<$<CXX_COMPILER_ID:Clang>:-Wno-overloaded-virtual;-Wno-sign-conversion;-Wno-shadow;-Wno-deprecated-declarations>)
 endif()
 
-# From nothing, headers of others that nearly every unit begins with are read once (a compiler cache would not see through
-# it); and where nothing is installed Asio is compiled once, in all units, since one program has it one way or the other.
+# To speed up a clean build, precompile the third-party headers that nearly every file includes. This is off with a compiler
+# cache, which does not work with them. Without DUNLIN_INSTALL, Asio is also compiled separately, only once. That setting applies
+# to all targets, because all files of one program must agree on it.
 if(DUNLIN_UNITY AND DUNLIN_TESTS AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/ahead.cpp
     CONTENT "#ifdef BOOST_ASIO_SEPARATE_COMPILATION\n#include <boost/asio/impl/src.hpp>\n#endif\n")
@@ -88,7 +89,7 @@ if(DUNLIN_UNITY AND DUNLIN_TESTS AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
     <boost/asio/use_awaitable.hpp> <boost/describe.hpp> <boost/json.hpp> <boost/unordered/unordered_flat_map.hpp>)
   add_compile_definitions($<$<NOT:$<BOOL:${DUNLIN_INSTALL}>>:BOOST_ASIO_SEPARATE_COMPILATION>)
 endif()
-set(ahead dunlin_ahead) # tests have more headers in common
+set(ahead dunlin_ahead) # the target with the precompiled headers; tests use a larger set
 function(dunlin_ahead target)
   if(TARGET dunlin_ahead)
     target_precompile_headers(${target} REUSE_FROM ${ahead})
@@ -96,7 +97,7 @@ function(dunlin_ahead target)
   endif()
 endfunction()
 
-# The layer NAME with all sources of its FOLDER, over the layers and libraries that follow.
+# Defines the library dunlin_NAME from all sources in FOLDER. The remaining arguments are the libraries that it links.
 function(dunlin_layer name folder)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${layers}/${folder}/*.cpp)
   if(name STREQUAL lib)
@@ -114,12 +115,12 @@ function(dunlin_layer name folder)
     DEFINE_SYMBOL "" # so static and shared libraries can be made of the same objects
     OPTIMIZE_DEPENDENCIES ${is_part} # with make, no layer waits until the one below is compiled
     VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR} # before 1.0 a minor version may break
-    SYSTEM ${is_part}) # the project's own warnings are not for these headers
-  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU) # takes the files of a batch for headers
+    SYSTEM ${is_part}) # the parent project's warnings do not apply to these headers
+  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU) # g++ treats the files of a unity batch as headers
     set_target_properties(dunlin_${name} PROPERTIES
       UNITY_BUILD_CODE_BEFORE_INCLUDE "#pragma GCC diagnostic ignored \"-Wsubobject-linkage\"")
   endif()
-  if(BUILD_SHARED_LIBS) # templates in headers use what is inside, so a library shows all it has, whatever the project sets
+  if(BUILD_SHARED_LIBS) # templates in headers use internal symbols, so export all symbols, whatever the parent project sets
     set_target_properties(dunlin_${name} PROPERTIES CXX_VISIBILITY_PRESET default VISIBILITY_INLINES_HIDDEN OFF)
   endif()
   target_link_libraries(dunlin_${name} ${ARGN} PRIVATE $<BUILD_INTERFACE:dunlin_warnings>)
@@ -137,7 +138,7 @@ dunlin_layer(crdt crdt PUBLIC Boost::headers Boost::json)
 dunlin_layer(net net PUBLIC dunlin_crdt Threads::Threads PRIVATE sodium::sodium)
 dunlin_layer(lib lib PUBLIC dunlin_net PRIVATE SQLite::SQLite3 zstd::zstd)
 set_target_properties(dunlin_lib PROPERTIES UNITY_BUILD_BATCH_SIZE 20) # it has five times as many files as the others
-set(linked dunlin_lib) # to programs
+set(linked dunlin_lib) # the library that dunlin_program links
 if(NOT simulator STREQUAL dunlin_lib)
   dunlin_layer(simulator lib/sim PUBLIC dunlin_lib PRIVATE SQLite::SQLite3)
 endif()
@@ -154,7 +155,7 @@ set_target_properties(dunlin_crdt PROPERTIES EXPORT_NAME crdt)
 set_target_properties(dunlin_net PROPERTIES EXPORT_NAME net)
 set_target_properties(dunlin_lib PROPERTIES EXPORT_NAME dunlin OUTPUT_NAME dunlin)
 set_target_properties(dunlin_gateway PROPERTIES EXPORT_NAME gateway)
-if(is_part AND NOT DUNLIN_INSTALL) # only programs that link it compile it
+if(is_part AND NOT DUNLIN_INSTALL) # the gateway is then compiled only if a program links it
   set_target_properties(dunlin_gateway PROPERTIES EXCLUDE_FROM_ALL ON)
 endif()
 add_library(dunlin::crdt ALIAS dunlin_crdt)
@@ -162,7 +163,7 @@ add_library(dunlin::net ALIAS dunlin_net)
 add_library(dunlin::dunlin ALIAS dunlin_lib)
 add_library(dunlin::gateway ALIAS dunlin_gateway)
 
-# A program of our own, from the sources that follow.
+# Defines one of our own programs. The remaining arguments are its sources.
 function(dunlin_program name)
   add_executable(${name} ${ARGN} $<$<TARGET_EXISTS:dunlin_ahead>:$<TARGET_OBJECTS:dunlin_ahead>>)
   target_link_libraries(${name} PRIVATE ${linked} dunlin_warnings)

@@ -1,5 +1,5 @@
-# clang-tidy reads all sources. Each line below is a test, and clang reads its files as one (tests/clang_tidy.sh). Fewer tests
-# would take less time in all, but two cores would not share the work well.
+# clang-tidy checks all sources. Each call below defines a test, in which clang reads the files as one unit (tests/clang_tidy.sh).
+# Fewer tests would need less CPU time in total, but could not be spread evenly over two cores.
 function(dunlin_clang_tidy name)
   file(GLOB_RECURSE files CONFIGURE_DEPENDS ${ARGN})
   dunlin_test(long clang_tidy_${name} bash ${PROJECT_SOURCE_DIR}/tests/clang_tidy.sh ${dunlin_include} ${files})

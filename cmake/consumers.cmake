@@ -5,8 +5,8 @@ function(link_test way)
     "CXX=${CMAKE_CXX_COMPILER};CMAKE_GENERATOR=${CMAKE_GENERATOR};CMAKE_CXX_COMPILER_LAUNCHER=${CMAKE_CXX_COMPILER_LAUNCHER}")
 endfunction()
 
-link_test(subproject) # configures only
-link_test(installed) # compiles the layers, as the next does
+link_test(subproject) # only runs the configure step
+link_test(installed) # this test and the next one compile the layers
 link_test(readme)
-# Each uses all cores, and ./run prints how long the README took.
+# These tests run alone, because each uses all cores, and because ./run reports the time of link_readme.
 set_tests_properties(link_installed link_readme PROPERTIES RUN_SERIAL ON)

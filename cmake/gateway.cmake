@@ -1,4 +1,4 @@
-# What uses dunlin::gateway: its tests, an example and a fuzz target. Of the rest, only `lobby` links it (tests.cmake).
+# The targets that use dunlin::gateway: its tests, an example and two fuzz targets. Other files link it to further programs.
 dunlin_files(tests tests/gateway/*_test.cpp)
 dunlin_test_program(gateway_tests ${tests})
 dunlin_batches(gateway_tests)
@@ -9,7 +9,8 @@ target_link_libraries(gateway_tests PRIVATE OpenSSL::SSL) # for a client, and fo
 dunlin_test(quick gateway_page bash ${PROJECT_SOURCE_DIR}/tests/gateway/page.sh $<TARGET_FILE:gateway>
   ${PROJECT_SOURCE_DIR}/docs/gateway.md)
 
-# The gateway once more, with a point at every co_await. It has all sources, so it does not link the library.
+# A second build of the gateway, with a point at every co_await. The program has all gateway sources, so it does not link
+# dunlin_gateway.
 dunlin_files(tests tests/gateway/points/*.cpp)
 dunlin_test_program(gateway_points_tests ${tests} ${PROJECT_BINARY_DIR}/inspector_files.cpp)
 dunlin_batches(gateway_points_tests)

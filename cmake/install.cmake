@@ -1,5 +1,5 @@
-# `cmake --install` and `cpack`: what find_package(dunlin) and pkg-config need. Headers lie as in the tree, below
-# include/dunlin/. Everything is found from where the files lie, so an installed tree can be moved.
+# Rules for `cmake --install` and `cpack`, with the files that find_package(dunlin) and pkg-config need. Headers go below
+# include/dunlin/, in the same layout as in the source tree. All paths are relative, so an installed tree can be moved.
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
@@ -37,18 +37,18 @@ write_basic_package_version_file(${PROJECT_BINARY_DIR}/dunlin-config-version.cma
 install(FILES ${PROJECT_BINARY_DIR}/dunlin-config.cmake ${PROJECT_BINARY_DIR}/dunlin-config-version.cmake
   ${PROJECT_SOURCE_DIR}/cmake/Findsodium.cmake ${PROJECT_SOURCE_DIR}/cmake/Findzstd.cmake DESTINATION ${dunlin_config_dir})
 
-# A static library is linked together with the libraries it uses, a shared one brings them along.
+# Users of the static library must also link its dependencies. The shared library loads them by itself.
 set(dunlin_requires)
 if(dunlin_static)
   set(dunlin_requires "libsodium libzstd sqlite3")
-  set(dunlin_gateway_libs "-Wl,--push-state,--as-needed,-lssl,-lcrypto,--pop-state") # no part of other programs
+  set(dunlin_gateway_libs "-Wl,--push-state,--as-needed,-lssl,-lcrypto,--pop-state") # linked only if the gateway is used
 endif()
 file(RELATIVE_PATH dunlin_prefix ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_PREFIX})
 string(REGEX REPLACE "/$" "" dunlin_prefix "${dunlin_prefix}")
 configure_file(${PROJECT_SOURCE_DIR}/cmake/dunlin.pc.in ${PROJECT_BINARY_DIR}/dunlin.pc @ONLY)
 install(FILES ${PROJECT_BINARY_DIR}/dunlin.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 
-# Packages are made of dunlin alone, not of a project that it is a part of.
+# Packages are made only if dunlin is the top-level project.
 if(PROJECT_IS_TOP_LEVEL)
   set(CPACK_GENERATOR DEB TGZ)
   set(CPACK_PACKAGE_VENDOR dunlin)
@@ -57,8 +57,8 @@ if(PROJECT_IS_TOP_LEVEL)
   set(CPACK_RESOURCE_FILE_LICENSE ${PROJECT_SOURCE_DIR}/LICENSE)
   set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
   set(CPACK_DEBIAN_PACKAGE_SECTION libdevel)
-  # Debian names Boost's packages after its version, and the headers must be those that dunlin was compiled with. Each of
-  # these brings the library along that the program and shared libraries need.
+  # Debian's Boost packages have the version in their names, and the headers must be those that dunlin was compiled with. Each of
+  # these -dev packages also installs the runtime library that the program and the shared libraries need.
   set(boost ${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR})
   set(CPACK_DEBIAN_PACKAGE_DEPENDS
     "libboost${boost}-dev, libboost-json${boost}-dev, libsodium-dev, libsqlite3-dev (>= 3.37), libzstd-dev")

@@ -1,5 +1,5 @@
-# For clang's own standard library (libc++): Debian has Boost.JSON and GoogleTest as compiled for libstdc++ only. Both are
-# compiled here instead, and find_package takes the targets that it finds in place.
+# Support for clang's standard library, libc++. Debian's Boost.JSON and GoogleTest are compiled for libstdc++ only. So this file
+# compiles both from source, and find_package then uses these targets.
 #
 #   cmake -DCMAKE_CXX_COMPILER=clang++-19 -DCMAKE_CXX_FLAGS=-stdlib=libc++ -DDUNLIN_INSTALL=OFF
 #         -DCMAKE_PROJECT_dunlin_INCLUDE=cmake/libcxx.cmake ...
@@ -10,7 +10,7 @@ target_compile_features(boost_json PUBLIC cxx_std_20)
 target_link_libraries(boost_json PUBLIC Boost::headers)
 add_library(Boost::json ALIAS boost_json)
 
-set(CMAKE_POLICY_DEFAULT_CMP0077 NEW) # GoogleTest asks for an older CMake, which would not hear these two
+set(CMAKE_POLICY_DEFAULT_CMP0077 NEW) # without this policy, GoogleTest would ignore the next two variables
 set(BUILD_GMOCK OFF)
 set(INSTALL_GTEST OFF)
 add_subdirectory(/usr/src/googletest googletest EXCLUDE_FROM_ALL)

@@ -6,7 +6,7 @@ dunlin_test(quick recipe_leaderboard leaderboard 5000) # it prints times: only i
 # Two processes of one program, each with its own file.
 dunlin_test(quick recipe_todo bash ${PROJECT_SOURCE_DIR}/tests/prints.sh ${PROJECT_BINARY_DIR}/snippets/todo.out
   bash ${PROJECT_SOURCE_DIR}/examples/todo.sh $<TARGET_FILE:todo>)
-# Programs that answer HTTP: the commands of their pages print what stands there.
+# Programs that serve HTTP: the commands on their pages must print the output that the pages show.
 foreach(name chat web_service)
   dunlin_test(quick recipe_${name} bash ${PROJECT_SOURCE_DIR}/tests/gateway/page.sh $<TARGET_FILE:${name}>
     ${PROJECT_SOURCE_DIR}/docs/recipes/${name}.md)

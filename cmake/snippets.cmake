@@ -1,5 +1,5 @@
 # The C++ blocks of the pages become programs in snippets/, see tests/snippets/extract.awk.
-# What cannot be extracted stands in snippets/errors.txt, and a test fails on it.
+# Blocks that cannot be extracted are listed in snippets/errors.txt. A test fails if that file is not empty.
 file(GLOB pages CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/README.md
   ${PROJECT_SOURCE_DIR}/docs/*.md ${PROJECT_SOURCE_DIR}/docs/recipes/*.md)
 file(GLOB wrappers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/snippets/*)
@@ -20,12 +20,12 @@ if(errors)
   message(WARNING "snippets:\n${errors}")
 endif()
 dunlin_test(quick snippets_are_marked test ! -s ${snippets}/errors.txt)
-# Files that pages show lines of: a change there may make a page wrong.
+# Pages quote lines of these files. Configure again when one of them changes, because the page may then be wrong.
 file(STRINGS ${fresh}/parts.txt parts)
 list(REMOVE_DUPLICATES parts)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${parts})
 
-# What is no more in the pages goes; what has not changed keeps its time and is not compiled again.
+# Remove snippets that are no longer in the pages. Unchanged snippets keep their time stamps, so they are not compiled again.
 file(GLOB extracted RELATIVE ${fresh} ${fresh}/*)
 file(GLOB stale RELATIVE ${snippets} ${snippets}/*)
 list(REMOVE_ITEM stale ${extracted})
@@ -39,7 +39,7 @@ foreach(file ${extracted})
     dunlin_program(snippet_${name} ${snippets}/${file})
     set_target_properties(snippet_${name} PROPERTIES EXCLUDE_FROM_ALL ON)
     if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-      target_compile_options(snippet_${name} PRIVATE -Wno-subobject-linkage) # by #line it takes the page for a header
+      target_compile_options(snippet_${name} PRIVATE -Wno-subobject-linkage) # because of #line, g++ treats the page as a header
     endif()
     add_dependencies(quick snippet_${name})
   endif()

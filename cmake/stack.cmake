@@ -1,6 +1,6 @@
-# The service of `./run bench stack`, and a short run of that comparison. Its figures say little, but both services must
-# start, give the same answers and end. It is skipped if the servers of the other side are not installed.
-set(ahead dunlin_ahead) # it is built alone, without the headers of the tests
+# The service of `./run bench stack`, and a short run of that comparison as a test. The test ignores the timings. Both services
+# must start, give the same answers and exit. The test is skipped if the servers of the other stack are not installed.
+set(ahead dunlin_ahead) # the service is built alone, so it does not use the precompiled headers of the tests
 dunlin_program(stack_service benchmarks/stack/service.cpp)
 set(ahead tests_ahead)
 target_link_libraries(stack_service PRIVATE dunlin_gateway)

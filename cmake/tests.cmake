@@ -1,4 +1,4 @@
-# Tests, benchmarks, examples and snippets, found by their place:
+# Tests, benchmarks, examples and snippets. The path of a file decides which program it belongs to:
 #
 #   tests/{crdt,net,lib,sim}/*_test.cpp          crdt_tests, net_tests, lib_tests, sim_tests
 #   tests/tidy*_test.cpp                         tidy_tests
@@ -17,13 +17,13 @@
 #   benchmarks/stack/                            stack_service: see cmake/stack.cmake
 #   benchmarks/peers/                            nothing: `./run bench peers` starts it with Node.js
 #
-# A file in those folders that is none of these is a part of each program of its folder.
+# Any other source file in these folders is linked into each program of its folder.
 #
-# CTest runs the tests. Their label says when (see CMakePresets.json and ./run):
-#   quick      in the quick build: before each commit; those of GoogleTest under ASan too
-#   long       in the quick build: suites named heavy_*, and programs that run for long
-#   sanitized  only under ASan: what looks for reads of wrong memory
-# and a target with that name builds what they need: `sanitized` all that runs under ASan.
+# CTest runs the tests. The label of a test decides when it runs (see CMakePresets.json and ./run):
+#   quick      in the quick build, before each commit; the GoogleTest tests with this label also run under ASan
+#   long       in the quick build: suites named heavy_*, and programs that run for a long time
+#   sanitized  only under ASan: tests that look for invalid memory accesses
+# Each label has a target of the same name, which builds its tests. The target `sanitized` builds all that runs under ASan.
 enable_testing()
 include(GoogleTest)
 find_package(GTest REQUIRED)
@@ -46,21 +46,22 @@ function(dunlin_test label name target)
   endif()
 endfunction()
 
-# dunlin_prints(LABEL NAME EXPECTED TARGET): the program also prints what the file EXPECTED holds, if there is one.
+# dunlin_prints(LABEL NAME EXPECTED TARGET): like dunlin_test, but the output must also match the file EXPECTED, if it exists.
 function(dunlin_prints label name expected target)
   dunlin_test(${label} ${name} bash ${PROJECT_SOURCE_DIR}/tests/prints.sh ${expected} $<TARGET_FILE:${target}>)
   add_dependencies(${label} ${target})
 endfunction()
 
-# With DUNLIN_UNITY several test files are one unit: no two of a folder may give one name to two things, unless each has a
-# namespace of its own, as in tests/crdt. These change what other files would see.
+# With DUNLIN_UNITY, several test files are compiled as one unit. So two files of a folder must not define the same name, unless
+# each has its own namespace, as in tests/crdt. The files below are compiled alone, because they would affect the others.
 set(alone crdt/print_test.cpp crdt/struct_test.cpp lib/removals_test.cpp sim/exhaustive_test.cpp sim/histories_test.cpp
   sim/removal_test.cpp sim/removal_histories_test.cpp)
 list(TRANSFORM alone PREPEND ${PROJECT_SOURCE_DIR}/tests/)
 set_source_files_properties(${alone} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 function(dunlin_batches target)
   set_target_properties(${target} PROPERTIES UNITY_BUILD ${DUNLIN_UNITY} UNITY_BUILD_BATCH_SIZE 4)
-  # In a batch, files look like headers and see each other's names. The build dev warns about each file by itself.
+  # In a batch, files look like headers and see each other's names. The preset dev compiles each file alone and keeps these
+  # warnings.
   if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
     set_target_properties(${target} PROPERTIES UNITY_BUILD_CODE_BEFORE_INCLUDE
       "#pragma GCC diagnostic ignored \"-Wsubobject-linkage\"\n#pragma GCC diagnostic ignored \"-Wshadow\"")
@@ -76,14 +77,14 @@ function(dunlin_gtest_program name)
   set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
 endfunction()
 
-# Most of the time of a second build goes into these tests. With DUNLIN_TEST_OBJECTS, they are not compiled again: their
-# objects come from that build, and only dunlin itself is compiled with the flags of this one.
+# Compiling these tests takes most of the time of a second build. With DUNLIN_TEST_OBJECTS, their object files are taken from the
+# build in that folder. Only dunlin itself is then compiled with the flags of this build.
 set(DUNLIN_TEST_OBJECTS "" CACHE PATH "A build of the preset quick, whose objects of the large test programs are used")
 set(large_programs net_tests lib_tests sim_tests examples_tests gateway_tests)
 function(dunlin_relinked_program name)
   file(READ ${DUNLIN_TEST_OBJECTS}/${name}.objects objects)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${DUNLIN_TEST_OBJECTS}/${name}.objects)
-  # The objects of dunlin stand first: of an inline function, the linker keeps the first copy.
+  # The objects of dunlin come first, because the linker keeps the first copy of an inline function.
   set(own dunlin_crdt dunlin_net dunlin_lib ${simulator})
   if(name STREQUAL gateway_tests)
     list(APPEND own dunlin_gateway)
@@ -95,7 +96,7 @@ function(dunlin_relinked_program name)
   target_sources(${name} PRIVATE ${objects})
 endfunction()
 
-# dunlin_test_program(NAME SOURCES...): a GoogleTest program, each of whose tests CTest knows.
+# dunlin_test_program(NAME SOURCES...): defines a GoogleTest program, and registers each of its tests with CTest.
 function(dunlin_test_program name)
   if(DUNLIN_TEST_OBJECTS AND name IN_LIST large_programs)
     dunlin_relinked_program(${name})
@@ -121,7 +122,7 @@ endfunction()
 
 set(linked ${simulator})
 
-# Nearly every test begins with these headers of dunlin too.
+# Nearly every test also includes these headers of dunlin, so they are precompiled too.
 if(TARGET dunlin_ahead)
   file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/tests_ahead.cpp CONTENT "")
   add_library(tests_ahead OBJECT EXCLUDE_FROM_ALL ${PROJECT_BINARY_DIR}/tests_ahead.cpp)
@@ -132,7 +133,7 @@ if(TARGET dunlin_ahead)
   set(ahead tests_ahead)
 endif()
 
-# Files of a folder that are no test and no program are compiled once, for all programs of the folder.
+# The files of a folder that are neither tests nor main programs are compiled once, and shared by its programs.
 foreach(folder crdt net lib sim)
   dunlin_files(tests tests/${folder}/*_test.cpp)
   dunlin_files(parts tests/${folder}/*.cpp)
@@ -150,7 +151,7 @@ foreach(folder crdt net lib sim)
   endif()
 endforeach()
 
-# It reads the whole tree once for all of its tests, so it is one test.
+# tidy_tests reads the whole tree once for all of its tests, so CTest runs it as a single test.
 dunlin_gtest_program(tidy_tests tests/tidy_test.cpp tests/tidy_rules_test.cpp)
 dunlin_test(quick tidy tidy_tests)
 dunlin_test(quick mutants_are_listed bash ${PROJECT_SOURCE_DIR}/tests/mutants.sh --check)
@@ -164,14 +165,14 @@ dunlin_program(dunlin_crash ${crash})
 add_library(dunlin_faults MODULE tests/crash/faults.cpp)
 target_link_libraries(dunlin_faults PRIVATE dunlin_warnings ${CMAKE_DL_LIBS})
 add_dependencies(dunlin_crash dunlin_faults)
-# Real processes, one kind of trouble each. They measure time, so nothing else runs next to them.
+# Tests with real processes, one for each kind of failure. They depend on timing, so no other test runs at the same time.
 foreach(kind rounds faults networks)
   dunlin_test(long crash_${kind} dunlin_crash --only ${kind})
   set_tests_properties(crash_${kind} PROPERTIES RUN_SERIAL ON SKIP_REGULAR_EXPRESSION "skipped networks")
 endforeach()
 
-# dunlin_points(TARGET COPIES FILES...): compiles copies of these sources into the program, in which every co_await passes
-# through a point (tests/points/point.hpp). Their headers are copied too, if they are named. COPIES is a folder.
+# dunlin_points(TARGET COPIES FILES...): copies FILES into the folder COPIES and compiles the copies into TARGET. In the copies,
+# every co_await passes through a point (tests/points/point.hpp). A header is copied only if FILES lists it.
 function(dunlin_points target copies)
   set(folders)
   foreach(file ${ARGN})
@@ -184,27 +185,27 @@ function(dunlin_points target copies)
         -f ${PROJECT_SOURCE_DIR}/tests/points/instrument.awk ${layers}/${file} > ${copies}/${file}
       DEPENDS ${layers}/${file} ${PROJECT_SOURCE_DIR}/tests/points/instrument.awk VERBATIM)
     get_filename_component(folder ${layers}/${file} DIRECTORY)
-    list(APPEND folders "SHELL:-iquote ${folder}") # the headers beside it
+    list(APPEND folders "SHELL:-iquote ${folder}") # so that the copy finds the headers next to the original
     target_sources(${target} PRIVATE ${copies}/${file})
   endforeach()
   list(REMOVE_DUPLICATES folders)
-  set_target_properties(${target} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON) # with them, what #line says brings warnings
+  set_target_properties(${target} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON) # with them, the #line directives cause warnings
   if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-    target_compile_options(${target} PRIVATE -Wno-subobject-linkage) # by #line it takes the sources for headers
+    target_compile_options(${target} PRIVATE -Wno-subobject-linkage) # because of #line, g++ treats the sources as headers
   endif()
   target_compile_options(${target} PRIVATE "SHELL:-iquote ${PROJECT_SOURCE_DIR}/tests/points" ${folders})
   target_compile_definitions(${target} PRIVATE DUNLIN_POINTS_DIR="${copies}")
 endfunction()
 
-# The objects of these sources stand before the libraries, which then give none of the same names.
+# The instrumented objects come before the libraries on the link line, so they replace the original definitions.
 dunlin_files(points tests/points/*_test.cpp)
 set(instrumented net/link/greeting.cpp net/link/link.cpp net/mesh/mesh.cpp net/link/tcp.cpp net/mesh/tool.cpp lib/sim/network.cpp)
 dunlin_gtest_program(points_tests ${points})
-if("${CMAKE_CXX_FLAGS_DEBUG}" MATCHES sanitize) # each an object of its own in its library, so that it can be left out
+if("${CMAKE_CXX_FLAGS_DEBUG}" MATCHES sanitize) # a separate object for each original, so that the linker can leave it out
   foreach(file ${instrumented})
     set_source_files_properties(${layers}/${file} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
   endforeach()
-else() # where nobody runs them, the first definition counts
+else() # this build does not run the tests; the linker takes the first definition
   target_link_options(points_tests PRIVATE -Wl,--allow-multiple-definition)
 endif()
 dunlin_points(points_tests ${PROJECT_BINARY_DIR}/points ${instrumented} net/mesh/mesh_links.hpp net/system/task_group.hpp)
@@ -219,7 +220,7 @@ dunlin_files(conformance tests/conformance/*.cpp)
 dunlin_program(conformance ${conformance})
 dunlin_test(long conformance conformance)
 dunlin_test(long conformance_judges_variants bash ${PROJECT_SOURCE_DIR}/tests/conformance/judge.sh $<TARGET_FILE:conformance>)
-set_tests_properties(conformance conformance_judges_variants PROPERTIES SKIP_RETURN_CODE 2) # its data is not there
+set_tests_properties(conformance conformance_judges_variants PROPERTIES SKIP_RETURN_CODE 2) # status 2: the conformance data is missing
 
 dunlin_files(fuzzers tests/fuzz/*_fuzz.cpp)
 if(NOT DUNLIN_FUZZ)
@@ -235,7 +236,7 @@ foreach(file ${fuzzers})
     target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
   else()
     dunlin_program(fuzz_${name} ${file} $<TARGET_OBJECTS:fuzz_driver>)
-    # Its corpus, and as many inputs that are damaged.
+    # The test runs the target's corpus, and then 3000 randomly damaged inputs.
     dunlin_test(sanitized fuzz_${name} fuzz_${name} ${PROJECT_SOURCE_DIR}/tests/fuzz/corpus/${name} -runs=3000)
   endif()
   set_target_properties(fuzz_${name} PROPERTIES EXCLUDE_FROM_ALL ON)
@@ -248,8 +249,8 @@ foreach(folder crdt net lib)
   target_link_libraries(${folder}_bench PRIVATE benchmark::benchmark_main)
 endforeach()
 
-# The demo starts the service `lobby`. Both are built alone by ./run demo, so they do not use the headers of the tests, and
-# neither depends on the other: they compile at the same time.
+# The demo starts the service `lobby`. ./run demo builds only these two, so they do not use the precompiled headers of the tests.
+# Neither depends on the other, so they compile in parallel.
 set(ahead dunlin_ahead)
 set(linked dunlin_lib)
 dunlin_files(demo examples/demo*.cpp)
@@ -278,7 +279,7 @@ include(cmake/snippets.cmake)
 include(cmake/released.cmake)
 include(cmake/gateway.cmake)
 include(cmake/stack.cmake)
-# Examples and snippets do not run under ASan: what they call, these programs call too.
+# Examples and snippets do not run under ASan, because these test programs call the same functions.
 add_dependencies(sanitized crdt_tests net_tests lib_tests sim_tests examples_tests released_tests gateway_tests gateway_points_tests)
 include(cmake/recipes.cmake)
 include(cmake/compile_errors.cmake)

@@ -1,4 +1,4 @@
-// Heap bytes: how much of the heap this program uses. Only glibc says so; elsewhere it is 0, and every bound holds.
+// Returns how many bytes of heap this program uses. Without glibc it returns 0, so checks of upper limits always pass.
 #pragma once
 #include <cstdint>
 #ifdef __GLIBC__

@@ -1,4 +1,4 @@
-// Each rule of tidy_test.cpp can fail: samples that it refuses, and some that it allows.
+// Shows that each rule of tidy_test.cpp can fail. Each test has samples that the rule refuses, and some that it allows.
 #include "source_dir.hpp"
 #include "tidy/folders.hpp"
 #include "tidy/pages.hpp"

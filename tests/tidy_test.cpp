@@ -1,4 +1,4 @@
-// The rules that a machine can check, over all sources and pages. tidy_rules_test.cpp shows that each of them can fail.
+// Checks the project's rules on all sources and pages. tidy_rules_test.cpp shows that each rule can fail.
 #include "source_dir.hpp"
 #include "tidy/folders.hpp"
 #include "tidy/pages.hpp"

@@ -1,13 +1,13 @@
-// Histories: JSON lines of two formats, told apart by their steps; see the README of the material.
+// Replays histories, one per line of JSON. Their steps show the format; see the README of the conformance data.
 //
-//   exec, pull      through ENTRIES: an operation is a turn; pull delivers the source's next causally ready one, as the
-//                   message of a push
-//   update, merge   through whole-state JOINS: the state of the space, chunk by chunk
-//   r, ins, del     sequences: no type yet
+//   exec, pull      Replication by entries. Each operation is a turn. A pull delivers the next causally ready operation
+//                   of the source, as a push message.
+//   update, merge   Replication by joins. A merge transfers the whole state of the space, chunk by chunk.
+//   r, ins, del     Sequences. This program skips them.
 //
-// The two replicas of a pull or a merge stand in the data as [from, to], whatever the README's words are: `delivered`
-// and the values leave no other reading.
-// At the end of each both ways must lead to `converged`: by entries in any order and by states.
+// The data lists the two replicas of a pull or a merge as [from, to], regardless of what the README says. Only this
+// order agrees with `delivered` and with the expected values.
+// At the end of each history, both entries (in any order) and joins of states must give the value `converged`.
 #include "replica.hpp"
 #include <set>
 #include <sstream>
@@ -32,7 +32,7 @@ class history {
     struct operation {
         clock before;
         json::array what;
-        std::optional<dunlin::series> e; // none if it said nothing
+        std::optional<dunlin::series> e; // empty if the operation made no entry
     };
     struct one {
         std::unique_ptr<replica> r;
@@ -67,7 +67,7 @@ class history {
             if (n > of(target.seen, name)) return false;
         return true;
     }
-    /// The source's next that can be delivered; 0: none.
+    /// Delivers the next operation of `source` if it is causally ready. Returns its number, or 0 if none is delivered.
     std::uint64_t pull(one& target, replica_name const& source) {
         auto& own = find(json::value(source)).own;
         auto& seen = target.seen[source];
@@ -141,8 +141,9 @@ public:
             alike(*find(json::value(std::string(name))).r, should, std::string(name) + ", at the end");
         converge(member(h, "converged"));
     }
-    /// Counters that a replica went on adding to while another, which had seen earlier additions of it, removed the
-    /// key: riak_dt lets it keep all of its additions, counters here are exact.
+    /// Returns the keys of counters for which dunlin and riak_dt differ. One replica removed the key after it had seen
+    /// some additions of another replica, which concurrently added more. riak_dt then keeps all additions of that
+    /// replica. dunlin removes exactly those that the remover had seen.
     keys went_on_while_removed() const {
         keys found;
         auto is = [](operation const& o, std::string_view what, json::array const& removal) {

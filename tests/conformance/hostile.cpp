@@ -1,8 +1,8 @@
-// Hostile: bytes that are not dunlin's, offered to everything that reads bytes from outside. Nothing is taken, nothing
-// is changed, nothing goes wrong.
+// Passes bytes that dunlin did not write to each decoder of external input. The decoders must refuse the bytes, change
+// nothing, and not crash. The bytes are offered as:
 //
 //   a delta, a state, heads, an entry's body, a series, a frame of messages, the pieces of a space, a first frame (with
-//   and without a key), a key, a database file (which is left as it is)
+//   and without a key), a key, a database file (which must stay unchanged)
 #include "../fuzz/memory_stream.hpp"
 #include "replica.hpp"
 #include <dunlin/lib/store/store_file.hpp>
@@ -89,7 +89,7 @@ std::string contents(fs::path const& file) {
 }
 
 void as_file(std::string const& bytes) {
-    if (bytes.empty()) return; // an empty file is a new one
+    if (bytes.empty()) return; // an empty file counts as a new database
     auto folder = fs::temp_directory_path() / ("dunlin-conformance-" + std::to_string(::getpid()));
     fs::create_directories(folder);
     struct away {

@@ -1,13 +1,14 @@
-// conformance [DIR]: what others computed or collected, against dunlin. Every file below DIR is read, by its format.
+// conformance [DIR]: checks dunlin against test data from other projects. It reads every file below DIR.
 //
 //   JSON lines with `steps`          histories: entries (exec, pull), whole states (update, merge), texts (skipped)
 //   JSON with `scenarios`, `vectors` of `protocol_name`, `testGroups`      scenarios, Noise, Wycheproof
 //   JSON list of texts; *.txt        strings
-//   anything in a folder `hostile`, and what is neither text nor gzip      hostile bytes
+//   files in a folder `hostile`, and files that are neither text nor gzip  hostile bytes
 //
-// Names and ids decide nothing. Without DIR the environment's DUNLIN_CONFORMANCE, then ../shared/conformance. A line a
-// file, `NAME: N passed, M failed, K skipped (reason)`, then the sum; status 1 if one failed, 2 without a folder. A
-// file of a known format that cannot be read has failed; one of no known format is skipped, and says so.
+// The names and ids of cases do not affect the result. The default for DIR is the environment variable
+// DUNLIN_CONFORMANCE, or else ../shared/conformance. The program prints `NAME: N passed, M failed, K skipped (reason)`
+// for each file, and then the totals. The exit status is 1 if a case failed, and 2 if the folder is missing. An
+// unreadable file of a known format counts as failed. A file of an unknown format is reported as skipped.
 #include "report.hpp"
 #include <algorithm>
 #include <boost/json.hpp>
@@ -70,7 +71,7 @@ void json_file(json::value const& v, report& r) {
     r.skip("JSON of no known format");
 }
 
-/// JSON lines: each line an object, or at least the first one begun as one.
+/// True if the file has JSON lines: its name ends in .jsonl, or its first line is a JSON object and more text follows.
 bool are_lines(fs::path const& file, std::string const& text) {
     if (file.extension() == ".jsonl") return true;
     auto end = text.find('\n');

@@ -1,14 +1,14 @@
-// Notation: the steps of most scenarios, read and carried out.
+// Parses and executes the notation in which the steps of most scenarios are written.
 //
 //   step   := part (" || " part | "; " part)* [", sync"] | "sync"
 //   part   := NAME [" batch"] ": " what [note] | NAME " := merge(" NAME "," NAME ")" | NAME " := copy of " NAME
-//   note   := "(" anything ")": a copy if it is one, else not read
-//   what   := operation, with the words of the type; several in a batch: "[" operation ", " ... "]"
+//   note   := "(" anything ")"; it is executed if it contains " := ", and ignored otherwise
+//   what   := an operation of the type (see below); several in a batch: "[" operation ", " ... "]"
 //
 //   sets        add x, y   remove x   clear      flags      enable   disable       counters   +n   -n   reset
 //   registers   assign x   reset                 sorted sets   ZADD n x   ZINCRBY n x   ZREM x     fields   HSET f x
 //
-// Whatever is not exactly this is not acted out here.
+// If a step does not match this grammar exactly, act_out() returns nothing.
 #include "stage.hpp"
 #include <charconv>
 
@@ -56,7 +56,7 @@ std::string_view name_in(std::string_view s) {
     if (s.empty() || s.size() > 8 || s.find_first_of(" ,;:()[]") != s.npos) throw not_notation();
     return s;
 }
-/// In tenths: scores have one digit behind the point.
+/// Parses a number and returns it in tenths. Scores have one digit after the decimal point.
 std::int64_t tenths(std::string_view s) {
     auto point = s.find('.');
     std::string digits(s.substr(0, point));
@@ -113,7 +113,7 @@ void operate(subject& x, words w, std::string_view op) {
         bool fresh = cut_prefix(op, "ZADD ");
         if (!fresh && !cut_prefix(op, "ZINCRBY ")) break;
         auto a = arguments(2);
-        if (fresh && scores.contains(std::string(a[1]))) throw not_notation(); // assigns: another thing than adding
+        if (fresh && scores.contains(std::string(a[1]))) throw not_notation(); // that would assign, not add
         return void(scores[std::string(a[1])] += tenths(a[0]));
     }
     case words::fields: {

@@ -1,5 +1,5 @@
-// Replica: one subject in a space of its own, as a node has it: turns are sealed by the space, entries go out of its
-// log and come in as messages of a link, states go and come as the chunks of a transfer.
+// Replica: one `subject` object in its own space. It uses the same code as a node. The space seals the turns. Entries
+// are read from its log and received as link messages. States are sent and received as the chunks of a transfer.
 #pragma once
 #include "../crdt/rig.hpp"
 #include "../lib/lone_space.hpp"
@@ -8,7 +8,7 @@
 
 namespace conformance {
 
-/// What two replicas that have seen the same must have alike.
+/// The values that must be equal on two replicas that have seen the same changes.
 struct whole_state {
     std::string heads, digest, bytes;
     bool operator==(whole_state const&) const = default;
@@ -27,7 +27,7 @@ public:
     void clock(std::uint64_t ms) { space_.clock.wall = std::chrono::milliseconds(ms); }
     dunlin::writer_id const& writer() const { return space_.writer; }
 
-    /// Nothing if it says nothing.
+    /// Runs f as one turn and returns its entry. Returns nothing if f made no change.
     template <class F> std::optional<dunlin::series> turn(F f) {
         auto before = space_.number_of(space_.writer);
         f();
@@ -35,7 +35,7 @@ public:
         if (space_.number_of(space_.writer) > before + 1) throw differs("a turn became several entries");
         return one;
     }
-    /// The message of a push, written and read as on a link. False: it waits for what it depends on.
+    /// Receives `s` as a push message, encoded and decoded as on a link. Returns false if it waits for dependencies.
     bool absorb(dunlin::series const& s) {
         dunlin::session there, here;
         dunlin::encoder frame;
@@ -57,7 +57,7 @@ public:
 
     whole_state save() { return {space_.heads(), space_.digest(), space_.state(object())}; }
     std::string json() { return dunlin::object_json(object()); }
-    /// The state of one member; empty if it is not there.
+    /// Returns the encoded state of one member, or an empty string if the object's state does not contain it.
     std::string member(std::string_view name, std::string_view kind) {
         auto bytes = space_.state(object());
         dunlin::decoder in(bytes);
@@ -74,7 +74,7 @@ private:
     dunlin::object& object() { return space_.of<subject>(); }
 };
 
-/// What siblings show; the concurrent writes that latest keeps beside the one it shows are the same.
+/// Returns the values of the `siblings` field. Also checks that the `latest` field stores the same concurrent writes.
 inline json::value siblings(replica& r) {
     json::array all, kept;
     for (auto& v : r->values.values()) all.emplace_back(v);

@@ -1,4 +1,4 @@
-// Report: what passed, failed and was skipped in one file of other people's results.
+// Report: the cases that passed, failed and were skipped in one file of the conformance data.
 #pragma once
 #include <boost/json/fwd.hpp>
 #include <cstdio>
@@ -11,11 +11,11 @@
 
 namespace conformance {
 
-/// What is not comparable, and why.
+/// Thrown to skip a case that does not apply to dunlin. The message gives the reason.
 struct not_here : std::runtime_error {
     using std::runtime_error::runtime_error;
 };
-/// A result that differs, or a line that cannot be read.
+/// Thrown if a result differs from the expected one, or if a line cannot be read.
 struct differs : std::runtime_error {
     using std::runtime_error::runtime_error;
 };
@@ -30,7 +30,7 @@ public:
 
     explicit report(std::string name) : name_(std::move(name)) {}
 
-    /// One case: passed if it throws nothing. `what` names it.
+    /// Runs the case named `what`. It passes if it throws nothing.
     template <class Case> void run(std::string const& what, Case one) {
         try {
             one();
@@ -56,7 +56,7 @@ public:
     }
 };
 
-// One function a format; each adds its cases to the report of the file.
+// There is one function for each format. Each adds its cases to the report of the file.
 void histories(std::string const& lines, report& r);
 void scenarios(boost::json::array const& all, report& r);
 void noise_vectors(boost::json::array const& all, report& r);

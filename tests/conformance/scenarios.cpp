@@ -1,7 +1,8 @@
-// Scenarios: facts in prose. What is written in the notation (notation.cpp) is read and carried out; what is not is
-// acted out here for exactly these steps, whatever the scenario is called. What comes out is compared with `expected`.
+// Runs scenarios whose steps are written as text, and compares each result with `expected`. Most steps follow the
+// grammar of notation.cpp. The other scenarios are coded here, and are looked up by their exact steps, not by name.
 //
-// A policy binds where ours is the named one (docs/types.md); where a property is expected, the act checks it.
+// A scenario that names a conflict policy applies only if dunlin has that policy (docs/types.md). If a scenario expects
+// a property instead of a value, its function here checks that property.
 #include "stage.hpp"
 #include <functional>
 
@@ -134,7 +135,7 @@ std::map<std::string, act> map_acts() {
              return s.value([](replica& r) { return json::value{{"k", std::int64_t(r->keys.counters["k"])}}; });
          }},
         {"A: k -> {a}, sync, A: remove k then put k -> {b} || B: add c to k / sync",
-         [k](stage& s) { // the anomaly: what was added meanwhile stays; docs/types.md says so
+         [k](stage& s) { // a known anomaly: the concurrent insert survives (see docs/types.md)
              s.in("A", [&](subject& x) { k(x)->insert("a"); }), s.sync();
              s.in("A", [&](subject& x) { x.keys.sets.erase("k"), k(x)->insert("b"); });
              s.in("B", [&](subject& x) { k(x)->insert("c"); }), s.sync();
@@ -158,7 +159,7 @@ std::map<std::string, act> map_acts() {
     };
 }
 
-/// Why a type, or steps, are not comparable here; empty: they are.
+/// Returns the reason why a scenario does not apply to dunlin, or an empty string if it applies.
 std::string other_policy(std::string_view type, std::string const& steps) {
     auto has = [&](std::string_view part) { return type.find(part) != type.npos; };
     if (has("delete wins")) return "delete wins: an erase here takes what it has seen";

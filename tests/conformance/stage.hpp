@@ -1,4 +1,4 @@
-// Stage: named replicas, and what they have sealed; where scenarios are acted out.
+// Stage: the named replicas on which a scenario runs, and the entries that they have sealed.
 #pragma once
 #include "replica.hpp"
 
@@ -10,7 +10,7 @@ class stage {
 
 public:
     bool synced = false; // nothing was done since the last sync
-    std::string actor;   // who did something last
+    std::string actor;   // the replica that acted last
 
     replica& at(std::string_view name) {
         auto it = all_.find(name);
@@ -29,9 +29,9 @@ public:
     }
     dunlin::series const& said(std::size_t n) const { return log_.at(n); }
 
-    /// Every entry to everyone, whatever the order; then all are equal, byte for byte.
+    /// Delivers every entry to every replica, and then checks that all replicas are equal, byte for byte.
     void sync() {
-        at("A"), at("B"), at("C"); // somebody else, who only hears
+        at("A"), at("B"), at("C"); // creates them if needed; C may be a replica that only receives
         for (std::size_t round = 0; round < log_.size() + 1; ++round)
             for (auto& [name, r] : all_)
                 for (auto& e : log_) (void)r->absorb(e);
@@ -40,7 +40,7 @@ public:
             if (!(r->save() == first)) throw differs("not the same on every replica");
         synced = true;
     }
-    /// f of everyone whose value is meant: all after a sync, else who acted last. All the same, and that.
+    /// After a sync, checks that f is equal for all replicas and returns it. Else returns f of the one that acted last.
     template <class F> json::value value(F f) {
         if (!synced) return f(at(actor));
         auto first = f(*all_.begin()->second);
@@ -49,7 +49,7 @@ public:
     }
 };
 
-/// Nothing: the steps are not in the notation, or the type has no such words.
+/// Executes the steps and returns the final value. Returns nothing if the notation does not cover the type or a step.
 std::optional<json::value> act_out(std::string_view type, json::array const& steps);
 
 } // namespace conformance

@@ -1,8 +1,9 @@
-// Strings: naughty and ill-formed text is set, replicated, persisted and reloaded, and is then what it was, byte for
-// byte: as element, as value, as key of a map. As key of an object it is the same, or refused at the call.
+// Checks that unusual and ill-formed strings stay the same, byte for byte, when they are replicated, stored and loaded.
+// Each string is used as a set element, a value and a map key. As the key of an object, it must either stay the same or
+// be refused by open().
 //
-// All strings of a file go through one cluster of two nodes with files (lib/sim): the first writes, both are told, the
-// second loses power after what it has was confirmed, and reads it from its file.
+// All strings of a file go through one simulated cluster of two nodes (lib/sim). The first node writes them, and the
+// second receives them. Then each node in turn loses power, restarts, and reads the strings from its file.
 #include "replica.hpp"
 #include <dunlin/lib/node.hpp>
 #include <dunlin/lib/sim/cluster.hpp>
@@ -20,7 +21,7 @@ namespace {
 using boost::asio::awaitable;
 using dunlin::node;
 
-/// Written by one, an entry to a second, a state to a third, erased again everywhere.
+/// Writes `s` on one replica, sends it to a second as an entry and to a third as a state, and then erases it.
 void survives(std::string const& s) {
     replica a(1), b(2), c(3);
     auto e = a.turn([&] { a->elements.insert(s), a->value = s, a->keys.counters[s] += 1; });
@@ -79,11 +80,11 @@ awaitable<void> read_all(node& n, std::vector<std::string> const& all, std::vect
     }
 }
 
-/// Why each did not come through; empty: it did.
+/// Sends the strings through a cluster with files. Returns an error text for each string, which is empty on success.
 std::vector<std::string> through_files(std::vector<std::string> const& all) {
     std::vector<std::string> failed(all.size());
     dunlin::sim::cluster c(2, 1, [](std::size_t, dunlin::options& o) {
-        o.memory(256 << 10).sync_deadline(std::chrono::milliseconds(1)); // alone, it waits for nobody
+        o.memory(256 << 10).sync_deadline(std::chrono::milliseconds(1)); // an isolated node does not wait for peers
     });
     c.run(0, [&](node& n) { return write_all(n, all, failed); });
     bool settled = c.settle(std::chrono::minutes(5));
@@ -91,7 +92,7 @@ std::vector<std::string> through_files(std::vector<std::string> const& all) {
     c.run(1, [&](node& n) { return read_all(n, all, failed, "the other node"); });
     c.advance(std::chrono::minutes(1));
     for (std::size_t i : {1, 0}) {
-        c.partition({0}, {1}); // from its file alone
+        c.partition({0}, {1}); // the node must get its data from its file, not from the peer
         c.crash(i), c.restart(i);
         c.run(i, [&](node& n) { return read_all(n, all, failed, "a node that came back from its file"); });
         bool same = c.digest(i) == digest;

@@ -1,4 +1,5 @@
-// Subject: one object that can be every type of the histories, and the operations and values of both formats on it.
+// Subject: one object with a field for each type that the histories use. The functions here apply the operations of
+// both history formats to it, and read its values.
 #pragma once
 #include "report.hpp"
 #include <boost/json.hpp>
@@ -37,7 +38,7 @@ struct subject {
     dunlin::set<std::string> elements;
     dunlin::flag on;
     dunlin::latest<std::string> value;
-    dunlin::siblings<std::string> values; // written as `value` is
+    dunlin::siblings<std::string> values; // gets the same writes as `value`
     dunlin::map<std::string, dunlin::latest<std::string>> fields;
     dunlin::set<std::string, dunlin::remove_wins> allowed;
     dunlin::set<std::string, dunlin::grow_only> ever;
@@ -75,8 +76,8 @@ inline json::array const& list(json::value const& v) {
     return v.as_array();
 }
 
-/// Types of both formats by ours: c counter, s set, w remove-wins set, g grow-only set, f flag, d disable-wins flag,
-/// r register, m map; 0: not here.
+/// Maps a type name of either history format to a dunlin type: c counter, s set, w remove-wins set, g grow-only set, f
+/// flag, d disable-wins flag, r register, m map. Returns 0 if the type is not supported.
 inline char kind_of(std::string_view type) {
     for (auto t : {"counter_pn", "counter_fat", "counter", "pncounter", "gcounter"})
         if (type == t) return 'c';
@@ -202,7 +203,8 @@ template <unsigned N> json::value read(tree<N> const& x) {
         for (auto [k, v] : x.maps) all[k] = read(v);
     return all;
 }
-/// Lists without order and without doubles; in maps no children in which nothing is (others show them for a while).
+/// Normalizes a value for comparison. Lists are sorted and lose their duplicates. Maps lose their empty children, which
+/// other implementations keep for a while.
 inline json::value plain(json::value const& v, bool child = false) {
     if (v.is_array()) {
         std::map<std::string, json::value> sorted;

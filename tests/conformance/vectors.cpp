@@ -1,9 +1,9 @@
-// Vectors: Noise handshakes, and Wycheproof's files for what dunlin uses.
+// Runs test vectors of Noise handshakes, and Wycheproof's vectors for the algorithms that dunlin uses.
 //
-//   noise        each message in turn: output, payload, hash; then each message with a bit flipped: refused
+//   noise        checks the bytes and payload of each message, and the hash; a flipped bit must be detected
 //   wycheproof   by `algorithm`: XDH, CHACHA20-POLY1305, HMACSHA256, HKDF-SHA-256
 //
-// What dunlin has no function for is skipped by its name.
+// A vector for an algorithm that dunlin does not have is skipped, and the report names the algorithm.
 #include "report.hpp"
 #include <boost/json.hpp>
 #include <dunlin/net/link/noise.hpp>
@@ -72,8 +72,8 @@ noise::handshake side_of(object const& v, noise::pattern const& p, noise::role r
     return noise::handshake(p, r, v.contains(who + "prologue") ? bytes_at(v, who + "prologue") : "", k);
 }
 
-/// Message i is the caller's where i is even, in the handshake and after it. One bit of message `flipped` is turned: it
-/// is refused, or, where nothing is sealed yet, what follows does not fit.
+/// The caller sends the messages with an even index, during and after the handshake. One bit of message `flipped` is
+/// flipped. That message must then be refused. If it is not encrypted yet, a later message must fail instead.
 void replay(object const& v, noise::pattern const& p, std::size_t flipped = ~std::size_t(0)) {
     auto caller = side_of(v, p, noise::role::caller), answerer = side_of(v, p, noise::role::answerer);
     std::optional<noise::ciphers> callers, answerers;

@@ -1,8 +1,8 @@
-// Child: one node as a process of its own: started, told, listened to, killed. It never outlives the one who started
-// it.
+// Child: runs one node as a separate process. The test can start it, exchange lines of text with it, and kill it. The
+// process never outlives its parent.
 //
-// It is told lines on its standard input and answers in lines on its standard output; what it says on standard error
-// goes to a file. Errors: std::runtime_error.
+// The process reads commands from its standard input and answers on its standard output, one line each. Its standard
+// error goes to a file. Errors: std::runtime_error.
 #pragma once
 #ifndef __linux__
 #error "the crash tests end their processes by a call of Linux"
@@ -32,7 +32,7 @@ struct command {
     std::vector<std::string> words;
     std::vector<std::pair<std::string, std::string>> environment;
     std::string log;
-    std::string network; // the namespace it lives in; empty: ours
+    std::string network; // the network namespace of the process; empty for that of the parent
 };
 
 class child {
@@ -82,14 +82,14 @@ public:
         if (in_ >= 0) [[maybe_unused]]
             auto ignored = ::write(in_, text.data(), text.size());
     }
-    /// SIGKILL, and until it is gone.
+    /// Sends SIGKILL and waits until the process has ended.
     void kill() {
         if (!pid_) return;
         ::kill(pid_, SIGKILL);
         ::waitpid(pid_, nullptr, 0);
         forget();
     }
-    /// Waits for its end.
+    /// Waits until the process has ended. Returns false if it still runs after `limit`.
     bool wait_end(milliseconds limit) {
         for (auto until = now() + limit; pid_ && now() < until;) {
             if (::waitpid(pid_, nullptr, WNOHANG) == pid_) return forget(), true;
@@ -97,7 +97,7 @@ public:
         }
         return !pid_;
     }
-    /// The next line it says; none: it said nothing in that time, or has ended.
+    /// Returns the next line of output. Returns nothing if no line arrives within `limit`, or if the process has ended.
     std::optional<std::string> line(milliseconds limit) {
         auto const until = now() + limit;
         for (;;) {

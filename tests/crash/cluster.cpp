@@ -113,7 +113,7 @@ holding cluster::converge(milliseconds limit) {
             }
             if (!all) throw failure("no node runs");
             first = std::move(*all);
-            // Nothing is under way any more: all that was attempted by the present runs is there.
+            // Check that no change is in flight: every change that the running processes attempted must be present.
             auto const& noted = notes();
             for (auto& m : members_) {
                 auto run = m.name + "/" + std::to_string(m.runs);

@@ -1,4 +1,4 @@
-// Cluster of the crash test: nodes as processes, started, killed and looked at.
+// The cluster of the crash test. It starts nodes as processes, kills them, and checks their data.
 #pragma once
 #include "child.hpp"
 #include "node.hpp"
@@ -13,7 +13,7 @@ struct failure : std::runtime_error {
     using std::runtime_error::runtime_error;
 };
 
-/// A folder that goes with its owner, unless something failed: then what is in it is evidence.
+/// A temporary folder. The destructor removes it, unless `kept` is set to preserve the files of a failed test.
 struct scratch {
     std::filesystem::path path;
     bool kept = false;
@@ -24,7 +24,7 @@ struct scratch {
 
 class cluster {
     struct member {
-        std::string name, address, network, listen; // listen: empty on loopback
+        std::string name, address, network, listen; // `listen` is empty if the node uses loopback
         int runs = 0;
         std::unique_ptr<child> process;
     };
@@ -44,7 +44,7 @@ public:
     std::size_t size() const { return members_.size(); }
     bool runs(std::size_t i) const { return members_[i].process && members_[i].process->runs(); }
     ledgers& notes() { return notes_.read(), notes_; }
-    /// Where node i lives and listens, before it starts.
+    /// Sets the network namespace and the listen address of node i. Call it before start().
     void place(std::size_t i, std::string network, std::string listen) {
         members_[i].network = std::move(network), members_[i].listen = std::move(listen);
     }
@@ -53,17 +53,17 @@ public:
     void kill(std::size_t i);
     void quit(std::size_t i);
     void say(std::string const& line);
-    /// What it holds; an error if it says one.
+    /// Asks node i for its data. Throws if the node answers with an error, or does not answer in time.
     holding report(std::size_t i, milliseconds limit = patience);
-    /// What node i, which does not run, has on its disk: read by a node alone, on a copy. Checks all that can be said
-    /// of it alone, and the file itself.
+    /// Checks the data on the disk of node i, which must not be running. A node without peers reads a copy of the file.
+    /// The data is compared with the ledgers, and the file must pass SQLite's integrity check.
     void check_alone(std::size_t i);
-    /// Nobody changes anything; until all hold the same, which is checked. Gives it.
+    /// Stops all changes, and waits until all running nodes have the same data. Checks that data and returns it.
     holding converge(milliseconds limit = patience);
-    std::string said(std::size_t i) const; // on standard error, by all its runs
-    /// How many it has confirmed in all its runs.
+    std::string said(std::size_t i) const; // the standard error output of all runs of node i
+    /// The number of changes that node i has confirmed as saved, in all its runs.
     long confirmed(std::size_t i);
-    /// Until it holds.
+    /// Waits until holds() returns true. Throws after `limit`.
     template <class F> void until(std::string const& what, F holds, milliseconds limit = patience) {
         for (auto end = now() + limit; !holds(); ::poll(nullptr, 0, 10))
             if (now() > end) throw failure("it did not come true that " + what);

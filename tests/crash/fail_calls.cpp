@@ -8,7 +8,7 @@ namespace {
 struct fault {
     char const* call;
     char const* how;
-    char const* says; // in an alarm
+    char const* says; // text that the node's alarm must contain
     bool ever = false;
 };
 
@@ -22,7 +22,7 @@ void fail(std::filesystem::path const& folder, fault const& f, std::uint64_t n, 
     c.until("it says so: " + what, [&] { return c.said(1).find(f.says) != std::string::npos; });
     auto attempted = c.notes().attempted();
     c.until("it goes on: " + what, [&] { return c.notes().attempted() > attempted + 50; });
-    if (!f.ever) { // it opens its file again by itself
+    if (!f.ever) { // the node reopens its file by itself
         auto before = c.confirmed(1);
         c.until("it saves again: " + what, [&] { return c.confirmed(1) > before + 20; });
         auto all = c.report(1);
@@ -44,7 +44,7 @@ void fail_calls(std::filesystem::path const& folder, long count, std::uint64_t s
                          {"write", "short", "the file: "},         {"sync", "EIO", "unknown_outcome"},
                          {"sync", "EIO", "unknown_outcome", true}, {"sync", "ENOSPC", "unknown_outcome"}};
     std::mt19937_64 chance(seed);
-    for (long k = 0; k < count; ++k) // not while it starts: then it would not start
+    for (long k = 0; k < count; ++k) // the first calls succeed, or else the node could not start
         fail(folder / std::to_string(k), all[std::size_t(k) % std::size(all)], 40 + chance() % 200, library);
     std::cout
         << "faults: " << count

@@ -1,11 +1,11 @@
-// A disk that fails, for a real process: loaded before the C library (LD_PRELOAD), it lets one call on the files of a
-// node fail. No part of any other program.
+// Simulates a failing disk in a real process. This library is loaded before the C library (LD_PRELOAD), and makes a
+// chosen call on the files of a node fail. It is not linked into any program.
 //
 //   DUNLIN_FAULT=CALL:HOW:N[:ever]      CALL  write (write, pwrite), sync (fsync, fdatasync), truncate (ftruncate)
-//                                       HOW   EIO, ENOSPC, short (half of it is written, and then it is EIO)
-//                                       N     the n-th such call on a file called *.db or *.db-*, from 1
-//                                       ever  and all after it
-// Says `fault struck` on standard error when it does.
+//                                       HOW   EIO, ENOSPC, short (writes half of the bytes, then fails with EIO)
+//                                       N     the N-th such call on a file called *.db or *.db-* fails; 1 is the first
+//                                       ever  all later calls fail too
+// The library prints `fault struck` on standard error when the first call fails.
 #ifndef __linux__
 #error                                                                                                                 \
     "this library finds out which file a call is for in /proc, and calls Linux itself: build without the target dunlin_faults"

@@ -1,4 +1,4 @@
-// The crash test of real processes: nodes under load that are killed, disks that fail, networks that are cut.
+// The crash test with real processes. While nodes are under load, it kills them, makes disks fail, and cuts networks.
 #include "scenarios.hpp"
 #include <cstring>
 #include <iostream>
@@ -40,10 +40,10 @@ int main(int argc, char** argv) {
         std::fputs(usage, what == "--help" ? stdout : stderr);
         return what == "--help" ? 0 : 2;
     }
-    ::signal(SIGPIPE, SIG_IGN); // a process that has gone is noticed otherwise
+    ::signal(SIGPIPE, SIG_IGN); // a child that has ended is detected in other ways
     crash::scratch folder;
     try {
-        std::cout << "seed " << seed << std::endl; // of the moments and victims; not of what the processes do
+        std::cout << "seed " << seed << std::endl; // it fixes when and which nodes are killed, not what they do
         auto wants = [&](char const* what) { return only.empty() || only == what; };
         if (wants("rounds"))
             crash::kill_at_random(folder.path / "rounds", rounds, std::size_t(nodes), std::uint64_t(seed));

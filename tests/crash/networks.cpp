@@ -2,8 +2,8 @@
 //
 //   a, b -- left bridge -- cable -- right bridge -- c, d, e         cut: the cable, or the port of one node, is down
 //
-// All of it lies in namespaces named dunlin-PID-*, which go at the end. Needs root and iproute2; what a machine does
-// not allow is skipped, by name.
+// All devices are in namespaces named dunlin-PID-*, which are deleted at the end. The test needs root and iproute2. If
+// the machine does not allow a part of the test, that part is skipped and its name is printed.
 #include "scenarios.hpp"
 #include <cstdlib>
 #include <iostream>
@@ -32,7 +32,7 @@ public:
     std::string name(std::size_t i) const { return prefix_ + std::to_string(i); }
     static std::string address(std::size_t i) { return "10.93.0." + std::to_string(i + 1); }
 
-    /// Empty, or what this machine does not allow.
+    /// Creates the namespaces, bridges and cables. Returns an empty string, or the reason why this is not possible.
     std::string make() {
         if (!run("command -v ip")) return "there is no ip (iproute2)";
         if (!run("ip netns add " + middle())) return "network namespaces may not be made (root?)";
@@ -53,7 +53,7 @@ public:
     }
     void cut(bool is) { in(middle(), std::string("link set cable ") + (is ? "down" : "up")); }
     void unplug(std::size_t i, bool is) { in(middle(), "link set port" + std::to_string(i) + (is ? " down" : " up")); }
-    /// Loss and delay. Empty, or why not.
+    /// Adds packet loss and delay to each link. Returns an empty string, or the reason why this is not possible.
     std::string spoil() {
         bool ok = true;
         for (std::size_t i = 0; ok && i < nodes_; ++i)
@@ -61,7 +61,8 @@ public:
                      " qdisc add dev eth0 root netem delay 15ms 10ms loss 5% duplicate 2% reorder 5%");
         return ok ? "" : "this kernel has no netem (sch_netem)";
     }
-    /// A link so narrow, with a queue so short, that packets wait and are dropped. Empty, or why not.
+    /// Limits the bandwidth and the queue of each link, so that packets are delayed and dropped. Returns an empty
+    /// string, or the reason why this is not possible.
     std::string narrow() {
         bool ok = true;
         for (std::size_t i = 0; ok && i < nodes_; ++i)

@@ -1,8 +1,9 @@
-// The node of the crash test: a service that does nothing but change things, until it is killed.
+// The node of the crash test: a service that keeps changing objects until it is killed.
 //
 //   dunlin_crash node NAME RUN FOLDER [JOIN]       the rest comes from the environment: DUNLIN_KEY_FILE, ...
 //
-// It takes lines: work, rest, report, quit. Says `listening ADDRESS`, and a line of JSON for each report.
+// It reads commands from standard input, one per line: work, rest, report, quit. It prints `listening ADDRESS` at its
+// start, and one line of JSON for each report.
 #include "node.hpp"
 #include "work.hpp"
 #include <boost/asio/as_tuple.hpp>
@@ -46,7 +47,7 @@ class service {
         co_await asio::async_initiate<asio::use_awaitable_t<> const, void()>(wait, asio::use_awaitable);
     }
 
-    /// One change. False: it could not be made now.
+    /// Makes one change. Returns false if that is not possible at the moment.
     awaitable<bool> change() {
         auto n = made_ + 1;
         bool made = false;
@@ -66,7 +67,7 @@ class service {
                 --waiting_;
                 if (!ec) note('c', n);
             });
-        } catch (boost::system::system_error const& e) { // overloaded, or its box lies in a file that is closed
+        } catch (boost::system::system_error const& e) { // the node is overloaded, or the box is in a closed file
             std::cerr << "not made: " << e.what() << std::endl;
         }
         co_return made;

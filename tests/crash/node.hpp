@@ -1,4 +1,4 @@
-// The node of the crash test, as a process of its own and as one that only looks.
+// The node of the crash test. It runs as a separate process, or inside the test to read a file.
 #pragma once
 #include <string>
 
@@ -6,9 +6,9 @@ namespace crash {
 
 struct holding;
 
-/// The program `dunlin_crash node ...`: its exit status.
+/// Runs the program `dunlin_crash node ...` and returns its exit status.
 int run_node(int argc, char** argv);
-/// What a node says that is opened on this file, and linked to nobody. Writes to the file. Throws.
+/// Opens a node without peers on the file `data`, and returns its contents. This writes to the file. Throws on errors.
 holding look_alone(std::string const& data);
 
 } // namespace crash

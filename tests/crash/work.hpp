@@ -1,10 +1,11 @@
-// Work: what a node of the crash test does, and what must be there of it.
+// Work: the changes that a node of the crash test makes, and the check that they have survived.
 //
-// A run of a node makes changes 1, 2, 3 ...: each counts itself, puts its mark into one box and takes an older one out
-// of another, all in one atomic. A writer's entries are applied in their order; so of a run that made m changes that
-// are known somewhere, there are exactly the marks above m - marks_kept, each in its box, and the count m. In a plain
-// file beside dunlin it notes `a RUN n` before a change and `c RUN n` once it is confirmed as saved: m lies between the
-// two.
+// Each run of a node makes the changes 1, 2, 3 and so on. In one atomic(), a change increments the counter of its run,
+// inserts a mark into one box, and erases an older mark from another box. A writer's entries are applied in order. So
+// if a node knows m changes of a run, the counter is m, and exactly the marks above m - marks_kept are in their boxes.
+//
+// The node also appends to a ledger, a plain file outside dunlin. It writes `a RUN n` before it attempts change n, and
+// `c RUN n` once the change is confirmed as saved. m must lie between the last confirmed and the last attempted n.
 #pragma once
 #include <algorithm>
 #include <boost/json.hpp>
@@ -75,7 +76,7 @@ inline holding from_json(std::string const& line) {
     return h;
 }
 
-/// What the plain files say, read on from where they were read before.
+/// The contents of the nodes' ledger files. Each read() continues where the previous one stopped.
 class ledgers {
     struct file {
         std::string path;
@@ -117,7 +118,8 @@ public:
     }
 };
 
-/// Empty, or what is wrong with what a node holds. `must`: runs whose confirmed changes must be there.
+/// Compares the data of a node with the ledgers. Returns a description of the first error, or an empty string. `must`
+/// selects the runs whose confirmed changes must be present.
 inline std::string judge(holding const& h, ledgers const& notes, std::function<bool(std::string const&)> const& must) {
     std::set<std::string> expected;
     for (auto& [run, m] : h.made) {

@@ -1,10 +1,10 @@
-// Drives one target without libFuzzer: the main() of each fuzz_NAME in all builds but that of the preset `fuzz`.
+// Runs one fuzz target without libFuzzer. This is the main() of each fuzz_NAME, except in the preset `fuzz`.
 //
-//   fuzz_NAME PATH... [-runs=N] [-seed=N]  files, and all files of folders, once each; then N of them damaged at random
-//   fuzz_NAME -samples=FOLDER              writes the well-formed inputs of the target, from which a corpus grows
+//   fuzz_NAME PATH... [-runs=N] [-seed=N]  runs each file once (folders are searched), then N randomly damaged inputs
+//   fuzz_NAME -samples=FOLDER              writes the well-formed inputs of the target, as the start of a corpus
 //
-// Each input follows from the seed and the files. Where one ends the program, it is left in crash-NAME, as libFuzzer
-// leaves its own.
+// The same seed and files always give the same inputs. If an input crashes the program, it is saved in the file
+// crash-fuzz_NAME, similar to what libFuzzer does.
 #include "driver.hpp"
 #include <algorithm>
 #include <csignal>

@@ -1,4 +1,5 @@
-// What a file tests/fuzz/NAME_fuzz.cpp defines. libfuzzer.cpp drives it in the preset `fuzz`, driver.cpp in all others.
+// The functions that each file tests/fuzz/NAME_fuzz.cpp must define, and helpers for them. In the preset `fuzz`,
+// libfuzzer.cpp calls these functions. In all other presets, driver.cpp calls them.
 #pragma once
 #include <cstddef>
 #include <cstdint>
@@ -10,10 +11,10 @@
 #include <string_view>
 #include <vector>
 
-/// Decodes, and ends the program where a promise is broken. 0: accepted; -1: refused.
+/// Decodes one input, and aborts the program if a check fails. Returns 0 if the input is accepted, -1 if it is refused.
 int fuzz_one(std::uint8_t const* data, std::size_t size);
 
-/// A few well-formed inputs to damage: the corpus grows from them.
+/// Returns a few well-formed inputs. The fuzzer damages them to build its corpus.
 std::vector<std::string> fuzz_samples();
 
 namespace fuzz {
@@ -24,7 +25,7 @@ inline void must(bool holds, char const* what) {
     std::abort();
 }
 
-/// Cuts an input into what a target needs; past the end there are zeros.
+/// Reads bytes and byte strings from a fuzz input. After the end of the input, u8() returns 0.
 class input {
     std::string_view left_;
 
@@ -42,14 +43,14 @@ public:
         left_.remove_prefix(b.size());
         return b;
     }
-    /// length 2, then so many bytes, or what there is.
+    /// Reads a length of 2 bytes, then that many bytes. Returns fewer bytes if the input ends earlier.
     std::string_view piece() {
         auto high = std::size_t(u8());
         return raw(high << 8 | u8());
     }
     std::string_view rest() { return raw(left_.size()); }
 };
-/// What piece() reads.
+/// Encodes `bytes` in the form that input::piece() reads.
 inline std::string piece(std::string_view bytes) {
     std::string out{char(bytes.size() >> 8), char(bytes.size())};
     return out.append(bytes);

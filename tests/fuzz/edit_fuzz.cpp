@@ -1,9 +1,9 @@
-// Edits: what browsers send to change a text (lib/gateway/edited_texts.hpp).
+// Fuzzes the edits that browsers send to change a text (lib/gateway/edited_texts.hpp).
 //
 //   input := lines {path of a text, space, edit as JSON}       the versions are called v-0, v-1, ... in their order
 //
-// An edit that is refused changes nothing. One that is accepted changes the version that it names as JavaScript would,
-// but splits no character. If nobody has edited since, the text is that version.
+// A refused edit must change nothing. An accepted edit must change the version that it names as JavaScript would, but
+// must not split a character. If that version was the current one, the stored text must equal the new version.
 #include "../lib/plain_host.hpp"
 #include "driver.hpp"
 #include <boost/json/serialize.hpp>
@@ -50,8 +50,8 @@ class desk {
     web::edited_texts texts_{"v-"};
     entry_writers writers_;
     std::uint64_t number_ = 0;
-    std::map<std::string, std::u16string, std::less<>> shown_; // what each version is
-    std::map<std::string, std::string, std::less<>> latest_;   // of each path: the version that is the text
+    std::map<std::string, std::u16string, std::less<>> shown_; // the text of each version
+    std::map<std::string, std::string, std::less<>> latest_;   // for each path, the version that equals the stored text
 
     void end_turn() {
         encoder out;
@@ -110,7 +110,7 @@ public:
         must(shown_.contains(on) && !shown_.contains(version), "the versions have wrong names");
         shown_[version] = changed(shown_[on], made);
         auto& latest = latest_[path];
-        latest = latest == on ? version : ""; // else the text has more than its author sees
+        latest = latest == on ? version : ""; // empty: the text has edits that this author has not seen
         if (!latest.empty()) must(utf16(text_at(path)) == shown_[version], "the text is not what its author sees");
         return true;
     }

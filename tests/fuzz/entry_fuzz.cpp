@@ -1,12 +1,13 @@
-// Entry: what stands in a log row and in a push, from the series down to the delta of one field.
+// Fuzzes the decoding of entries, as log rows and push messages contain them: from a series down to one field's delta.
 //
-//   input := 0 mod 4 | bytes                  a series: what is read is written again as the same bytes
+//   input := 0 mod 4 | bytes                  a series; if it is accepted, it must encode to the same bytes
 //          | 1 mod 4 | kind u8 | bytes        the delta of one field, checked and joined
 //          | 2 mod 4 | body                   the next entry of a writer, whose series has the right number and hash
-//          | 3 mod 4 | series                 as a peer pushes it
+//          | 3 mod 4 | series                 a series, as a peer pushes it
 //
-// The last two go to a space of its own, which has a few entries: refused leaves it as it was, byte for byte; accepted
-// gives a state that a stranger, who has none of the types, takes piece by piece and has as the same digest.
+// The last two forms are passed to a space that already has a few entries. A refused input must leave the space
+// unchanged, byte for byte. After an accepted input, the state is transferred in chunks to a node that has none of the
+// types. That node must then have the same digest.
 #include "../lib/lone_space.hpp"
 #include "parts.hpp"
 
@@ -15,7 +16,7 @@ using namespace fuzz;
 using lone::writer_of;
 
 struct told_before {
-    std::vector<series> said; // by writer 2, before the input
+    std::vector<series> said; // the entries that writer 2 made before the fuzz input
     id_vector heads;
     told_before() {
         lone::space a(2);
@@ -30,7 +31,7 @@ told_before const& before() {
     return b;
 }
 
-/// Writer 1's space after the base history and a turn of its own.
+/// Returns the space of writer 1, after it has applied the base history and made one entry itself.
 std::unique_ptr<lone::space> made_space() {
     auto s = std::make_unique<lone::space>(std::uint8_t(1));
     (void)s->of<sampled::every>();
@@ -40,7 +41,8 @@ std::unique_ptr<lone::space> made_space() {
     return s;
 }
 
-/// What must not change where nothing was accepted. A space is made anew once it has changed or learned anything.
+/// A space, and a snapshot of the values that a refused input must not change. The space is recreated after it has
+/// changed or has learned new kinds.
 struct standing {
     std::unique_ptr<lone::space> space = made_space();
     std::string digest = space->digest(), heads = space->heads();
@@ -59,11 +61,12 @@ struct standing {
         must(space->state(space->of<sampled::every>()) == state, "a refused entry changed an object");
         must(space->digest() == digest, "a refused entry changed the digest");
     }
-    /// Kinds that are learned from a refused entry stay; they are no state, but the next input is not to know them.
+    /// False if a refused entry has left learned kinds or waiting entries. These are not state, but they must not
+    /// affect the next input.
     bool as_new() const { return count_lines() == lines && space->body->machine().waiting_entries() == 0; }
 };
 
-/// It can be stored, shown, given on as state and added to.
+/// Checks that the space still works: another node accepts its state, and its object can be changed and erased.
 void lives_on(lone::space& s) {
     auto digest = s.digest();
     lone::space stranger(std::uint8_t(7));
@@ -74,20 +77,20 @@ void lives_on(lone::space& s) {
     x.sum += 1, x.bag["sword"] += 1, x.names.insert("more"), x.inners["sword"]->b = "more", x.on = true;
     s.body->seal();
     auto& o = s.of<sampled::every>();
-    if (!o.fields().may_erase(o.value())) return; // somebody else has rights to spend
+    if (!o.fields().may_erase(o.value())) return; // another node has rights to spend
     s.erase<sampled::every>();
     s.body->seal();
     must(!s.of<sampled::every>().live(), "an erase of everything left something");
 }
 
 int given_to_a_space(series const& one) {
-    static auto& now = *new std::optional<standing>; // never destroyed: what parts refer to is static, too
+    static auto& now = *new std::optional<standing>; // never destroyed: it refers to static type_ops
     if (!now) now.emplace();
     auto number = now->space->number_of(one.writer);
     bool taken = now->space->take(one);
     if (!taken && now->space->number_of(one.writer) == number) {
         now->unchanged();
-        now->space->part(); // nothing more is taken of a writer from a peer of whom an entry was refused
+        now->space->part(); // reconnect: after a refusal, the space ignores this writer's entries from this peer
         if (!now->as_new()) now.reset();
         return -1;
     }
@@ -165,7 +168,7 @@ std::vector<std::string> fuzz_samples() {
     }
     author.erase<sampled::every>();
     add(author.seal());
-    sampled::change(b.get<sampled::every>(), 3); // concurrent, by a third, who names writer 2
+    sampled::change(b.get<sampled::every>(), 3); // a concurrent entry of a third writer, which refers to writer 2
     add(b.seal());
     return out;
 }

@@ -1,13 +1,14 @@
-// First frame: what is said before anybody has proved anything, to who answers and to who calls.
+// Fuzzes the first frames of a link, which arrive before the peer is authenticated. It covers caller and answerer.
 //
 //   input := mode u8 | u8 bytes at a time | bytes        mode mod 64
-//     0..31  to an answerer with a key, as it is          32..47  in clear, to an answerer without a key
-//     48..55 in clear, to a caller without a key          56, 57  message 1 behind the right key id and mac1
-//     58     to a caller with a key                       59      a member's introduction, behind the whole handshake
-//     60..63 in clear, to an answerer with a key
+//     0..31  raw bytes, to an answerer with a key         32..47  unencrypted, to an answerer without a key
+//     48..55 unencrypted, to a caller without a key       56, 57  message 1, after the correct key id and mac1
+//     58     to a caller with a key                       59      a member's introduction, after the whole handshake
+//     60..63 unencrypted, to an answerer with a key
 //
-// Nobody gets a link who has not proved the key. Before the keyed check nothing is drawn, so that no key was made,
-// nothing is written but a refusal of 3 bytes, and a stranger's bytes are kept to 2 KiB.
+// A node with a key must give no link to a peer that has not proved that it knows the key. Until the check of mac1 has
+// passed, the node must draw no random bytes, which shows that it has generated no key. It may write only a refusal of
+// 3 bytes, and keep at most 2 KiB of the peer's bytes.
 #include "driver.hpp"
 #include "memory_stream.hpp"
 #include <dunlin/net/error.hpp>
@@ -49,11 +50,11 @@ outcome talk(bool answers, bool with_key, std::string_view bytes, std::size_t at
     out.drawn = here.random.drawn;
     try {
         if (failed) std::rethrow_exception(failed);
-    } catch (boost::system::system_error const&) {} // anything else is no answer to bad bytes
+    } catch (boost::system::system_error const&) {} // bad input must not cause any other type of exception
     return out;
 }
 
-/// The caller's side of the handshake, up to message 2, made once.
+/// The caller's side of a valid handshake, after it has read message 2. It is computed only once.
 struct member {
     node self{2};
     link_options options = self.options(true);
@@ -110,7 +111,7 @@ int fuzz_one(std::uint8_t const* data, std::size_t size) {
     if (mode < 32 || mode >= 60) {
         auto o = talk(true, true, bytes, at_a_time);
         must(!o.link, "a stranger has a link");
-        if (bytes.starts_with(insider().first)) return 0; // a replay: its mac is right
+        if (bytes.starts_with(insider().first)) return 0; // a replay of a valid first frame has a correct MAC
         must(o.drawn == 0, "a key was made before the keyed check");
         must(o.written.empty() || (o.written.size() == 3 && o.written[0] == 0 && o.written[1] == 0),
              "a stranger is answered");

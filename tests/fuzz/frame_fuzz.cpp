@@ -1,12 +1,12 @@
-// Frame: what a link carries once it stands: frames behind the cipher, messages in them, what a space does about them.
+// Fuzzes the traffic of an established link: the frames, the messages in them, and how a space reacts to the messages.
 //
 //   input := mode u8 | bytes          mode mod 32
-//     0..15  messages, as one frame of the link leaves them    24..27 frames of a link in clear, as they are
-//     16, 17 a hello                                           28     frames, each sealed with the right key and number
-//     18..23 messages that a space with a peer acts upon       29..31 as 24
+//     0..15  messages, as the content of one frame             24..27 raw frames of an unencrypted link
+//     16, 17 a hello                                           28     frames, encrypted with the right key and number
+//     18..23 messages that a space receives from a peer        29..31 the same as 24..27
 //
-// A message that is read is written by a fresh session and read again as the same. After whatever was said a space has
-// the state that its entries make, and waits for no more than its bounds.
+// Each accepted message is encoded by a new session, and must decode to the same message. After any messages, the state
+// of a space must match its entries, and the entries that wait must stay within their limits.
 #include "../lib/lone_space.hpp"
 #include "driver.hpp"
 #include "memory_stream.hpp"
@@ -16,7 +16,7 @@ namespace {
 using namespace fuzz;
 using link_pointer = std::unique_ptr<dunlin::link>;
 
-/// Each message of a frame, as f; 0: to its end.
+/// Calls f for each message of a frame, at most 64 times. Returns 0 if there was a message and none was refused.
 template <class F> int each_message(bytes_view bytes, F f) {
     decoder frame(bytes);
     session here;
@@ -50,7 +50,7 @@ int hellos(bytes_view bytes) {
     return 0;
 }
 
-// ---- what a space does about them
+// ---- how a space reacts to messages
 
 std::unique_ptr<lone::space> made_space() {
     lone::space author(2);
@@ -64,7 +64,7 @@ std::unique_ptr<lone::space> made_space() {
 }
 
 int acted_upon(bytes_view bytes) {
-    static auto& space = *new std::unique_ptr<lone::space>; // never destroyed: what parts refer to is static, too
+    static auto& space = *new std::unique_ptr<lone::space>; // never destroyed: it refers to static type_ops
     if (!space) space = made_space();
     auto& s = *space;
     auto heads = s.heads(), digest = s.digest();
@@ -87,7 +87,7 @@ int acted_upon(bytes_view bytes) {
         lone::space stranger(std::uint8_t(7));
         must(stranger.take_state(s) && stranger.digest() == s.digest(), "what was applied cannot be given on");
     }
-    sampled::change(s.get<sampled::every>(), 2); // our own turn goes on whatever was said
+    sampled::change(s.get<sampled::every>(), 2); // local changes must still work after any message
     must(s.body->seal() != 0, "a turn says nothing");
     space.reset();
     return ended;
@@ -139,7 +139,7 @@ int in_clear(bytes_view frames) {
     return listen(std::move(link));
 }
 
-/// A caller that has finished its handshake with the answerer above, who says the same in every run.
+/// A caller that has finished its handshake with answered(). The answerer sends the same bytes in every run.
 struct caller {
     std::string said;
     noise::cipher_state send;

@@ -1,10 +1,10 @@
-// JSON: dunlin prints it and reads none. Whatever the content, what is printed is JSON, and says what was there.
+// Fuzzes the printing of states as JSON. For any content, the output must be valid JSON that represents the content.
 //
 //   input := mode u8 | ...         mode mod 4
 //     0, 1  kind u8 | state of a field             2  kind u8 | delta of a field, joined
-//     3     piece (n x (piece type, piece name, piece kind)) | state of a struct whose members only these lines tell
+//     3     piece (n x (piece type, piece name, piece kind)) | state of a struct with the members that the piece lists
 //
-// Checked of each: it is UTF-8; it is parsed back as the value that was printed; equal states print equal text.
+// The output must be UTF-8, and must parse back to the value that was printed. Equal states must print equal text.
 #include "parts.hpp"
 #include <boost/json/parse.hpp>
 #include <cmath>
@@ -13,7 +13,7 @@
 namespace {
 using namespace fuzz;
 
-/// Equal, but for the last digits of a double: Boost's parser is not exact there, its printer is.
+/// Compares two values, but ignores the last digits of doubles, which Boost prints exactly but parses inexactly.
 bool alike(boost::json::value const& a, boost::json::value const& b) {
     if (a.is_double() || b.is_double()) {
         auto x = a.to_number<double>(), y = b.to_number<double>();

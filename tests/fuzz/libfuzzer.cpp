@@ -1,5 +1,5 @@
-// libFuzzer's entry: every input is kept that reaches something new, refused or not.
-// With DUNLIN_FUZZ_SAMPLES=FOLDER it begins by writing the target's well-formed inputs there.
+// The entry points for libFuzzer. Every input that reaches new code is kept, even if the target refuses it.
+// With DUNLIN_FUZZ_SAMPLES=FOLDER, the program first writes the target's well-formed inputs into that folder.
 #include "driver.hpp"
 
 extern "C" int LLVMFuzzerInitialize(int*, char***) {

@@ -1,10 +1,10 @@
-// List: deltas and states of lists, and ephemerals of their elements, as other nodes send them.
+// Fuzzes deltas and states of lists, and ephemeral values of their elements, as other nodes send them.
 //
 //   input := kind u8 | 0 mod 3: state, 1: deltas, 2: ephemerals | state, or n x (length 2, delta), or
 //            n x (member u8, 0 mod 2: reset, length 2, path, length 2, value)
 //
-// What is accepted is written again as the same bytes. After any deltas, the list can be changed, and goes on whole.
-// Ephemerals are in no state, whatever their paths are.
+// An accepted state must encode to the same bytes. After any deltas, it must still be possible to erase the list and to
+// encode it. Ephemeral values must never appear in a state, whatever their paths are.
 #include "parts.hpp"
 #include <dunlin/crdt/ephemeral.hpp>
 #include <dunlin/crdt/expiry.hpp>
@@ -79,7 +79,7 @@ void add_visitors(lists& x) {
     }
 }
 
-/// Shows ephemerals while elements come, are moved and are erased.
+/// Applies ephemeral values from the input, while elements are inserted, moved and erased.
 int ephemerals_of(input& in) {
     auto& type = struct_of<lists>();
     rig::replica a(rig::writer(1), {&type}), b(rig::writer(2), {&type}, 2);

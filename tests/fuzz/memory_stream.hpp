@@ -1,5 +1,5 @@
-// Memory stream: gives the bytes it was made with, some at a time, then the end; keeps what is written to it. It never
-// waits, so that whoever reads it comes to an end in one go.
+// Memory stream: a stream that returns given bytes, a few at a time, and then end of file. It records all bytes that
+// are written to it. It never suspends, so a coroutine that reads from it finishes without waiting.
 #pragma once
 #include "driver.hpp"
 #include <boost/asio/co_spawn.hpp>
@@ -49,7 +49,7 @@ public:
     std::chrono::milliseconds wall_now() const override { return {}; }
     std::unique_ptr<timer> make_timer(any_io_executor) override { return std::make_unique<bell>(); }
 };
-/// The same bytes in every run, and how many were drawn.
+/// A fake random source. It returns the same bytes in every run, and counts how many were drawn.
 struct same_chance final : chance {
     std::uint8_t filled_with;
     std::size_t drawn = 0;
@@ -65,7 +65,7 @@ inline boost::asio::io_context& io() {
     return one;
 }
 
-/// Runs it to its end. What it threw, if anything.
+/// Runs the coroutine to its end and passes its result to `keep`. Returns the exception that it threw, if any.
 template <class T, class Keep> std::exception_ptr finish(awaitable<T> what, Keep keep) {
     bool ended = false;
     std::exception_ptr failed;

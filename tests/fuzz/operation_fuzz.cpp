@@ -1,9 +1,9 @@
-// Operations: JSON from outside that changes fields by name (crdt/type/operation.hpp).
+// Fuzzes operations: JSON from outside that changes fields by name (crdt/type/operation.hpp).
 //
 //   input := the text of one operation, or of a list of them
 //
-// Checked with the struct and without it: an operation that is refused changes nothing; other nodes accept what an
-// operation has changed, and its state is read back.
+// Each input runs on a replica that has the C++ struct and on one that does not. A refused operation must change
+// nothing. Other nodes must accept the changes of an operation, and the resulting state must load again.
 #include "parts.hpp"
 #include <dunlin/crdt/type/operation.hpp>
 
@@ -24,7 +24,7 @@ kind_registry const& schema() {
     return s;
 }
 
-/// False: it was refused.
+/// Applies the operations to `by`, and sends the change to `other`. Returns false if an operation was refused.
 bool changes(rig::replica& by, rig::replica& other, std::vector<operation> const& all) {
     auto before = by.save();
     bool refused = false;

@@ -1,4 +1,4 @@
-// Parts: one value of any kind as raw memory, what must hold of it, and what replicas that use every kind say and keep.
+// Helpers for fuzz targets: a value of any kind in raw memory, checks on it, and sample deltas and states of all kinds.
 #pragma once
 #include "../crdt/later.hpp"
 #include "../crdt/rig.hpp"
@@ -12,7 +12,7 @@ using namespace dunlin;
 
 constexpr std::uint32_t writers_here = 4;
 inline std::uint32_t const slots[writers_here] = {0, 1, 2, 3};
-/// A struct stands only below a header: here a map's.
+/// The kinds that are fuzzed. A struct cannot stand alone, so it appears here as the value of a map.
 inline char const* const kinds[] = {"C",    "F",    "Ri", "Ru",         "Rb",   "Rd",    "Rs",   "Ry",    "Rv",
                                     "Si",   "Ss",   "Sv", "MsC",        "MuSs", "MsMiF", "MsRv", "Ms{T}", "D",
                                     "Ra",   "Xi",   "Ns", "Vs",         "Gi",   "Ws",    "MsWi", "B",     "Ei",
@@ -26,7 +26,7 @@ inline kind_registry& known() {
     return s;
 }
 
-/// One value of a part.
+/// Owns one value of the type that a type_ops describes.
 class held {
     type_ops const& part_;
     std::unique_ptr<std::uint64_t[]> memory_;
@@ -60,7 +60,7 @@ public:
     std::string json_text() const { return boost::json::serialize(json()); }
 };
 
-/// What is there is read and written again as the same bytes; a join with oneself changes nothing.
+/// Checks that the value encodes to the same bytes after it is saved and loaded. A join with itself must not change it.
 inline void stays(type_ops const& p, held& value, kind_registry const& kinds_known) {
     auto once = value.bytes();
     held again(p);
@@ -72,17 +72,18 @@ inline void stays(type_ops const& p, held& value, kind_registry const& kinds_kno
     must(value.bytes() == once, "a join with itself changed it");
 }
 
-/// Texts and lists are also read in an earlier form, which has no 255 behind the content, and is not written any more.
+/// True if `bytes` may be in the earlier format of texts and lists, which has no byte 255 after the content. dunlin
+/// still reads that format, but no longer writes it.
 inline bool may_be_earlier(type_ops const& p, bytes_view bytes) {
     if (!p.may_forget()) return false;
     std::string_view kind = p.kind();
-    if (kind != "A" && (kind.size() != 2 || kind == "LA")) return true; // it may be a text below
+    if (kind != "A" && (kind.size() != 2 || kind == "LA")) return true; // a nested value may be a text
     decoder in(bytes);
     in.bytes();
     return in.u8() != 255;
 }
 
-/// 0: accepted.
+/// Decodes and checks the state of one field. Returns 0 if it is accepted, -1 if it is refused.
 inline int state_of_part(type_ops const& p, bytes_view bytes, kind_registry const& kinds_known) {
     held value(p);
     if (!value.load(bytes, kinds_known)) return -1;
@@ -91,7 +92,7 @@ inline int state_of_part(type_ops const& p, bytes_view bytes, kind_registry cons
     return 0;
 }
 
-/// Checked, joined to nothing and then again to what is there: a later entry of the same author.
+/// Validates a delta and joins it into an empty value. Then joins it again, as a later entry of the same writer.
 inline int delta_of_part(type_ops const& p, bytes_view bytes, kind_registry const& kinds_known) {
     held value(p);
     for (std::uint64_t number : {100u, 200u}) {
@@ -108,7 +109,7 @@ inline int delta_of_part(type_ops const& p, bytes_view bytes, kind_registry cons
     return 0;
 }
 
-// ---- what two replicas that use every kind say and keep -------------------------------------------------------------
+// ---- sample deltas and states, from two replicas that use every kind ------------------------------------------------
 
 namespace sampled {
 struct inner {
@@ -179,7 +180,7 @@ inline void change(every& x, int n) {
 }
 } // namespace sampled
 
-/// The members of a struct's delta or state: calls f(kind, bytes).
+/// Calls f(kind, bytes) for each member in the delta or state of a struct.
 template <class F> void each_member(struct_ops const& type, decoder in, std::uint64_t count, F f) {
     for (; count && in.ok(); --count) {
         auto id = in.u32();
@@ -189,7 +190,7 @@ template <class F> void each_member(struct_ops const& type, decoder in, std::uin
     }
 }
 
-/// f(kind number, whether it is a state, bytes) for deltas and states of a short history.
+/// Calls f(index in `kinds`, is_state, bytes) for each delta and state of a short history.
 template <class F> void each_sample(F f) {
     auto named = [&](std::string const& kind, bool is_state, bytes_view bytes) {
         for (std::size_t k = 0; k < std::size(kinds); ++k)

@@ -1,4 +1,4 @@
-// Requests of HTTP: whatever a client sends, and in whatever pieces, the gateway finds the same requests in it.
+// Fuzzes the gateway's HTTP parser. It must find the same requests in the bytes, however they are split on arrival.
 //
 //   input := step u8 | bytes of a connection
 #include "driver.hpp"
@@ -11,7 +11,7 @@ namespace {
 using dunlin::web::request_reader;
 using fuzz::must;
 
-/// What a reader finds if `step` bytes arrive at a time.
+/// Returns the requests that a request_reader finds if `step` bytes arrive at a time.
 std::vector<std::string> requests_in(std::string_view bytes, std::size_t step) {
     std::vector<std::string> found;
     request_reader reader(1024, 512);

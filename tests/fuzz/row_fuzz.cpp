@@ -1,14 +1,14 @@
-// Row: what the store reads out of its file, each behind the right checksum, down to the object that comes of it.
+// Fuzzes the rows that the store reads from its file, and the objects made from them. Each row gets a valid checksum.
 //
 //   input := mode u8 | ...                    mode mod 8
-//     0  row u8 | runs                        heads of a log row          1  directory of parts
-//     2  piece runs | bytes                   a log row                   3  records, as in a tail
-//     4  kind u8 | state | records            as 5, of a field alone: by slots, without a file
+//     0  row u8 | spans                       heads of a log row          1  directory of parts
+//     2  piece spans | bytes                  a log row                   3  records of pending deltas
+//     4  kind u8 | state | records            like 5, but for one field: with writer slots, and without a file
 //     5, 6  piece state | records             an object's row, written by the store and opened by a space
-//     7  piece half | piece heads | piece runs | bytes     what a space finds at its start
+//     7  piece join_progress | piece heads | piece spans | bytes     the data that a space loads at its start
 //
-// What is accepted is written again as the same bytes. A row that cannot be read is unknown: it stays so, is no
-// absence, and stops nothing else.
+// Accepted input must encode to the same bytes. If a row cannot be read, every open of its object must fail with
+// object_unknown. The object must not read as absent, and other objects must still open.
 #include "../lib/lone_space.hpp"
 #include "parts.hpp"
 #include <boost/asio/post.hpp>
@@ -91,7 +91,7 @@ int field_row(input& in) {
     return whole ? 0 : -1;
 }
 
-// ---- the store, and a space over it ---------------------------------------------------------------------------------
+// ---- the store, and a space that uses it ----------------------------------------------------------------------------
 
 struct at_once final : store_runner {
     boost::asio::io_context& io;
@@ -142,9 +142,10 @@ struct file {
         must(answered, "a write is not answered");
     }
 };
-/// A new one now and then: a store keeps every name that it has ever met, and inputs name writers that nobody has.
+/// Returns the shared file. It is replaced every 5000 inputs, because a store keeps every name that it has seen, and
+/// the inputs contain many random writer names.
 file& disk(bool may_renew = false) {
-    static auto& f = *new std::unique_ptr<file>; // not destroyed at the end: what parts refer to is static, too
+    static auto& f = *new std::unique_ptr<file>; // never destroyed: it refers to static type_ops
     static unsigned used = 0;
     if (may_renew && ++used % 5000 == 0) f.reset();
     if (!f) f = std::make_unique<file>();
@@ -223,7 +224,7 @@ int start_of(input& in) {
     over_file s(half, heads, spans, in.rest());
     boost::system::error_code ec;
     auto before = s.alarms.size();
-    if (!s.started) return -1; // it waits for a peer, or for rows that are not there
+    if (!s.started) return -1; // the space waits for a peer, or for missing rows
     if (auto o = s.open("new", ec)) {
         sampled::change(*static_cast<sampled::every*>(o->value()), 1);
         must(s.body->seal() != 0, "a turn says nothing");

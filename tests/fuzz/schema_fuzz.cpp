@@ -1,13 +1,13 @@
-// Schema: what a program learns of types that it does not have, and what it then does with their bytes.
+// Fuzzes the schema, from which a program learns types that it does not have, and the decoding of values of such types.
 //
 //   input := mode u8 | ...         mode mod 4
 //     0  text                        a line of the schema object
 //     1  kind                        the text of a kind
-//     2  piece lines | state         lines := n x piece; a state of the type T that they tell, as a map's child
+//     2  piece lines | state         lines := n x piece, which define the type T; the state is that of a map of T
 //     3  piece lines | delta
 //
-// A line that is taken is found again under its id; a kind that is taken is called what it was called, and its values
-// begin, are written, read and joined. More lines change nothing about those that are there.
+// An accepted line must be found again by its field id. An accepted kind must keep its name, and its values can be
+// created, written, read and joined. Further lines must not change the lines that are already known.
 #include "parts.hpp"
 #include <dunlin/lib/schema/schema.hpp>
 
@@ -40,7 +40,7 @@ int one_kind(bytes_view text) {
         return -1;
     }
     must(p->kind() == text && told.kind(text) == p, "a kind has two names, or two parts");
-    if (p->nested() == p) return 0; // a struct stands only below a header
+    if (p->nested() == p) return 0; // a struct cannot stand alone as a value
     held value(*p);
     must(!p->live(value.get()) && p->vacant(value.get()), "what is new is not empty");
     boost::json::serialize(value.json());

@@ -1,9 +1,9 @@
-// Sequence: deltas and states of text and of lists, as a peer or a file may hold them.
+// Fuzzes deltas and states of texts and lists, as they may come from a peer or from a file.
 //
 //   input := mode u8 | bytes      mode mod 4: 0 state of text, 1 state of a list, 2 deltas of text, 3 deltas of a list
-//   deltas := n x piece             checked, then joined to one body
+//   deltas := n x piece             each is validated, then joined into the same sequence
 //
-// What is accepted is written again as the same bytes, can be edited, and is whole.
+// An accepted state must encode to the same bytes. After accepted input, edits must work and all invariants must hold.
 #include "../crdt/sequence_rig.hpp"
 #include "driver.hpp"
 #include <dunlin/crdt/sequence/cell.hpp>
@@ -42,7 +42,7 @@ template <class Content> int state_of(std::string_view bytes) {
     for (std::uint32_t k = 0; k < writers.size(); ++k) indices.emplace(r.table.find(writers[k]), k);
     dunlin::state_writer s{out, indices};
     r.body.encode(s);
-    dunlin::decoder in(bytes); // the earlier form of a state has no 255 behind the content
+    dunlin::decoder in(bytes); // the earlier format of a state has no byte 255 after the content
     in.bytes();
     bool is_earlier = in.u8() != 255;
     must(is_earlier || out.view() == bytes, "a state is accepted that would be written otherwise");

@@ -1,21 +1,21 @@
-// State: whole values, as rows keep them and peers give them.
+// Fuzzes the decoding of whole states, as they are stored in rows and sent by peers.
 //
 //   input := 0 mod 4 | kind u8 | bytes        the state of one field
-//          | 1 mod 4 | u8 | state             of an object; u8 odd: of a type that the program does not have
-//          | 2 mod 4 | n x (length 2, piece)  a space as state, piece by piece, to a space that has something
+//          | 1 mod 4 | u8 | state             the state of an object; if u8 is odd, the program lacks its type
+//          | 2 mod 4 | n x (length 2, piece)  the state of a space, sent in chunks to a space that is not empty
 //          | 3 mod 4 | heads
 //
-// What is accepted is written again as the same bytes. A state that breaks off or is refused leaves the space as it
-// was; one that is joined makes its vector and ours one, and can be given on.
+// Accepted input must encode to the same bytes. A transfer that is interrupted or refused must leave the space
+// unchanged. A successful join merges the two version vectors, and another node must accept the resulting state.
 #include "../lib/lone_space.hpp"
 #include "parts.hpp"
 
 namespace {
 using namespace fuzz;
 
-/// A space whose program has the type, and one that knows it from an entry alone.
+/// Returns a space whose program has the type (`has_it`), or a space that knows the type only from a received entry.
 lone::space& program(bool has_it) {
-    // Never destroyed: what parts refer to is static, too.
+    // Never destroyed, because the spaces refer to static type_ops.
     static auto &ours = *new lone::space(std::uint8_t(1)), &strange = *new lone::space(std::uint8_t(5));
     static bool const told = [] {
         lone::space author(2);
@@ -30,14 +30,14 @@ lone::space& program(bool has_it) {
 int object_state_of(bool has_it, bytes_view bytes) {
     auto& s = program(has_it);
     auto& type = *s.body->find_type("every");
-    writers table; // of its own: a refused state may have named writers
+    writers table; // a separate table, because even a refused state may add writers to it
     auto names = full_names(table);
     constexpr std::uint32_t nobody = 1u << 18;
     auto make = [&] { return std::shared_ptr<object>(object::make(*s.body, type, "k"), object::destroy); };
     auto o = make(), twice = make();
     if (!decode_object(*o, bytes, names, nobody, s.body->kinds())) return -1;
     auto once = encode_object(*o, table, names);
-    must(once.size() <= 2 * bytes.size(), "a state grows much by being read"); // a little: texts in their earlier form
+    must(once.size() <= 2 * bytes.size(), "a state grows much by being read"); // texts in the old format grow a bit
     must(decode_object(*twice, once, names, nobody, s.body->kinds()), "a state that was written is refused");
     must(encode_object(*twice, table, names) == once, "a state is written otherwise than it was read");
     must(digest_object(*o, table) == digest_object(*twice, table), "one state has two digests");
@@ -50,7 +50,7 @@ std::size_t lines_known(lone::space& s) {
     return n;
 }
 
-/// Writer 1's space, with a turn of its own, and what must not change where a state is refused.
+/// The space of writer 1 after one local turn, and a snapshot of the values that a refused state must not change.
 struct standing {
     lone::space space{std::uint8_t(1)};
     std::string digest, heads, state;
@@ -68,7 +68,7 @@ struct standing {
         must(space.state(space.of<sampled::every>()) == state, "a refused state changed an object");
         must(space.digest() == digest, "a refused state changed the digest");
     }
-    /// Names of writers and kinds that were learned stay; the next input is not to know them.
+    /// False if the space has learned writers or kinds from a refused state. These must not affect the next input.
     bool as_new() { return lines_known(space) == lines && space.body->table().size() == writers; }
 };
 
@@ -86,7 +86,7 @@ int pieces(input& in) {
         if (!s.give(std::move(c)) || last) break;
     }
     if (!s.joined()) {
-        s.part(); // a transfer that breaks off
+        s.part(); // disconnect, which interrupts the transfer
         now->unchanged();
         if (!now->as_new()) now.reset();
         return -1;
@@ -109,7 +109,7 @@ int heads_of(bytes_view bytes) {
         must(h.size() == 0, "refused heads are adopted in part");
         return -1;
     }
-    if (!in.finished()) return -1; // what follows them is refused by who reads them
+    if (!in.finished()) return -1; // the callers of read() refuse trailing bytes
     encoder out;
     h.write(out);
     writers other;

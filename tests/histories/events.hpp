@@ -1,16 +1,17 @@
-// A history that a person can check: what clients asked for and what they were told, in the order in which it happened,
-// and the checks of Maelstrom and Jepsen over it. Pure.
+// A history is a readable list of the requests of clients and the answers to them, in the order in which they happened.
+// This file also has the checks of Maelstrom and Jepsen for such a history. It does no I/O.
 //
 //   {"index":7,"time_ms":1203.4,"client":3,"node":"n1","type":"invoke","f":"add","value":17}
 //   {"index":9,"time_ms":1204.5,"client":3,"node":"n1","type":"ok","f":"add","value":17}
 //
-//   set-full      (broadcast, g-set) an element is known when its add is answered or when it is first read. Stable: the
-//                 last read that could have seen it did. Lost: known, absent from a read that began later, and never
-//                 read again. Valid: nothing lost, something stable, nothing read twice or out of nowhere. Staleness is
-//                 how long after it was known a read still lacked it; it is reported.
-//   counter       each final read is a sum that the answered adds allow, with or without each one that was not
-//                 answered. No read is beyond what was asked for so far; a g-counter never goes back for a client.
-//   availability  total: every request was answered, and none with an error.
+//   set-full      (broadcast, g-set) An element is known once its add is answered or a read returns it. It is stable
+//                 if the last read that could have seen it returned it. It is lost if it was known, a later read
+//                 lacked it, and no read returned it again. A history is valid if no element is lost, at least one is
+//                 stable, and no read returns a duplicate or an element that was never added. The check also reports
+//                 staleness: how long reads still lacked an element after it was known.
+//   counter       Each final read must be the sum of all answered adds and any subset of the unanswered adds. Each
+//                 read must be in the range that the adds so far allow. A client never sees a g-counter decrease.
+//   availability  Every request must be answered, and no answer may be an error.
 #pragma once
 #include <algorithm>
 #include <chrono>
@@ -30,13 +31,13 @@ struct event {
     std::string f; // "add", "read"
     std::size_t client = 0, node = 0;
     std::chrono::nanoseconds at{};
-    std::int64_t value = 0;           // of an add; of a counter's read
-    std::vector<std::int64_t> values; // of a set's read
-    bool final = false;               // after healing and the wait
+    std::int64_t value = 0;           // the argument of an add, or the result of a counter's read
+    std::vector<std::int64_t> values; // the result of a set's read
+    bool final = false;               // true for a client's last read, after the network has healed
 };
 using history = std::vector<event>;
 
-/// A line an event; a read of more than `most` elements says how many there are.
+/// Formats an event as one line of JSON. For a read of more than `most` elements, it prints only their number.
 inline std::string line(event const& e, std::size_t index, bool of_set, std::size_t most = 20) {
     static char const* const types[] = {"invoke", "ok", "fail"};
     char head[200];
@@ -60,7 +61,7 @@ inline std::string line(event const& e, std::size_t index, bool of_set, std::siz
 
 struct verdict {
     bool valid = true;
-    std::string text; // what was counted, then what is wrong
+    std::string text; // the statistics, followed by the violations
 
     void wrong(std::string const& what) {
         if (valid || text.size() < 2000) text += "\n    " + what;
@@ -68,7 +69,7 @@ struct verdict {
     }
 };
 
-/// The answer to each invocation, or none: a client asks one thing at a time.
+/// For each invocation, returns its answer, or null if it has none. A client has only one open request at a time.
 inline std::vector<event const*> answers(history const& h) {
     std::vector<event const*> of(h.size(), nullptr);
     std::map<std::size_t, std::size_t> open;
@@ -107,12 +108,12 @@ inline verdict check_availability(history const& h) {
 inline verdict check_set(history const& h) {
     struct element {
         bool attempted = false, known = false, present = false, absent = false;
-        std::size_t known_index = 0, present_index = 0, absent_index = 0; // of the read's invocation, for the last two
+        std::size_t known_index = 0, present_index = 0, absent_index = 0; // present, absent: a read's invocation
         std::chrono::nanoseconds known_at{}, absent_at{};
     };
     verdict v;
     std::map<std::int64_t, element> all;
-    std::map<std::size_t, std::size_t> begun;               // by client: its invocation
+    std::map<std::size_t, std::size_t> begun;               // for each client, the index of its last invocation
     std::vector<std::pair<std::size_t, std::size_t>> reads; // invocation, answer
     auto know = [](element& e, std::size_t index, std::chrono::nanoseconds at) {
         if (!e.known) e.known = true, e.known_index = index, e.known_at = at;
@@ -177,7 +178,7 @@ inline verdict check_set(history const& h) {
     return v;
 }
 
-/// `only_up`: a g-counter.
+/// `only_up` is true for a g-counter, which must never decrease.
 inline verdict check_counter(history const& h, bool only_up) {
     verdict v;
     auto of = answers(h);

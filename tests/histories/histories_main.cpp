@@ -1,4 +1,4 @@
-// Maelstrom's workloads against whole nodes on virtual time, as a program: `./run histories --help`.
+// The program `./run histories`: it runs Maelstrom's workloads against whole nodes in virtual time. See its `--help`.
 #include "workload.hpp"
 #include <cstdio>
 #include <cstdlib>

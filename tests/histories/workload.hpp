@@ -1,12 +1,13 @@
-// A workload as Maelstrom gives it: clients of whole nodes on virtual time, 100 ms between any two nodes, partitions
-// that come and go; then everything heals, 10 s pass, and every client reads once more.
+// Runs one workload of Maelstrom. Clients send requests to whole nodes in virtual time, with a default latency of 100
+// ms between nodes. Partitions come and go. At the end the network heals, 10 s pass, and every client reads once more.
 //
-//   broadcast   a message is an element of the set of one object; read: the set
-//   g-set       an element is an object of its own; read: the listing, page by page
+//   broadcast   each message is an element of a set in one object; a read returns the set
+//   g-set       each element is a separate object; a read lists the objects, page by page
 //   g-counter, pn-counter    one counter; deltas 0..4, or -5..4
 //
-// A client asks its node one thing at a time and is not cut from it. An add is answered when it is on the node's disk,
-// a read at once. Topologies other than `total` are made by paths that never open: nodes dial all the same.
+// A client sends one request at a time, and is never cut off from its node. An add is answered once it is on the node's
+// disk. A read is answered at once. Topologies other than `total` are made by blocking paths permanently. The nodes
+// still try to connect over these paths.
 #pragma once
 #include "events.hpp"
 #include <dunlin/dunlin.hpp>
@@ -32,9 +33,9 @@ struct tally {
 DUNLIN_OBJECT(tally, total)
 
 struct settings {
-    std::string workload = "broadcast", topology = "total", spread = "constant"; // of the latency
+    std::string workload = "broadcast", topology = "total", spread = "constant"; // spread: the latency distribution
     std::size_t nodes = 5, clients_a_node = 2;
-    double rate = 5; // requests a second and node
+    double rate = 5; // requests per second at each node
     std::chrono::seconds length{60}, partition_every{10};
     std::chrono::milliseconds latency{100};
     std::uint64_t seed = 1;
@@ -48,7 +49,7 @@ class run {
     dunlin::sim::cluster cluster_;
     dunlin::sim::generator chance_;
     history told_;
-    std::set<std::pair<std::size_t, std::size_t>> closed_; // paths that never open
+    std::set<std::pair<std::size_t, std::size_t>> closed_; // paths that are blocked permanently
     std::size_t partitions_ = 0, next_element_ = 0, clients_ended_ = 0;
     bool asking_ = true, last_reads_ = false;
 
@@ -56,7 +57,7 @@ class run {
     void tell(event e) { e.at = now(), told_.push_back(std::move(e)); }
     bool counts() const { return plan_.workload.ends_with("counter"); }
 
-    // ---- what a node is asked
+    // ---- requests to a node
     awaitable<void> add(dunlin::node& n, std::int64_t value) {
         if (plan_.workload == "broadcast") {
             dunlin::ref<feed> f = co_await n.open<feed>("all");
@@ -143,7 +144,7 @@ class run {
         for (auto [a, b] : closed_) cluster_.wire().block("n" + std::to_string(a), "n" + std::to_string(b));
     }
     void heal() { cluster_.heal(), close_paths(); }
-    /// Two halves, a few against the rest, or one alone.
+    /// Cuts some nodes off from the rest: half of them, a random number of them, or a single node.
     void partition() {
         ++partitions_;
         std::vector<std::string> names, some;
@@ -170,7 +171,7 @@ public:
 
     history const& go() {
         set_latency(), lay_topology();
-        cluster_.advance(10s); // they find each other
+        cluster_.advance(10s); // time for the nodes to find each other
         for (std::size_t i = 0, number = 0; i < plan_.nodes; ++i)
             for (std::size_t k = 0; k < plan_.clients_a_node; ++k, ++number)
                 cluster_.spawn(i, [this, number, i](dunlin::node& n) { return client(n, number, i); });
@@ -196,7 +197,7 @@ public:
     std::chrono::nanoseconds lived() { return now(); }
     bool of_set() const { return !counts(); }
 
-    /// Every check that applies.
+    /// Runs every check that applies to the workload.
     std::vector<std::pair<std::string, verdict>> verdicts() const {
         std::vector<std::pair<std::string, verdict>> all;
         all.emplace_back("availability", check_availability(told_));

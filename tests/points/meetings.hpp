@@ -1,5 +1,5 @@
-// Two hosts that greet each other, or fail to: every way a handshake and a connect can end, each wait of it struck. And
-// the same over the machine's own sockets.
+// A meeting of two simulated hosts, for each way in which a connect and a handshake can succeed or fail. The test
+// injects a fault at each wait (point.hpp). The class `sockets` does the same with real sockets.
 #pragma once
 #include "nodes.hpp"
 #include <boost/asio/io_context.hpp>
@@ -95,7 +95,7 @@ private:
         std::string question;
         co_await over->receive(question);
         co_await over->send(question);
-        co_await over->receive(question); // the goodbye
+        co_await over->receive(question); // waits until the caller closes the link
     }
     awaitable<void> crowds() {
         for (int k = 0; k < 128; ++k) {
@@ -133,9 +133,9 @@ private:
     }
     void end() {
         go(40s);
-        bool has_no_deadline = how_ == ending::other_version; // its caller is no link
+        bool has_no_deadline = how_ == ending::other_version; // this caller uses a raw stream, not a link
         if (caller_->alive() && !calls_->ended && !has_no_deadline) failure = "the caller hangs";
-        door_.reset(), crowd_.clear(); // nobody comes any more
+        door_.reset(), crowd_.clear(); // no more connections will arrive
         go(40s);
         if (answerer_->alive() && !answers_->ended && how_ != ending::no_room) failure = "the answerer hangs";
         for (auto p : {caller_, answerer_}) world_.kill(*p);
@@ -149,7 +149,7 @@ public:
     explicit meeting(ending how) : how_(how) {
         sim::faults f;
         f.window_bytes = 4096;
-        if (how != ending::well && how != ending::in_clear) f.segment_bytes = 16; // little arrives at a time
+        if (how != ending::well && how != ending::in_clear) f.segment_bytes = 16; // data arrives in small pieces
         network_.set_faults(f);
     }
     ~meeting() {
@@ -184,7 +184,7 @@ private:
     std::unique_ptr<acceptor> door_;
     std::vector<std::unique_ptr<root>> gone_;
     std::unique_ptr<root> calls_, answers_;
-    std::string const sent_ = std::string(16u << 20, 's'); // more than two sockets hold
+    std::string const sent_ = std::string(16u << 20, 's'); // more than the socket buffers can hold
 
     awaitable<void> calls(std::string address) {
         auto found = co_await transport_.lookup(io_->get_executor(), address);
@@ -215,7 +215,7 @@ private:
             if (look(points)) strike();
             if (!io_) break;
             if (answers_->ended) door_.reset();
-            if (calls_->ended && door_ && !answers_->ended) door_->close(); // nobody comes any more
+            if (calls_->ended && door_ && !answers_->ended) door_->close(); // no connection will arrive any more
             if (!io_->run_one_for(10s)) return void(failure = "a side hangs");
             io_->restart();
         }
@@ -227,7 +227,7 @@ private:
     void strike() {
         if (points.how == blow::destroy) {
             door_.reset();
-            io_.reset(); // and all that waits on it
+            io_.reset(); // this also destroys all coroutines that wait on it
         } else if (points.how == blow::cancel) {
             for (auto r : {calls_.get(), answers_.get()}) r->signal.emit(asio::cancellation_type::terminal);
         } else

@@ -1,6 +1,6 @@
-// Two nodes and a tool on virtual time, whose life is the same in every run: start, listen, dial, handshake, gossip, a
-// state from one to the other, open from memory and from the file, list, digest, saved, copies, watch, ask, stop. One
-// wait of it is struck (point.hpp); then all must go on, or come back and meet.
+// A scene with two nodes and a tool in virtual time. Every run has the same steps: start, listen, dial, handshake,
+// gossip, state transfer, open from memory and from the file, list, digest, saved, copies, watch, ask, stop. The test
+// injects a fault at one wait (point.hpp). Then the nodes must continue or restart, and converge.
 #pragma once
 #include "point.hpp"
 #include <boost/asio/bind_cancellation_slot.hpp>
@@ -28,7 +28,7 @@ struct thing {
 };
 DUNLIN_OBJECT(thing, text, score)
 
-/// A coroutine of a user, which may be given up.
+/// A top-level coroutine of a user. It can be cancelled through `signal`.
 struct root {
     asio::cancellation_signal signal;
     bool ended = false;
@@ -75,7 +75,7 @@ private:
         tool_{world_, "t", identity::make(chance_)};
     sim::disk_registration first_{a_.disk};
     std::string answer_;
-    std::size_t waits_of_life_ = 0; // those after them are of the checks
+    std::size_t waits_of_life_ = 0; // the number of waits before the final checks begin
 
     void fail(std::string const& what) {
         if (failure.empty()) failure = what;
@@ -106,7 +106,7 @@ private:
         if (h.user) world_.kill(*h.user);
         h.user = nullptr;
     }
-    /// As if the process ended: by kill -9, or with the power.
+    /// Simulates the end of the process, by kill -9 or by a power failure.
     void die(host& h, sim::death how) {
         network_.crash(h.name, how);
         end_users(h);
@@ -125,7 +125,7 @@ private:
         h.node->stop([&h](boost::system::error_code) { h.stopped = true; });
     }
 
-    // ---- their users
+    // ---- the user code that runs on the nodes
     awaitable<void> fills(host& h) {
         auto starting = h.node->start(asio::use_awaitable);
         co_await through("api:start", std::move(starting));
@@ -194,7 +194,7 @@ private:
         auto on_one_link = ::dunlin::ask_on(world, "a:1", tool_.own, key, words, again);
         co_await through("api:ask_on", std::move(on_one_link));
     }
-    /// Says what no member says: its node refuses it and closes.
+    /// Sends an invalid message. The node must refuse it and close the link.
     awaitable<void> babbles() {
         link_options terms(tool_.clock, *tool_.chance, tool_.own);
         hello h;
@@ -212,7 +212,7 @@ private:
         h.stopped = true;
     }
 
-    // ---- time, and the blow
+    // ---- advancing time and injecting the fault
     host* host_of(std::size_t wait) {
         auto& p = sim::process_of(points.waits[wait].on);
         for (auto h : {&a_, &b_, &tool_})
@@ -231,7 +231,7 @@ private:
             else
                 die(*h, points.how == blow::kill ? sim::death::process : sim::death::power);
             break;
-        case blow::destroy: // its executor runs on
+        case blow::destroy: // the executor of the node keeps running
             end_users(*h);
             h->node.reset(), h->run = nullptr;
             break;
@@ -269,7 +269,7 @@ private:
         return true;
     }
 
-    // ---- what must hold
+    // ---- checks
     std::map<std::string, std::uint64_t> vector(host& h) {
         std::map<std::string, std::uint64_t> all;
         auto& spaces = h.node->body()->spaces();
@@ -342,11 +342,11 @@ public:
         for (auto h : {&a_, &b_}) h->node.reset();
     }
 
-    /// The same every time, but for the blow.
+    /// Runs the main part of the scene. Only the injected fault differs between runs.
     void live() {
         start(a_);
         spawn(a_, fills(a_));
-        go(2s); // its log is cut by then
+        go(2s); // by then, node a has dropped entries from its log
         start(b_);
         spawn(b_, fills_nothing(b_));
         go(2s);
@@ -357,7 +357,7 @@ public:
         go(4s);
     }
     void part() {
-        // What was only made to fail goes on by itself.
+        // If the fault only made an operation fail, the nodes must converge without a restart.
         if (a_.node && b_.node && !a_.stopping && !b_.stopping && !meet(60s)) fail("they do not go on");
         for (auto h : {&b_, &a_})
             if (h->node && h->user && !h->stopping) spawn(*h, stops(*h)), go(1s);
@@ -389,7 +389,7 @@ public:
     }
     std::string const& answer() const { return answer_; }
     std::size_t waits_of_life() const { return waits_of_life_; }
-    /// "a", "b user", "t user": whose wait it is.
+    /// Returns the name of the process that a wait belongs to, such as "a", "b user" or "t user".
     std::string whose(std::size_t wait) const { return sim::process_of(points.waits[wait].on).name(); }
     nanoseconds lived() const { return world_.now(); }
 };

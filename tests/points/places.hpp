@@ -1,4 +1,4 @@
-// Places: the lines of the sources that pass through a point, "net/link/link.cpp:50", and the code that stands there.
+// Places: the source lines that are instrumented with a point, such as "net/link/link.cpp:50", and their code.
 #pragma once
 #include "../source_dir.hpp"
 #include <algorithm>
@@ -17,7 +17,7 @@ inline std::string code_at(std::string const& where) {
     return line.substr(std::min(line.find_first_not_of(' '), line.size()));
 }
 
-/// Every co_await that can suspend, of the sources that the program was built with.
+/// Returns the places of all co_awaits that can suspend, in the instrumented sources of this program.
 inline std::set<std::string> instrumented() {
     std::set<std::string> all;
     for (auto& file : std::filesystem::recursive_directory_iterator(DUNLIN_POINTS_DIR)) {

@@ -1,12 +1,13 @@
-// Points: every place where a coroutine of the library waits, known by its line, so that a test can strike it.
+// A point is a place where a coroutine of the library waits. It is identified by its source line. A test can strike a
+// point, which means that it injects a fault there.
 //
-//   reference run      each wait gets a number as it begins; equal runs have equal numbers
-//   a run with target  when wait n is suspended: its process is killed, its node destroyed or stopped, it is cancelled;
-//                      or when it ends: it throws instead of giving its result
+//   reference run      Each wait gets a number when it begins. Equal runs give equal numbers.
+//   a run with target  While wait n is suspended, the test cancels it, kills its process, or destroys or stops its
+//                      node. Or, when wait n ends, it throws instead of returning its result.
 //
-// The sources of net/ and of the simulated network are compiled once more for this, with each operand of a co_await
-// passed through through(); see instrument.awk. A point that lives while no handler runs is suspended: that is the
-// proof.
+// For this test, the sources of net/ and of the simulated network are compiled a second time. instrument.awk wraps the
+// operand of each co_await in through(). If a point object exists while no handler runs, its coroutine must be
+// suspended.
 #pragma once
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>
@@ -27,7 +28,7 @@ enum class blow : std::uint8_t { none, kill, power, destroy, stop, cancel, abort
 
 class point;
 
-/// Of the run that goes on. One thread.
+/// The waits and the planned fault of the current run. Only one thread may use it.
 struct registry {
     struct wait {
         char const* where;
@@ -35,10 +36,10 @@ struct registry {
         bool suspended = false;
     };
     std::vector<wait> waits;   // by number
-    std::vector<point*> fresh; // begun since they were looked at
+    std::vector<point*> fresh; // points that were created since the last look()
     std::set<point*> alive;
-    std::size_t target = 0;  // number + 1
-    std::string target_line; // or the first wait there
+    std::size_t target = 0;  // the number of the wait to strike, plus 1
+    std::string target_line; // if `target` is 0, the first wait at this line is struck
     blow how = blow::none;
     bool struck = false;
 
@@ -69,13 +70,13 @@ public:
         std::erase(r.fresh, this);
     }
     std::size_t number() const { return number_; }
-    /// Its operation has ended well: the target throws here, as if it had not.
+    /// Called when the operation has succeeded. If this wait is the target, it may throw the injected error instead.
     void ended() {
         auto& r = registry::now();
         std::erase(r.fresh, this);
         strike();
     }
-    /// It has ended with an error of its own: the target throws ours in its place.
+    /// Called when the operation has failed. If this wait is the target, the injected error may replace the real one.
     void failed() { strike(); }
 
 private:
@@ -90,7 +91,8 @@ private:
     }
 };
 
-/// Looks between two handlers: who is there is suspended. The target's number, if it is among those seen first now.
+/// Call this between two handlers, when every existing point is suspended. It marks the new points as suspended, and
+/// returns true if the target is one of them.
 inline bool look(registry& r) {
     bool target = false;
     for (auto p : r.fresh) {

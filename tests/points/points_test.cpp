@@ -1,9 +1,9 @@
-// Every wait of the library, struck once: its process killed, its node destroyed or stopped, given up, or made to
-// throw. Then: nothing hangs, nothing is left, what was confirmed is there, and all meet again. Leaks are ASan's to
-// find.
+// Injects a fault at each wait of the library. The process is killed, the node is destroyed or stopped, or the wait is
+// cancelled or throws. Afterwards no coroutine may hang or remain, all confirmed changes must be present, and the nodes
+// must converge. ASan finds the leaks.
 //
-// Each line is struck at its first wait at each node, and at each side of each meeting; DUNLIN_POINTS=all strikes every
-// wait there is.
+// By default, only the first wait of each line gets a fault, at each node and at each side of each meeting. With
+// DUNLIN_POINTS=all, every wait gets one.
 #include "meetings.hpp"
 #include "places.hpp"
 #include <gtest/gtest.h>
@@ -27,7 +27,7 @@ template <class Run> void note_waits(Run const& run, seen_waits& into) {
         into.push_back({n, run.points.waits[n].where, run.whose(n), run.points.waits[n].suspended});
 }
 
-/// Runs without a blow: which waits there are.
+/// Runs the scene without a fault, and returns the waits that occurred.
 seen_waits const& of_nodes() {
     static seen_waits const all = [] {
         seen_waits found;
@@ -66,7 +66,7 @@ std::set<std::string> of_sockets() {
     return lines;
 }
 
-/// Those that were suspended; of each line and side the first, or all.
+/// Selects the suspended waits to strike: the first for each line and process, or all of them with DUNLIN_POINTS=all.
 seen_waits targets(seen_waits const& all) {
     bool every = std::getenv("DUNLIN_POINTS") && std::string(std::getenv("DUNLIN_POINTS")) == "all";
     std::set<std::pair<std::string, std::string>> had;
@@ -80,8 +80,8 @@ using applies = bool (*)(seen_wait const&);
 bool to_all(seen_wait const&) { return true; }
 bool to_a_users(seen_wait const& w) { return w.by_user(); }
 
-/// A wait of the mesh for what deals with every error of its own. Only a planted error comes out of it, and
-/// task_group.hpp says where to.
+/// True for the place where the mesh awaits farewell(), which handles all of its own errors. Only an injected error can
+/// be thrown there. It then comes out of the executor, as task_group.hpp describes.
 bool may_escape(std::string const& where) {
     return where.starts_with("net/mesh/mesh_links.hpp") && code_at(where) == "co_await farewell(c);";
 }
@@ -97,8 +97,7 @@ void strike_nodes(blow how, applies where) {
         EXPECT_TRUE(r.struck) << w.where << " of " << w.whose << ", wait " << w.number;
         EXPECT_EQ(s.failure, "") << w.where << " of " << w.whose << ", wait " << w.number;
         ++struck, escaped += s.escaped, failed += !s.failure.empty();
-        // An error of what all else has been handled for has nobody left to hear it: task_group.hpp says where it comes
-        // out.
+        // An injected error may come out of the executor only where the code cannot otherwise fail (see may_escape).
         EXPECT_TRUE(!s.escaped || may_escape(w.where)) << w.where << " of " << w.whose;
     }
     std::cout << struck << " waits struck, " << escaped << " errors came out of the executor\n";
@@ -130,7 +129,7 @@ void strike_sockets(blow how) {
     }
 }
 
-/// Of the sources, comments aside. What only asks for this_coro never suspends.
+/// Returns the places of all co_awaits in net/ and lib/. It ignores comments, and this_coro, which never suspends.
 std::set<std::string> in_the_sources() {
     std::set<std::string> all;
     for (auto folder : {"net", "lib"})
@@ -150,7 +149,7 @@ std::set<std::string> in_the_sources() {
         }
     return all;
 }
-/// Not struck, and why. Named by their code: a line moves with every change above it.
+/// A co_await that is never struck, with the reason. It is identified by its code, because line numbers often change.
 struct exception {
     std::string file, code, why;
     bool is_at(std::string const& where) const { return where.starts_with(file + ":") && code_at(where) == code; }

@@ -1,10 +1,10 @@
-// Finds the co_await expressions that g++ 12 compiles wrongly: to a hang, a crash or a double destruction.
+// Finds the co_await expressions that g++ 12 miscompiles, which causes a hang, a crash or a double destruction.
 //
 //   refused  if (co_await f())      while (co_await f())     switch (co_await f())     EXPECT_EQ(co_await f(), 1)
 //            c ? co_await f() : 0   co_await f(a{1})         a v{co_await f()}         co_await f([x] { ... })
 //   allowed  while (auto x = co_await f())    for (auto x : co_await f())    co_await f(a{})    co_await f([&] { ... })
 //
-// An expression is looked at as far as its statement reaches, not into the bodies of lambdas in it.
+// The scan covers the statement that contains the co_await, but not the bodies of lambdas in that statement.
 #pragma once
 #include "text.hpp"
 #include <optional>
@@ -57,7 +57,7 @@ class co_await_scan {
     }
     bool empty_pair(std::size_t open) const { return closing(open) > open && char_after(open) == code_[closing(open)]; }
 
-    /// A brace that opens statements and not values: of a function, a lambda, a loop, a class.
+    /// True if the brace opens the body of a function, lambda, loop or class, and not a list of values.
     bool block(std::size_t brace) const {
         char c = char_before(brace);
         if (c == ')' || c == ';' || c == '{' || c == '}' || c == ':' || c == ']') return true;
@@ -71,7 +71,7 @@ class co_await_scan {
         auto text = from == std::string::npos ? line : line.substr(from + 1);
         return std::regex_search(text, head);
     }
-    /// A '[' that opens a lambda with something captured by value.
+    /// True if this '[' opens a lambda that captures something by value.
     bool captures_value(std::size_t bracket) const {
         char c = char_before(bracket);
         if (word(c) ? word_before(bracket) != "return" && word_before(bracket) != "co_await" : c == ')' || c == ']')
@@ -82,7 +82,7 @@ class co_await_scan {
         return !std::regex_match(inside, harmless);
     }
 
-    /// A semicolon inside the head of a loop or condition: what comes after it is the condition.
+    /// Reports a problem if the semicolon at `place` is in the head of a for, if, while or switch.
     std::optional<std::string> in_head(std::size_t place) const {
         while (place > 0) {
             char c = code_[--place];
@@ -95,7 +95,7 @@ class co_await_scan {
         }
         return std::nullopt;
     }
-    /// What is wrong on the way back from the co_await to the begin of its statement.
+    /// Scans backward from the co_await to the start of its statement. Returns the problem, if there is one.
     std::optional<std::string> back(std::size_t at) const {
         auto place = at;
         while (place > 0) {
@@ -105,7 +105,7 @@ class co_await_scan {
             if (c == '{') return block(place) ? std::nullopt : std::optional<std::string>("in a braced list");
             if (c == '}') {
                 char next = char_after(place);
-                if (next != ',' && next != ')' && next != '.') return std::nullopt; // the statement before
+                if (next != ',' && next != ')' && next != '.') return std::nullopt; // the end of the previous statement
                 auto open = opening(place);
                 if (!empty_pair(open) && !block(open)) return "beside a braced list";
                 place = open;
@@ -127,7 +127,7 @@ class co_await_scan {
         }
         return std::nullopt;
     }
-    /// What is wrong from the co_await to the end of its statement.
+    /// Scans forward from the co_await to the end of its statement. Returns the problem, if there is one.
     std::optional<std::string> forward(std::size_t at) const {
         for (auto place = at; place < code_.size(); ++place) {
             char c = code_[place];

@@ -1,4 +1,4 @@
-// The folders of the layers, as docs/architecture.md shows them, and the old places of headers in compat/.
+// Rules for the folders of the layers, which docs/architecture.md lists, and for the old header paths in compat/.
 #pragma once
 #include "text.hpp"
 #include <map>
@@ -10,8 +10,8 @@ namespace tidy {
 
 inline std::string folder_of(std::string const& path) { return path.substr(0, path.rfind('/')); }
 
-/// The page has a row "| `folder/` | ... | `file` |" for each folder of the layers. A header includes only headers of
-/// its own folder and of folders in rows above. The errors of a layer are for everybody.
+/// The page must have a row "| `folder/` | ... | `file` |" for each folder of the layers. A header may include only
+/// headers of its own folder and of folders in rows above. The error.hpp of a layer is exempt from this order.
 inline complaints folders_follow_page(std::string const& page, std::vector<source> const& all) {
     complaints out;
     std::map<std::string, int> rows;
@@ -42,7 +42,7 @@ inline complaints folders_follow_page(std::string const& page, std::vector<sourc
     return out;
 }
 
-/// Our own programs include headers where they are now. compat/ is for programs that were written earlier.
+/// Our own programs must include headers by their current paths. compat/ is only for older programs.
 inline complaints old_places(std::vector<source> const& all) {
     std::set<std::string> paths{"dunlin.hpp"};
     for (auto const& s : all) paths.insert(s.path);

@@ -1,4 +1,4 @@
-// The manual and the code: what a page names is there, and each type has its place in the manual.
+// Rules for the manual: the files and functions that a page names must exist, and each type must be documented.
 #pragma once
 #include "text.hpp"
 #include <map>
@@ -9,8 +9,8 @@
 
 namespace tidy {
 
-/// Rows "| step | `function`, ... | `file`, ... |" of a page that leads into the code: each function is in one of the
-/// files.
+/// Checks the table rows "| step | `function`, ... | `file`, ... |" of a page. Each function must be in one of the
+/// files of its row.
 inline complaints names_of_page(std::string const& page, std::vector<source> const& all) {
     static std::regex const row(R"(\|[^|]*\|([^|]*`[^|]*)\|([^|]*`[^|]*)\|)"), name("`([^`]+)`");
     complaints out;
@@ -30,7 +30,7 @@ inline complaints names_of_page(std::string const& page, std::vector<source> con
     return out;
 }
 
-/// Files that comments of the layers name are there.
+/// Each source file that a comment in the library names must exist.
 inline complaints names_in_comments(std::vector<source> const& all) {
     std::set<std::string> names;
     for (auto const& s : all) names.insert(std::filesystem::path(s.path).filename().string());
@@ -49,7 +49,7 @@ inline complaints names_in_comments(std::vector<source> const& all) {
     return out;
 }
 
-/// The name by which links find a heading.
+/// Returns the anchor that a Markdown link uses for this heading.
 inline std::string anchor_of(std::string const& heading) {
     std::string out;
     for (unsigned char c : heading)
@@ -57,7 +57,7 @@ inline std::string anchor_of(std::string const& heading) {
     return out;
 }
 
-/// `pages`: texts by their paths from the root. Their links lead to files and headings that are there.
+/// Each link must lead to a file and a heading that exist. `pages` maps paths, relative to `root`, to their texts.
 inline complaints dead_links(std::map<std::string, std::string> pages, std::filesystem::path const& root) {
     std::map<std::string, std::set<std::string>> anchors;
     for (auto& [path, text] : pages) {
@@ -77,10 +77,9 @@ inline complaints dead_links(std::map<std::string, std::string> pages, std::file
     return out;
 }
 
-// ---- every type has its test, its benchmark and its row
-// --------------------------------------------------------------
+// ---- every type has its test, its benchmark and its row -------------------------------------------------------------
 
-/// `type_names`: the headers that say "// type: kind X" near their top. `types_page`: docs/types.md.
+/// A type is a header with "// type: kind X" near its top. `types_page` is the text of docs/types.md.
 inline complaints types_complete(std::vector<source> const& all, std::string const& types_page) {
     complaints out;
     auto exists = [&](std::string const& path) {

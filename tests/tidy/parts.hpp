@@ -27,7 +27,7 @@ inline std::string code_with_headers(std::string const& name, std::vector<source
     return code;
 }
 
-/// Each part has a test of its name, which constructs at most two other parts. The store counts as a part.
+/// Each part must have a test named after it, which constructs at most two other parts. The store counts as a part.
 inline complaints parts_stand_alone(std::set<std::string> const& parts, std::vector<source> const& all) {
     complaints out;
     for (auto const& part : parts) {

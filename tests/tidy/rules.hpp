@@ -17,7 +17,7 @@ inline int layer_of(std::string const& folder) {
     return found == layers.end() ? 3 : found->second;
 }
 
-/// crdt <- net <- lib <- cli, examples, tests, benchmarks.
+/// A layer may include only layers to its left: crdt <- net <- lib <- cli, examples, tests, benchmarks.
 inline complaints arrow(source const& s) {
     complaints out;
     for (auto const& i : includes_of(s)) {
@@ -43,7 +43,7 @@ inline complaints arrow(source const& s) {
     return out;
 }
 
-/// crdt has values: no input, no output, no clock, no chance, no thread.
+/// crdt/ contains only values. It must not include headers for I/O, clocks, random numbers or threads.
 inline complaints pure_values(source const& s) {
     static std::set<std::string> const boost{"assert",   "config",    "container",      "container_hash", "core",
                                              "describe", "endian",    "intrusive",      "json",           "mp11",
@@ -66,7 +66,7 @@ inline complaints pure_values(source const& s) {
     return out;
 }
 
-/// One file knows libsodium, one SQLite and one zstd.
+/// libsodium, SQLite and zstd are each included by only one file.
 inline complaints one_door(source const& s) {
     complaints out;
     for (auto const& i : includes_of(s)) {
@@ -80,7 +80,8 @@ inline complaints one_door(source const& s) {
     return out;
 }
 
-/// Clock and chance come through the seams; only their implementations, and programs, name the machine's.
+/// Time and random numbers must come from the seams. Only the implementations of the seams, and programs, may use the
+/// system's clocks and random sources directly.
 inline complaints seams(source const& s) {
     complaints out;
     bool implements =
@@ -146,7 +147,7 @@ inline complaints headers(source const& s) {
 
 // ---- behaviour ------------------------------------------------------------------------------------------------------
 
-/// Every coroutine has an owner.
+/// Every coroutine must have an owner, so asio::detached is forbidden.
 inline complaints owners(source const& s) {
     complaints out;
     each_match(s.code, R"(\basio::detached\b|,\s*detached\s*\))", [&](std::smatch const& m) {
@@ -157,8 +158,8 @@ inline complaints owners(source const& s) {
     return out;
 }
 
-/// Tests neither sleep nor hope that a port is free. An address that is only read or written is no matter; a port that
-/// is meant to be dead says so: "// port: reason".
+/// Tests must not sleep, and must not assume that a fixed port is free. An address that is only parsed or printed is
+/// allowed. If a test needs a port on which nobody listens, it marks the line with "// port: reason".
 inline complaints patient_tests(source const& s) {
     complaints out;
     if (s.folder() != "tests" && !s.path.ends_with("_test.cpp")) return out;
@@ -178,7 +179,7 @@ inline complaints patient_tests(source const& s) {
     return out;
 }
 
-/// A line has at most 120 columns, or a text that cannot be broken.
+/// A line may have at most 120 columns, unless it contains a string literal.
 inline complaints width(source const& s) {
     constexpr std::ptrdiff_t columns_max = 120;
     complaints out;

@@ -1,6 +1,6 @@
-// A source file as the rules of tidy_test.cpp see it: whole, and with what is no code blanked out.
+// A source file as the rules of tidy_test.cpp see it: the full text, and copies with comments and strings blanked out.
 //
-// Not a compiler: comments, strings, raw strings and characters are known, macros and templates are not.
+// This is not a full parser. It recognizes comments, strings, raw strings and characters, but not macros or templates.
 #pragma once
 #include <algorithm>
 #include <cctype>
@@ -13,7 +13,7 @@
 
 namespace tidy {
 
-/// The same length and lines, with comments blanked, and with the inside of strings too if `strings` says so.
+/// Whether code_of() blanks the contents of strings too. It always blanks comments, and keeps the length and the lines.
 enum class strings { kept, blanked };
 inline std::string code_of(std::string const& text, strings wish) {
     std::string out = text;
@@ -101,13 +101,13 @@ inline std::vector<include> includes_of(source const& s) {
     return out;
 }
 
-/// A program of an earlier release: never edited, whatever the rules are by now.
+/// True for a program of an earlier release. These files are never edited, so the current rules do not apply to them.
 inline bool is_released(std::string const& path) {
     std::string const folder = "tests/released/";
     return path.starts_with(folder) && path.find('/', folder.size()) != std::string::npos;
 }
 
-/// The sources below the root, and nothing that is built.
+/// Reads the C++ sources below the root, except for build output and the programs of earlier releases.
 inline std::vector<source> sources_below(std::filesystem::path const& root) {
     namespace fs = std::filesystem;
     std::vector<source> out;
