@@ -1,4 +1,4 @@
-// Common: what benchmarks of more than one layer use.
+// Common: helpers that benchmarks of more than one layer use.
 #pragma once
 #include <cstdint>
 #include <dunlin/crdt/bounded_counter.hpp>
@@ -14,7 +14,7 @@
 
 namespace bench {
 
-/// The object whose size is told: ten fields, all small.
+/// The object whose size the benchmarks report. It has ten small fields.
 struct ten {
     dunlin::latest<std::string> name;
     dunlin::latest<std::int64_t> level;
@@ -27,13 +27,13 @@ struct ten {
 };
 DUNLIN_OBJECT(ten, name, level, alive, x, score, wins, losses, banned, friends, bag)
 
-/// A change in each of its scalar fields.
+/// Changes each scalar field of the object.
 inline void fill(ten& t) {
     t.name = "a name", t.level = 3, t.alive = true, t.x = 0.5, t.score += 1, t.wins += 1, t.losses += 1;
     t.banned = true;
 }
 
-/// Numbers by xorshift: the same sequence everywhere.
+/// Pseudo-random numbers (xorshift). The sequence is the same on every machine.
 class sequence {
     std::uint64_t x_ = 88172645463325252u;
 

@@ -1,4 +1,5 @@
-// Bench space: one object and its turn, as a space does it, without log and links: what remains is the cost of crdt/.
+// Bench space: holds one object and seals its turns like a space, but has no log and no links. So a benchmark measures
+// only the cost of crdt/.
 #pragma once
 #include "../common.hpp"
 #include <benchmark/benchmark.h>
@@ -29,7 +30,7 @@ public:
     dunlin::undo_log* undo(dunlin::header&) override { return nullptr; }
     dunlin::undeclared_fields* unknown(dunlin::header&, bool) override { return nullptr; }
 
-    /// The turn's delta; good until the next.
+    /// Ends the turn and returns its delta. The view is valid until the next call.
     dunlin::bytes_view seal() {
         out_.clear();
         table_.begin(self);
@@ -38,9 +39,9 @@ public:
         touched_ = false;
         return out_.view();
     }
-    /// The slots of the writers that this delta names.
+    /// The slots of the writers that the last delta names.
     std::span<std::uint32_t const> named() const { return table_.slots(); }
-    /// What the other side does: checked, then joined.
+    /// Checks a delta and then joins it, as a receiving node does.
     void absorb(dunlin::bytes_view delta, dunlin::dot at) {
         std::uint32_t const slots[] = {at.slot(), self};
         dunlin::decoder in(delta);
@@ -54,7 +55,7 @@ public:
     std::size_t bytes() const { return sizeof(dunlin::header) + sizeof(T) + type.heap_bytes(&all_.value); }
 };
 
-/// Time for one of the many changes of an iteration.
+/// Reports the time per change in the counter `each`, given the number of changes in one iteration.
 inline void each(benchmark::State& state, std::int64_t changes) {
     state.SetItemsProcessed(state.iterations() * changes);
     state.counters["each"] = benchmark::Counter(double(state.iterations() * changes),

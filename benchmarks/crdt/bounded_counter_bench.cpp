@@ -1,4 +1,5 @@
-// Bounded counter: spends of a turn with their delta, a turn of one, a spend that is refused, a remote delta.
+// Bounded counter: measures a turn with many spends, a turn with one spend, a refused spend, and joining a remote
+// delta. The time of a turn includes making its delta.
 #include "bench_space.hpp"
 
 namespace {

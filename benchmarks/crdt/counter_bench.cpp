@@ -1,4 +1,4 @@
-// Counter: additions of a turn with their delta, reading, a remote delta.
+// Counter: measures a turn of additions (including its delta), reading, and joining a remote delta.
 #include "bench_space.hpp"
 
 namespace {

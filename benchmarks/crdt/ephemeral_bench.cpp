@@ -1,4 +1,4 @@
-// Ephemeral: a write, a turn each, and what is heard, shown.
+// Ephemeral: measures a turn with one write, and putting a received value into its field.
 #include "bench_space.hpp"
 #include <boost/describe/class.hpp>
 #include <dunlin/crdt/ephemeral.hpp>

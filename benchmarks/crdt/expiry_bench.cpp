@@ -1,5 +1,5 @@
-// Expiry: a deadline that is set, a turn each; kept at each of a thousand requests; what it adds to a change; looked
-// at.
+// Expiry: measures a turn that sets a deadline, a turn that calls keep(), the cost that a deadline adds to another
+// change, and reading a map of deadlines.
 #include "bench_space.hpp"
 #include <dunlin/crdt/counter.hpp>
 #include <dunlin/crdt/expiry.hpp>
@@ -61,7 +61,7 @@ void expiry_change_without(benchmark::State& state) { change<plain>(state); }
 BENCHMARK(expiry_change_with);
 BENCHMARK(expiry_change_without);
 
-/// A thousand keys, each looked for; and all of them walked over, as whoever takes them away does.
+/// Looks up keys in a map of a thousand deadlines. expiry_walk below visits all keys of a map, as the sweeper does.
 void expiry_contains(benchmark::State& state) {
     bench::space<lobby> s;
     for (int k = 0; k < 1000; ++k) s->online[std::to_string(k)](1h);

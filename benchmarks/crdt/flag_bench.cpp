@@ -1,4 +1,4 @@
-// Flag: one switched on and off, a turn each, and the same at the other side.
+// Flag: measures a turn that toggles the flag, and joining a remote delta.
 #include "bench_space.hpp"
 
 namespace {

@@ -1,5 +1,5 @@
-// Joined: a top ten that is joined, a turn each; the same at the other side; read, alone and of two that were written
-// at once.
+// Joined: the value is a top-ten list. Measures a turn with one join, joining a remote delta, and reading. Reading is
+// measured with one writer and with two concurrent writers.
 #include "../../examples/own_types.hpp"
 #include "bench_space.hpp"
 

@@ -1,4 +1,5 @@
-// Latest: writes of a turn with their delta, reading, a remote delta; the size of an object of ten small fields.
+// Latest: measures a turn of writes (including its delta), reading, and joining a remote delta. Also reports the size
+// of an object with ten small fields.
 #include "bench_space.hpp"
 
 namespace {
@@ -57,7 +58,7 @@ void latest_remote_delta(benchmark::State& state) {
 }
 BENCHMARK(latest_remote_delta);
 
-/// No time: the counter `resident` is the figure; with a change in each of the scalar fields.
+/// Measures memory, not time. The counter `resident` is the size of the object after each scalar field has changed.
 void object_of_ten_fields(benchmark::State& state) {
     bench::space<bench::ten> s;
     for (auto _ : state) {

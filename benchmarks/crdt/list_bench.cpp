@@ -1,4 +1,5 @@
-// List: changes of a list with a million elements, with their deltas, here and at the other side.
+// List: measures changes of a list with a million elements, including their deltas. list_push_back also joins each
+// delta at a second replica.
 #include "bench_space.hpp"
 #include <dunlin/crdt/list.hpp>
 
@@ -10,7 +11,7 @@ DUNLIN_OBJECT_AS("list_tour", tour, stops)
 
 constexpr std::uint32_t million = 1'000'000;
 
-/// A million short values, most of them inserted at random places.
+/// Returns a list of a million short values, inserted at random places.
 bench::space<tour>& filled() {
     static auto& s = *new bench::space<tour>;
     if (!s->stops.empty()) return s;
@@ -35,7 +36,7 @@ template <class F> void change(benchmark::State& state, F f) {
     state.counters["memory"] = double(s.bytes()) / double(s->stops.size());
 }
 
-/// Aim 1.2 us.
+/// Target: 1.2 us.
 void list_insert_into_a_million(benchmark::State& state) {
     change(state, [](auto& l, auto& next) { l.insert(next() % (l.size() + 1), "a stop"); });
 }

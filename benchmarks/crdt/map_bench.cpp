@@ -1,4 +1,5 @@
-// Map of counters: additions to random ones of 100,000 keys with their deltas, and the same at the other side.
+// Map of counters: measures additions to random keys out of 100,000 (including their deltas), and joining these deltas
+// at a second replica.
 #include "bench_space.hpp"
 
 namespace {
@@ -92,7 +93,8 @@ void map_read_random_of_100k(benchmark::State& state) {
 }
 BENCHMARK(map_read_random_of_100k);
 
-/// Of a million keys ten by key, from a random one on; and a key made and erased, a turn each, where the order is kept.
+/// A map with a million keys. One benchmark reads ten keys in order, starting at a random key. The other adds a key and
+/// erases it, in one turn each, with and without keeping the keys sorted.
 struct wide {
     dunlin::map<std::int64_t, dunlin::counter> by_number;
 };

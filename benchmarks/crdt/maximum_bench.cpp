@@ -1,4 +1,4 @@
-// Maximum: raised a thousand times in a turn, tried in vain, and the same at the other side.
+// Maximum: measures a turn with a thousand raises, a raise that changes nothing, and joining a remote delta.
 #include "bench_space.hpp"
 
 namespace {

@@ -1,4 +1,4 @@
-// Once: a request accepted, a turn each; and refused. Among 1,000 that are kept.
+// Once: measures a turn that accepts one request, and refusing a request that is among 1,000 accepted ones.
 #include "bench_space.hpp"
 #include <dunlin/crdt/once.hpp>
 

@@ -1,7 +1,7 @@
 // Peers: dunlin's side of `./run bench peers`. benchmarks/peers/measure.mjs measures other libraries in the same way.
 //
-// Each text must end as it was recorded, or its benchmark fails. Without the folder of recorded sessions
-// (DUNLIN_CONFORMANCE) they are skipped. A benchmark is named like its row, and so are the counters.
+// A benchmark fails if its final text differs from the recorded one. Without the folder of recorded sessions
+// (DUNLIN_CONFORMANCE), the text benchmarks are skipped. Benchmarks and counters are named after their result rows.
 #include "../../tests/crdt/sequence_rig.hpp"
 #include "../../tests/heap_bytes.hpp"
 #include "bench_space.hpp"
@@ -23,14 +23,14 @@ struct peers_tour {
 };
 DUNLIN_OBJECT(peers_tour, stops)
 
-/// A delta, with what its entry tells about it.
+/// A delta, with the writers and the number of its entry.
 struct peers_message {
     dunlin::bytes_view delta;
     boost::container::static_vector<std::uint32_t, 4> writers; // the first one is the author
     std::uint64_t number;
 };
 
-/// All that a replica has sent, one behind the other. So the time of a benchmark is not that of its own memory.
+/// All deltas that a replica has sent, in one buffer, so that storing them adds little to the measured time.
 class peers_log {
     std::string bytes_; // for each delta: how many writers it names, their slots, the delta
     std::vector<std::uint32_t> ends_;
@@ -51,7 +51,7 @@ public:
     }
 };
 
-/// A note of one writer. A writer has the same slot in all notes.
+/// One writer's replica of a note. A writer has the same slot in all replicas.
 struct peers_replica {
     bench::space<peers_note> space;
     dunlin::text& body = space->body;
@@ -81,7 +81,7 @@ struct peers_replica {
         space.type.join_delta(&*space, a);
         return true;
     }
-    /// As it is in the row of a file. Only writer 0 may have written it.
+    /// Returns the state as a row of the data file stores it. Only writer 0 may have written the note.
     std::string save() {
         boost::unordered_flat_map<std::uint32_t, std::uint32_t> const indices{{0, 0}};
         dunlin::encoder out;
@@ -166,7 +166,8 @@ void peers_remote(benchmark::State& state) {
 }
 BENCHMARK(peers_remote)->Unit(benchmark::kMillisecond);
 
-/// Each agent has a replica, which receives what the agent had seen before each of its changes, delta by delta.
+/// Each agent (a recorded author) has a replica. Before each change, the replica receives the deltas that the agent had
+/// seen, one by one.
 void peers_concurrent(benchmark::State& state) {
     auto t = recorded(state, "concurrent-friendsforever.json.gz");
     if (!t) return;
@@ -195,7 +196,7 @@ void peers_concurrent(benchmark::State& state) {
 }
 BENCHMARK(peers_concurrent)->Unit(benchmark::kMillisecond);
 
-/// Bytes of a note that was opened, and then edited or left idle.
+/// Heap bytes of a note that was loaded, and then edited or left idle.
 double memory_of_a_note(std::string const& saved, bool is_edited) {
     constexpr std::size_t count = 20;
     std::deque<peers_replica> all;

@@ -1,4 +1,4 @@
-// Presence: an announcement, a turn each, and a look at who is here, among 1,000.
+// Presence: measures a turn with one announcement, and iterating over 1,000 present names.
 #include "bench_space.hpp"
 #include <dunlin/crdt/presence.hpp>
 

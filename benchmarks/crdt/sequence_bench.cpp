@@ -1,7 +1,7 @@
-// Sequence: recorded sessions of people who write, and a list with a million elements. Each is beside its aim.
+// Sequence: measures recorded editing sessions, and a list with a million elements. Targets are in the comments below.
 //
-// A session is one iteration, so its time is that of all edits. Without the folder of recorded sessions
-// (DUNLIN_CONFORMANCE), those are skipped. Counters: bytes of a delta, of the state, of memory.
+// One iteration plays a whole session, so the time covers all its edits. Without the folder of recorded sessions
+// (DUNLIN_CONFORMANCE), these benchmarks are skipped. The counters are bytes of a delta, of the state and of memory.
 #include "../../tests/crdt/sequence_crowd.hpp"
 #include "../../tests/crdt/sequence_replay.hpp"
 #include "../common.hpp"
@@ -20,7 +20,7 @@ trace const* session(benchmark::State& state, char const* name) {
 }
 constexpr auto paper = "sequential-automerge-paper.json.gz";
 
-/// Aim 6 ms.
+/// Target: 6 ms.
 void sequence_local_in_one_turn(benchmark::State& state, char const* name) {
     auto t = session(state, name);
     if (!t) return;
@@ -34,7 +34,7 @@ void sequence_local_in_one_turn(benchmark::State& state, char const* name) {
 BENCHMARK_CAPTURE(sequence_local_in_one_turn, paper, paper)->Unit(benchmark::kMillisecond);
 BENCHMARK_CAPTURE(sequence_local_in_one_turn, blog, "sequential-seph-blog1.json.gz")->Unit(benchmark::kMillisecond);
 
-/// Aim 25 ms with a field around it, 12 bytes.
+/// Targets: 25 ms including the field that wraps the sequence, and 12 bytes per delta.
 void sequence_local_turn_by_turn(benchmark::State& state, char const* name) {
     auto t = session(state, name);
     if (!t) return;
@@ -65,7 +65,7 @@ std::vector<message> turns(trace const& t) {
     return all;
 }
 
-/// Checked and joined. Aim 25 ms.
+/// Each delta is checked and joined. Target: 25 ms.
 void sequence_remote_delta_by_delta(benchmark::State& state, char const* name) {
     auto t = session(state, name);
     if (!t) return;
@@ -86,7 +86,7 @@ void sequence_remote_delta_by_delta(benchmark::State& state, char const* name) {
 }
 BENCHMARK_CAPTURE(sequence_remote_delta_by_delta, paper, paper)->Unit(benchmark::kMillisecond);
 
-/// One delta for each change of two people, as they came. Aim 20 ms.
+/// Two people edit a text. Each change is one delta, in the recorded order. Target: 20 ms.
 void sequence_two_people(benchmark::State& state) {
     auto t = session(state, "concurrent-friendsforever.json.gz");
     if (!t) return;
@@ -98,8 +98,8 @@ void sequence_two_people(benchmark::State& state) {
 }
 BENCHMARK(sequence_two_people)->Unit(benchmark::kMillisecond);
 
-/// So many people edit an empty text while they are disconnected, 300 times each, and then one receives all. A delta
-/// must not take longer because more people were apart.
+/// range(0) people edit an empty text while they are disconnected, 300 times each. Then one replica receives all
+/// deltas. The time per delta must not grow with the number of people.
 void sequence_people_apart(benchmark::State& state) {
     std::vector<message> all;
     bench::sequence next;
@@ -123,7 +123,7 @@ void sequence_people_apart(benchmark::State& state) {
 }
 BENCHMARK(sequence_people_apart)->Arg(3)->Arg(30)->Arg(300)->Unit(benchmark::kMillisecond);
 
-/// 1,000 deltas arrive at a place where others have inserted so many units meanwhile. The time is that of all 1,000.
+/// 1,000 deltas arrive at a place where others have inserted range(0) units meanwhile. The time covers all 1,000.
 void sequence_late(benchmark::State& state, std::uint32_t members, side where) {
     busy_chat chat;
     auto late = chat.written_apart(members, 1000 / members, where);
@@ -138,7 +138,8 @@ BENCHMARK_CAPTURE(sequence_late, one_appends, 1, side::back)->Apply(late_sizes);
 BENCHMARK_CAPTURE(sequence_late, many_append, 500, side::back)->Apply(late_sizes);
 BENCHMARK_CAPTURE(sequence_late, many_prepend, 500, side::front)->Apply(late_sizes);
 
-/// A replica that has made all changes, and has collected from time to time if every node has them.
+/// Makes all changes of the session at the replica. With `collects`, frees the markers of erased text every 1,000
+/// entries and at the end, as if every node had all changes.
 void play(replica<>& r, trace const& t, bool collects) {
     dunlin::version_vector all;
     for (auto& one : t.all) {
@@ -153,8 +154,8 @@ void play(replica<>& r, trace const& t, bool collects) {
     r.body.collect(all, all);
 }
 
-/// From the bytes of a state to its text. Aim 0.4 ms, with decompression. State: aim 75 kB compressed with everything
-/// that merging needs, 50 kB collected. Memory: aim 0.6 MB.
+/// Reads the text from the bytes of a state. Targets: 0.4 ms including decompression, and 0.6 MB of memory. Targets for
+/// the compressed state: 75 kB with everything that merging needs, 50 kB after collection.
 void sequence_state_to_text(benchmark::State& state, bool collected) {
     auto t = session(state, paper);
     if (!t) return;
@@ -172,7 +173,7 @@ void sequence_state_to_text(benchmark::State& state, bool collected) {
 BENCHMARK_CAPTURE(sequence_state_to_text, everything, false)->Unit(benchmark::kMillisecond);
 BENCHMARK_CAPTURE(sequence_state_to_text, collected, true)->Unit(benchmark::kMillisecond);
 
-/// The tree is built too.
+/// Loads a state completely, which includes building the tree.
 void sequence_load(benchmark::State& state, bool collected) {
     auto t = session(state, paper);
     if (!t) return;
@@ -187,7 +188,7 @@ void sequence_load(benchmark::State& state, bool collected) {
 BENCHMARK_CAPTURE(sequence_load, everything, false)->Unit(benchmark::kMillisecond);
 BENCHMARK_CAPTURE(sequence_load, collected, true)->Unit(benchmark::kMillisecond);
 
-/// Aim 1.2 us.
+/// Target: 1.2 us.
 void sequence_insert_into_a_million(benchmark::State& state) {
     replica<seq::cells> r(1);
     bench::sequence next;

@@ -1,5 +1,6 @@
-// Set: 100,000 short strings, 100 a turn, with their deltas, of each policy; the same at the other side, 100 and one an
-// entry; one change of a set of a thousand and of a million, here and as a delta that is joined.
+// Set: measures inserting 100,000 short strings with each policy, 100 per turn, including the deltas. Also measures
+// joining such deltas (100 insertions or one per entry), and one local or remote change of a set with a thousand or a
+// million elements.
 #include "bench_space.hpp"
 #include <algorithm>
 #include <functional>
@@ -62,7 +63,8 @@ BENCHMARK(set_insert<numbers>)->Name("set_insert_100k_numbers")->Unit(benchmark:
 BENCHMARK(set_insert<rights>)->Name("set_insert_100k_remove_wins")->Unit(benchmark::kMillisecond);
 BENCHMARK(set_insert<visits>)->Name("set_insert_100k_grow_only")->Unit(benchmark::kMillisecond);
 
-/// So many elements; then one inserted and one erased, a turn each; `joined`: the deltas of that, at the other side.
+/// Fills a set with range(0) elements, then inserts one and erases one, in one turn each. With `joined`, measures
+/// joining these deltas at a second replica instead.
 void set_change_of(benchmark::State& state, bool joined) {
     auto size = std::uint64_t(state.range(0));
     bench::space<group> s, to;

@@ -1,4 +1,4 @@
-// Siblings: a write a turn, the same at the other side, a look at a conflict of two.
+// Siblings: measures a turn with one write, joining a remote delta, and reading two conflicting values.
 #include "bench_space.hpp"
 
 namespace {

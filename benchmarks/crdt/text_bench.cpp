@@ -1,7 +1,7 @@
-// Text: a recorded session of people who write, one turn and one delta a keystroke, and the same at the other side.
+// Text: plays a recorded editing session with one turn and one delta per keystroke, and joins the deltas at a peer.
 //
-// A session is one iteration, so its time is that of all edits. Without the folder of recorded sessions
-// (DUNLIN_CONFORMANCE), it is skipped. Counters: bytes of a delta, of memory.
+// One iteration plays the whole session, so the time covers all its edits. Without the folder of recorded sessions
+// (DUNLIN_CONFORMANCE), the benchmarks are skipped. The counters are bytes of a delta and of memory.
 #include "../../tests/crdt/sequence_rig.hpp"
 #include "bench_space.hpp"
 #include <dunlin/crdt/object.hpp>
@@ -26,7 +26,7 @@ template <class F> void type(sequence_rig::trace const& t, bench::space<paper>& 
     }
 }
 
-/// Aim 25 ms.
+/// Target: 25 ms.
 void text_turn_by_turn(benchmark::State& state) {
     auto t = session(state);
     if (!t) return;
@@ -40,7 +40,7 @@ void text_turn_by_turn(benchmark::State& state) {
 }
 BENCHMARK(text_turn_by_turn)->Unit(benchmark::kMillisecond);
 
-/// Checked and joined. Aim 25 ms.
+/// Each delta is checked and joined. Target: 25 ms.
 void text_delta_by_delta(benchmark::State& state) {
     auto t = session(state);
     if (!t) return;

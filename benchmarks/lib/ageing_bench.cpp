@@ -1,4 +1,4 @@
-// What is left after long use: of keys that came and went, and of the restarts of a cluster.
+// Measures how much data remains after long use: after many keys were erased, and after many restarts of a cluster.
 #include "bench_node.hpp"
 #include <dunlin/lib/sim/cluster.hpp>
 #include <dunlin/lib/space/space_body.hpp>
@@ -7,7 +7,7 @@ using namespace bench;
 
 namespace {
 
-/// A map of counters always has 1,000 keys, while so many are added and erased, 100 in a turn.
+/// Adds range(0) keys to a map of counters, 100 per turn. Erases the oldest keys, so that the map keeps 1,000.
 void keys_that_came_and_went(benchmark::State& state) {
     for (auto _ : state) {
         folder f;
@@ -44,7 +44,7 @@ asio::awaitable<std::int64_t> add_a_point(dunlin::node& node) {
     co_return p->score.value();
 }
 
-/// Five simulated nodes run so often each, and each run adds to one counter. Then a sixth joins.
+/// Five simulated nodes restart range(0) times each, and each run adds to one counter. Then a sixth node joins.
 void restarts_of_a_cluster(benchmark::State& state) {
     for (auto _ : state) {
         dunlin::sim::cluster c(6, 1, {}, false);

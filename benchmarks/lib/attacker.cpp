@@ -51,7 +51,7 @@ class crowd {
     std::uint32_t turn_ = 0;
 
     void drop(one& s, std::chrono::milliseconds rest) {
-        if (s.fd >= 0) ::close(s.fd); // with a reset: no port waits
+        if (s.fd >= 0) ::close(s.fd); // sends a reset, so the port does not stay in TIME_WAIT
         s = {}, s.next = steady::now() + rest;
     }
     void open(std::size_t n) {
@@ -87,7 +87,7 @@ class crowd {
             epoll_event e{};
             e.events = EPOLLIN | EPOLLRDHUP, e.data.u64 = n;
             ::epoll_ctl(poll_, EPOLL_CTL_MOD, s.fd, &e);
-            if (what_ != attack::slow) { // all of it, and away
+            if (what_ != attack::slow) { // send everything at once, and close soon after
                 (void)!::send(s.fd, text().data(), text().size(), MSG_NOSIGNAL);
                 s.next = steady::now() + std::chrono::milliseconds(20);
             }

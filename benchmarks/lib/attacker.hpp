@@ -1,11 +1,11 @@
-// Attacker: a process of its own that does to addresses on loopback what strangers do: many at a time, from many
-// hosts (127.0.0.2 and up, so that a bound for each host does not stop it), as fast as one core can.
+// Attacker: a separate process that opens many hostile connections to loopback addresses, as fast as one core can. It
+// connects from many hosts (127.0.0.2 and up), so that a limit per host does not stop it.
 //
-//   slow        10,000 sockets open at a time, a byte a second on each; one that was closed is opened again soon
-//   handshakes  a new connection with the recorded first frame of a member, and another, and another
-//   garbage     a new connection with 1 KiB of noise, and another, and another
+//   slow        keeps 10,000 sockets open and sends one byte a second on each; reopens closed sockets soon
+//   handshakes  connects again and again, and sends the recorded first frame of a member
+//   garbage     connects again and again, and sends 1 KiB of noise
 //
-// Forked before the program has threads; it ends when its parent does, or with this object.
+// The process must be forked before the program has threads. It ends with its parent, or with this object.
 #pragma once
 #include <cstdint>
 #include <string>
@@ -21,15 +21,15 @@ class attacker {
 
 public:
     struct told {
-        std::uint64_t connections = 0; // made since it began
-        std::uint64_t open = 0;        // at the moment
+        std::uint64_t connections = 0; // made since the attack began
+        std::uint64_t open = 0;        // connections that are open now
     };
     attacker();
     ~attacker();
     attacker(attacker const&) = delete;
-    /// Ports on 127.0.0.1, and what a member says first.
+    /// Sets the target ports on 127.0.0.1, and the first frame of a member's handshake.
     void aim(std::vector<std::uint16_t> const& ports, std::string const& first_frame);
-    /// From now on. The answer is of the attack before.
+    /// Switches to this attack. Returns the counts of the previous attack.
     told order(attack what);
 };
 

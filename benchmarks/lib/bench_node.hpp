@@ -1,7 +1,8 @@
-// Bench node: what the benchmarks of whole nodes share: a folder, a coroutine run to its end, samples of latency.
+// Bench node: helpers for benchmarks of whole nodes: a folder, a way to run a coroutine, and latency samples.
 //
-// Latencies are samples, one a change, told as p50, p99 and max; never a mean. `sync_p50_us` beside a durable figure is
-// a bare write and fdatasync of 4 KiB in the same folder in the same run: the floor under it.
+// Each change gives one latency sample. Latencies are reported as p50, p99 and max, never as a mean. Benchmarks of
+// durability also report `sync_p50_us` as their lower bound. It is the time of a plain write and fdatasync of 4 KiB, in
+// the same folder and the same run.
 #pragma once
 #include "../common.hpp"
 #include <algorithm>
@@ -34,7 +35,7 @@ struct player {
 };
 DUNLIN_OBJECT(player, name, score, friends, bag)
 
-/// DUNLIN_BENCH_DIR or the temporary one: the figures of durability are those of its disk.
+/// A new folder in DUNLIN_BENCH_DIR or in the temporary directory. The durability figures depend on its disk.
 struct folder {
     std::filesystem::path path;
     folder() {
@@ -48,7 +49,7 @@ struct folder {
     std::string file(char const* name) const { return (path / name).string(); }
 };
 
-/// Runs the coroutine, and all that it needs, until it ends.
+/// Runs the io_context until the coroutine ends.
 template <class F> void run(asio::io_context& io, F f) {
     std::exception_ptr failed;
     asio::co_spawn(io, std::move(f), [&](std::exception_ptr e) { failed = e, io.stop(); });
@@ -61,7 +62,7 @@ inline double us_since(steady::time_point begun) {
     return std::chrono::duration<double, std::micro>(steady::now() - begun).count();
 }
 
-/// Waits on one executor for what is told there or, by asio::post, from another thread.
+/// A coroutine waits in rung() until ring() is called on the same executor. Other threads must use asio::post.
 class bell {
     asio::steady_timer never_;
 
@@ -92,7 +93,7 @@ public:
     }
 };
 
-/// p50 of a bare write and fdatasync of 4 KiB, in place, in this folder, now.
+/// Measures the median time to overwrite 4 KiB of a file in this folder and to fdatasync it.
 inline double bare_sync_us(folder const& in, int count = 300) {
     int fd = ::open(in.file("raw").c_str(), O_RDWR | O_CREAT, 0600);
     std::string page(4096, 'x');
@@ -109,7 +110,7 @@ inline double bare_sync_us(folder const& in, int count = 300) {
     return fine ? us.at(0.5) : -1;
 }
 
-/// A file with a new cluster key.
+/// Writes a new cluster key to a file, and returns its path.
 std::string make_key(folder const& in);
 
 /// A size in /proc/self/status, such as VmRSS.

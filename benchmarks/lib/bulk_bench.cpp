@@ -1,5 +1,5 @@
-// Much at once: a million objects of a hundred bytes through a small memory and back, and the erase of one object of a
-// hundred thousand elements, to its peer.
+// Bulk operations: writes a million objects of 100 bytes with little memory, and reads them back. Also measures how a
+// peer applies the erase of one object with 100,000 elements.
 #include "bench_node.hpp"
 #include "two_spaces.hpp"
 
@@ -15,8 +15,8 @@ std::string text_of(std::uint64_t k) {
     return std::string(80, char('a' + k % 26)) + std::to_string(10'000'000'000'000'000'000u + k);
 }
 
-/// Written, evicted, read back one by one, the node stopped in between. The payload is 100 bytes an object, without its
-/// key.
+/// Writes the objects, which evicts most of them. Then restarts the node and reads them back one by one. The payload is
+/// 100 bytes per object, without its key.
 void million_objects_and_back(benchmark::State& state) {
     auto const count = std::uint64_t(state.range(0));
     for (auto _ : state) {
@@ -37,8 +37,8 @@ void million_objects_and_back(benchmark::State& state) {
                 for (std::uint64_t k = 0; k < count; ++k) {
                     auto key = key_of(k);
                     dunlin::ref<parcel> p = co_await node.open<parcel>(key);
-                    for (bool written = false;
-                         !written;) { // what is evicted, and what a checkpoint writes, fills the queue too
+                    // Evictions and checkpoints also fill the write queue, so a change may be refused.
+                    for (bool written = false; !written;) {
                         try {
                             p->text = text_of(k), written = true;
                         } catch (boost::system::system_error const& e) {
@@ -80,7 +80,7 @@ struct crowd {
 };
 DUNLIN_OBJECT(crowd, names)
 
-/// No file. The bytes of the entry, and from the message to the object that is gone at the receiver.
+/// Runs without a file. Reports the bytes of the entry, and the time that the receiver needs to apply the erase.
 void erase_of_many_elements(benchmark::State& state) {
     samples ms;
     double bytes = 0;

@@ -1,10 +1,10 @@
-// Memory under a ceiling: a million objects of 200 bytes at a node that may hold 64 MiB of them, while a peer that
-// holds them all changes cold ones. Two processes of one node each, so that the memory is that of the node; TCP on
-// loopback.
+// Memory under a limit: a node that may use 64 MiB for objects has a million objects of 200 bytes. A peer holds all of
+// them in memory, and changes objects that are cold at the first node. Each node has its own process, so that its
+// memory can be measured. The nodes use TCP on loopback.
 //
-//   giver   makes the objects        ──▶  keeper    all of them arrive: to rows, unread
-//   giver   changes random ones      ──▶  keeper    for cold objects
-//   digest of the giver, which holds everything     = digest of the keeper
+//   giver   makes the objects        ──▶  keeper    writes them to rows without loading them
+//   giver   changes random ones      ──▶  keeper    receives deltas for cold objects
+//   At the end, the digests of the giver and the keeper must be equal.
 #include "bench_node.hpp"
 #include <boost/asio/posix/stream_descriptor.hpp>
 #include <boost/asio/read_until.hpp>
@@ -25,7 +25,7 @@ DUNLIN_OBJECT(thing, what, n)
 
 std::string key_of(std::uint64_t k) { return "thing" + std::to_string(k); }
 
-/// Lines between two processes.
+/// Exchanges lines of text with another process.
 class talk {
     asio::posix::stream_descriptor in_;
     int out_;
@@ -54,7 +54,7 @@ public:
     }
 };
 
-/// `life(io, talk)` in a process of its own.
+/// Runs `life(io, talk)` in a child process.
 struct child {
     pid_t id = 0;
     std::optional<talk> to;
@@ -66,7 +66,7 @@ struct child {
         id = ::fork();
         if (id == 0) {
             ::close(down[1]), ::close(up[0]);
-            std::ofstream("/proc/self/clear_refs") << "5"; // the high water mark begins here
+            std::ofstream("/proc/self/clear_refs") << "5"; // resets the peak memory figure (VmHWM)
             asio::io_context io{1};
             talk with(io, down[0], up[1]);
             try {
@@ -84,7 +84,7 @@ struct child {
     }
 };
 
-/// The greatest number of an entry that this node has: those of the giver.
+/// The greatest entry number that this node has of any writer. That writer is the giver.
 std::uint64_t heard(dunlin::node& node) {
     std::uint64_t n = 0;
     auto& known = node.space("main").body()->known();

@@ -1,5 +1,5 @@
-// Cold objects and a cold start through a whole node: open() of what is only in the file, and a file with a million
-// objects and a million entries above the checkpoint. The store alone: store_bench.cpp.
+// Measures open() of a cold object, and the start of a whole node. The file for the start has a million objects and a
+// million entries above the checkpoint row. store_bench.cpp measures the store alone.
 #include "bench_node.hpp"
 #include <dunlin/lib/space/listing.hpp>
 #include <dunlin/lib/store/store_file.hpp>
@@ -8,7 +8,7 @@
 using namespace bench;
 
 namespace {
-/// Live objects of a file, opened one after the other, least recently used first; warm file cache.
+/// Opens the objects of a file one after the other, least recently used first. The file is in the system's cache.
 void cold_object_opened(benchmark::State& state) {
     constexpr int count = 30'000;
     folder f;
@@ -17,8 +17,8 @@ void cold_object_opened(benchmark::State& state) {
         asio::io_context io;
         dunlin::node node{io.get_executor(), dunlin::options().data(f.file("a.db")).memory(1 << 20)};
         run(io, [&]() -> asio::awaitable<void> {
-            for (int k = 0; k < count + 10'000;
-                 ++k) { // what is made last stays waiting in the log: those are not opened
+            // The latest changes are still only in the log at the end. So the last 10,000 all go to one object.
+            for (int k = 0; k < count + 10'000; ++k) {
                 auto key = name(std::uint64_t(k < count ? k : 0));
                 dunlin::ref<player> p = co_await node.open<player>(key);
                 p->score += k, p->name = "a name of twenty byte";
@@ -55,8 +55,8 @@ DUNLIN_OBJECT(thing, what, n)
 
 std::string key_of(std::uint64_t k) { return "thing" + std::to_string(k); }
 
-/// A file as a node leaves it that dies long after its checkpoint: so many objects of 200 bytes in their rows, and as
-/// many entries, each a turn of one addition to a random object, above the floor.
+/// The file that a node leaves if it crashes long after its last checkpoint. It has `count` objects of 200 bytes in
+/// their rows, and `count` entries above the checkpoint row. Each entry is one addition to a random object.
 struct left_file : folder {
     explicit left_file(std::uint64_t count) {
         using namespace dunlin;
@@ -110,7 +110,7 @@ struct left_file : folder {
             }
             told.clear(), waiting = 0;
         };
-        // The first states: one object's bytes stand for all, since only the key tells them apart.
+        // The initial states. The objects differ only in their keys, so all of them use the bytes of one object.
         turn(0, true);
         flush(false);
         std::vector<object_name> all;
@@ -139,7 +139,7 @@ struct left_file : folder {
     }
 };
 
-/// node.start() on it, up to the answer; then the first open of an object.
+/// Measures node.start() on such a file, and then the first open() of an object.
 void start_of_a_node(benchmark::State& state) {
     left_file f(std::uint64_t(state.range(0)));
     samples first;
@@ -162,7 +162,7 @@ void start_of_a_node(benchmark::State& state) {
 }
 BENCHMARK(start_of_a_node)->Arg(100'000)->Arg(1'000'000)->Iterations(3)->UseManualTime()->Unit(benchmark::kMillisecond);
 
-/// The first listing after a start, of 1,000 keys: every object has an entry above the checkpoint.
+/// Measures listing the first 1,000 keys after a start. The log has as many entries to replay as there are objects.
 void first_list_after_a_start(benchmark::State& state) {
     left_file f(std::uint64_t(state.range(0)));
     samples next;

@@ -1,4 +1,4 @@
-// New objects, one after the other by one coroutine: open, write, open the next.
+// Measures how fast one coroutine creates objects. It opens one, writes to it, and opens the next.
 #include "bench_node.hpp"
 
 using namespace bench;

@@ -1,9 +1,9 @@
-// Rounds between two honest nodes while strangers attack both: real TCP, the attacker a process of its own.
+// Measures round trips between two honest nodes over real TCP, while a separate process attacks both.
 //
-// A round: a counter changes at a, b hears of it and changes it, a hears of that. Windows without and with an attack
-// alternate, so that what else the machine does falls on both. `./run bench enemy` fails if the 99th of a hundred
-// rounds takes more than twice as long under an attack. KiB_a_socket: what the program's heap has grown by under the
-// slow sockets, for each that the nodes hold open.
+// In one round, node a changes a counter, b receives the change and adds its own, and a receives that. Periods with and
+// without an attack alternate, so that other load on the machine affects both equally. `./run bench enemy` fails if the
+// attack more than doubles the 99th percentile of a round. KiB_a_socket is the growth of the heap during the slow
+// attack, per socket that the nodes hold open.
 #include "attacker.hpp"
 #include "bench_node.hpp"
 #include <boost/asio/ip/tcp.hpp>
@@ -23,13 +23,13 @@ namespace {
 constexpr double ratio_most = 2;
 constexpr int windows = 12, rounds_a_window = 1500;
 
-/// What must be forked before a thread runs, and be gone before the program ends.
+/// The attacker process. It must be forked before any thread runs, and must end before the program does.
 std::unique_ptr<attacker>& enemy() {
     static std::unique_ptr<attacker> one;
     return one;
 }
 
-/// The program's status says it, whatever else was measured.
+/// Makes the program exit with status 1, after the remaining benchmarks have run.
 void fail_at_end() {
     static bool once = std::atexit([] { std::_Exit(1); }) == 0;
     (void)once;
@@ -40,7 +40,7 @@ std::size_t heap_bytes() {
     return m.uordblks + m.hblkhd;
 }
 
-/// What a member that dials says first, as who listens to it records it.
+/// Returns the first frame that a member sends when it connects, as an eavesdropper would record it.
 std::string recorded_first_frame(std::string const& key_file) {
     asio::io_context io;
     dunlin::machine_clock clock;
@@ -107,7 +107,8 @@ struct two_honest {
     }
 };
 
-/// The nodes and the attacker have a core each, as if he were elsewhere. Without a second core they share one.
+/// Pins the caller to core n. The attacker gets its own core, as if it ran on another machine. With only one core, the
+/// nodes and the attacker share it.
 void keep_to_core(int n) {
     cpu_set_t one;
     CPU_ZERO(&one);
@@ -133,7 +134,7 @@ void attacked(benchmark::State& state, attack what) {
     two_honest two;
     samples calm, under;
     attacker::told told;
-    auto const begins = std::chrono::milliseconds(what == attack::slow ? 2500 : 300); // until it is at its height
+    auto const begins = std::chrono::milliseconds(what == attack::slow ? 2500 : 300); // time to reach full load
     double most_open = 0, bytes_a_socket = 0, seconds = 0;
     run(two.io, [&]() -> asio::awaitable<void> {
         co_await two.meet();

@@ -1,5 +1,5 @@
-// An ephemeral through whole spaces: a turn that writes one among many, to the message for a linked peer; what a peer
-// hears, taken, shown and known for others; the bytes of it on the wire.
+// Measures ephemeral values in whole spaces: a turn that writes one value and makes the message for a peer, receiving a
+// value, and the bytes of a value on the wire.
 #include "two_spaces.hpp"
 #include <benchmark/benchmark.h>
 #include <boost/describe/class.hpp>
@@ -16,7 +16,7 @@ struct avatar {
 };
 DUNLIN_OBJECT(avatar, name, position)
 
-/// Two who have told each other what they know: nothing.
+/// Two linked spaces that have already exchanged their (empty) tables of ephemeral values.
 struct two : bench::two_spaces<dunlin::word::ephemerals> {
     two() { from->receive(1, dunlin::word::ephemerals{}), to->receive(1, dunlin::word::ephemerals{}); }
     static dunlin::ref<avatar> player(std::shared_ptr<dunlin::space_body> const& of, int k) {
@@ -58,7 +58,8 @@ void ephemeral_heard(benchmark::State& state) {
 }
 BENCHMARK(ephemeral_heard);
 
-/// A message of one and of a hundred, names given before: type "avatar", keys "player-N", two doubles by name.
+/// Bytes per value in a message with 1 or 100 values, after the link has sent the names once. The type is "avatar", the
+/// keys are "player-N", and each value is a struct of two named doubles.
 void ephemeral_bytes(benchmark::State& state) {
     two t;
     auto n = int(state.range(0));

@@ -1,6 +1,5 @@
-// The limit of memory, reached by small objects that are written as fast as possible: how long the executor stands
-// still and how long nothing can be written. Times of the executor are CPU time of its thread: other programs do not
-// count.
+// Writes small objects as fast as possible, beyond the memory limit. Measures how long the executor is blocked, and how
+// long no write is possible. The executor's times are CPU time of its thread, so other programs do not count.
 #include "bench_node.hpp"
 #include <ctime>
 #include <dunlin/lib/space/space_body.hpp>
@@ -26,7 +25,7 @@ double thread_ms() {
     return double(t.tv_sec) * 1000 + double(t.tv_nsec) / 1e6;
 }
 
-/// The longest time for which nothing else could run on the executor, to a fifth of a millisecond.
+/// Measures the longest time in which nothing else could run on the executor. The resolution is 0.2 ms.
 class stalls {
     asio::steady_timer timer_;
     double last_ = thread_ms();
@@ -49,11 +48,11 @@ void reaching_the_limit(benchmark::State& state) {
     auto const count = std::uint64_t(state.range(0)), memory = std::uint64_t(state.range(1)) << 20;
     for (auto _ : state) {
         ::malloc_trim(0);
-        std::ofstream("/proc/self/clear_refs") << "5"; // the high water mark begins here
+        std::ofstream("/proc/self/clear_refs") << "5"; // resets the peak memory figure (VmHWM)
         folder f;
         asio::io_context io{1};
         dunlin::node node{io.get_executor(), dunlin::options().data(f.file("a.db")).memory(memory)};
-        double longest_pause_ms = 0; // between two changes, whoever makes them
+        double longest_pause_ms = 0; // between two changes by any coroutine
         std::uint64_t refused = 0, next = 0, writers = 64, most = 0;
         steady::time_point written = steady::now();
         auto write = [&]() -> asio::awaitable<void> {

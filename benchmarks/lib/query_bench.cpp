@@ -1,5 +1,6 @@
-// Queries of a type in the order of a field: a change that moves an object, by its own turn and by an entry for an
-// object that is cold, the first ten, a rank; and what it takes to read all of a file for the first question.
+// Measures queries that are ordered by a field: a change that moves an object in the index (a local turn, or a peer's
+// entry for a cold object), reading the top ten, and finding a rank. Also measures the first query, which reads the
+// whole file.
 #include "bench_node.hpp"
 #include <dunlin/lib/space/space_body.hpp>
 #include <malloc.h>
@@ -17,7 +18,7 @@ constexpr std::size_t many = 1'000'000;
 std::string key_of(std::uint64_t k) { return "p" + std::to_string(k); }
 std::uint64_t scatter(std::uint64_t k) { return k * 0x9E3779B97F4A7C15u >> 32; }
 
-/// A node with so many in memory, and its index.
+/// A node with a million objects in memory, and an index of them.
 struct board {
     asio::io_context io{1};
     dunlin::node node{io.get_executor(), dunlin::options().memory(std::size_t(1) << 30)};
@@ -51,7 +52,7 @@ void leaderboard_of_1M(benchmark::State& state) {
     auto top = b.top();
     std::uint64_t k = 0;
     for (auto _ : state) {
-        if (state.range(0) == 0) { // one scores
+        if (state.range(0) == 0) { // one player scores
             ++k;
             b.all[scatter(k) % many]->score += std::int64_t(k % 100);
             benchmark::DoNotOptimize(b.node.seal());
@@ -65,8 +66,8 @@ void leaderboard_of_1M(benchmark::State& state) {
 }
 BENCHMARK(leaderboard_of_1M)->ArgName("score_top_rank")->Arg(0)->Arg(1)->Arg(2);
 
-/// A file with so many objects of 100 bytes, most of them in no memory: the first question, then entries from a peer
-/// that touch what is cold, until the next question is answered.
+/// The file has range(0) objects of 100 bytes, most of them cold. Measures the first query. Then a peer changes cold
+/// objects, and the benchmark measures the time until a query shows each change.
 void query_of_cold_objects(benchmark::State& state) {
     auto const objects = std::uint64_t(state.range(0));
     folder f;
@@ -111,7 +112,7 @@ void query_of_cold_objects(benchmark::State& state) {
             a.seal();
             begun = steady::now();
             bool there = false;
-            while (!there) { // the loopback link is part of it
+            while (!there) { // the time includes the loopback link
                 auto rows = co_await top.read();
                 there = rows[0].key == one.key() && rows[0].value == one->score;
                 if (!there) co_await asio::post(io, asio::use_awaitable);

@@ -1,11 +1,11 @@
-// What years of restarts leave behind: the file of a node that was started so often, with one change in each run.
+// Measures the start time and the file size of a node after many restarts, with one change in each run.
 #include "bench_node.hpp"
 
 using namespace bench;
 
 namespace {
 
-/// Starts the node, changes one object, and stops: in microseconds, the start alone.
+/// Starts the node, changes one object, and stops the node. Returns the time of the start alone, in microseconds.
 double one_run(dunlin::options const& o) {
     asio::io_context io;
     dunlin::node node{io.get_executor(), o};
@@ -21,7 +21,7 @@ double one_run(dunlin::options const& o) {
     return start_us;
 }
 
-/// The last hundred starts of so many.
+/// Starts a node range(0) times, and measures the last hundred starts.
 void restarts_of_a_node(benchmark::State& state) {
     folder f;
     auto with = dunlin::options().data(f.file("a.db"));

@@ -1,14 +1,15 @@
-// What a change waits for: the disk here, a peer's memory, a peer's disk. Real nodes, real files, TCP on loopback.
+// Measures how long a change needs to reach the local disk, a peer's memory, and a peer's disk. It uses real nodes,
+// real files, and TCP on loopback.
 //
-// One thread: both nodes on one executor, so that a figure is the work of both ends and no thread is woken. Two
-// threads: a node each, as in two processes; the difference is what the machine takes to wake a sleeping thread.
+// With one thread, both nodes share an executor. Then a figure is the work of both nodes, and no thread is woken. With
+// two threads, each node has its own, as in two processes. The difference is the time to wake a sleeping thread.
 #include "bench_node.hpp"
 #include <thread>
 
 using namespace bench;
 
 namespace {
-/// Savers in a closed loop, each with one change of a turn of its own outstanding.
+/// Each of range(0) coroutines seals one change, waits until it is saved, and repeats.
 void saved_through_a_node(benchmark::State& state) {
     folder f;
     asio::io_context io{1};
@@ -39,7 +40,7 @@ void saved_through_a_node(benchmark::State& state) {
                 });
             co_await done.rung();
         };
-        co_await all(count * 20); // the WAL has its size
+        co_await all(count * 20); // warm-up: the WAL grows to its full size
         us = {}, saves = 0;
         for (auto _ : state) co_await all(std::max<std::int64_t>(2000, count * 100));
         co_await node.stop();
@@ -63,7 +64,7 @@ struct engine {
     ~engine() { work.reset(), thread.join(); }
 };
 
-/// Two nodes with the options given, linked, each having opened "alice"; `work` runs on a's executor.
+/// Two linked nodes that have both opened "alice". Node a runs on `io`.
 struct two_nodes {
     folder f;
     asio::io_context io{1};
@@ -103,14 +104,14 @@ struct two_nodes {
     }
 };
 
-/// From a change at one node until a watch at the other shows it, encrypted.
+/// Measures the time from a change at one node until a watch at the other shows it. The link is encrypted.
 void visible_at_a_peer(benchmark::State& state) {
     two_nodes n(state.range(0) == 2, false);
     samples us;
     run(n.io, [&]() -> asio::awaitable<void> {
         co_await n.meet();
         auto const rounds = std::int64_t(state.max_iterations);
-        std::int64_t seen = 0; // told by b, read by a after the bell
+        std::int64_t seen = 0; // posted by b; a reads it after the bell has rung
         steady::time_point seen_at;
         bell shown(n.io.get_executor());
         asio::co_spawn(

@@ -1,12 +1,13 @@
-// A newcomer gets a whole space as state: how long, and how long the space stands still meanwhile.
+// A new node receives the state of a whole space. Measures how long this takes, and how long the space is blocked.
 //
-//   giver   on a thread of its own, in memory, with a log too short for anybody      taker   with a file, empty
+// The sender (`giver`) has its own thread and no file. Its log is too short for any peer to catch up from. The receiver
+// starts with an empty file.
 //
-// `stall_ms`: the longest time in which nothing else ran on the taker's executor. `open_ms`: the longest that somebody
-// waited for an object to open meanwhile: while the state is joined, opens wait.
-// `newcomer_after_changes`: the giver has a file, and a log of so many changes of a hundred objects of 300 bytes.
-// `first_open_of_a_newcomer`: until an object that is there elsewhere is open; `cpu_s` are all threads, the giver's
-// too.
+// `stall_ms` is the longest time in which nothing else could run on the receiver's executor.
+// `open_ms` is the longest wait for an object to open. Opens wait while the state is joined.
+// In `newcomer_after_changes`, the giver has a file, and a log of range(0) changes to 100 objects of 300 bytes.
+// `first_open_of_a_newcomer` measures the time until the new node can open an object of the giver.
+// `cpu_s` is the CPU time of all threads, including the giver's.
 #include "bench_node.hpp"
 #include <dunlin/lib/space/space_body.hpp>
 #include <future>
@@ -44,7 +45,7 @@ public:
     std::string address() { return address_.get_future().get(); }
 };
 
-/// In memory, with a log too short for anybody.
+/// Options of a giver without a file. Its log is too short for any peer to catch up from.
 dunlin::options many_objects(std::string const& key) {
     dunlin::options o;
     o.listen("127.0.0.1:0").key_file(key).log_budget(256 << 10).memory(std::size_t(4) << 30);
@@ -137,7 +138,7 @@ void state_of_a_space(benchmark::State& state) {
 }
 BENCHMARK(state_of_a_space)->Arg(10'000)->Arg(100'000)->Iterations(1)->UseRealTime()->Unit(benchmark::kSecond);
 
-/// Until `key` is there, with `score`.
+/// Starts a new node, and measures the time until its object `wanted` has this score.
 void newcomer(benchmark::State& state, folder const& f, std::string const& key, std::string const& address,
               std::string const& wanted, std::int64_t score) {
     for (auto _ : state) {

@@ -1,7 +1,8 @@
-// The store: savers in a closed loop, cold loads, start, checkpoint of objects, pages of a listing.
+// Measures the store: saving, loading cold objects, starting, a checkpoint of objects, and listing.
 //
-// The folder is DUNLIN_BENCH_DIR or the temporary one; the figures are those of its disk. saved/N: N savers, each with
-// one entry of 100 bytes under way; p50_us and p99_us are from write() to its answer on the executor.
+// The files are in DUNLIN_BENCH_DIR or in the temporary directory, and the figures depend on that disk. In saved/N,
+// each of N savers writes an entry of 100 bytes, waits for the answer, and repeats. p50_us and p99_us are the time from
+// write() to its answer on the executor.
 #include "bench_node.hpp"
 #include <dunlin/lib/store/store.hpp>
 #include <dunlin/lib/store/store_file.hpp>
@@ -47,7 +48,7 @@ struct bridge : folder {
     }
 };
 
-/// The floor under every durable save: 4 KiB written in place and synced.
+/// The lower bound for every durable save: overwrites 4 KiB of a file and syncs it.
 void bare_sync(benchmark::State& state) {
     folder f;
     int fd = ::open((f.path / "raw").c_str(), O_RDWR | O_CREAT, 0600);
@@ -97,7 +98,7 @@ void saved(benchmark::State& state) {
         b.io.restart();
         b.io.run();
     };
-    run(count * 20); // the WAL has its size
+    run(count * 20); // warm-up: the WAL grows to its full size
     all.us = {};
     std::uint64_t each = std::max<std::uint64_t>(count * 50, 2000);
     for (auto _ : state) run(each);
@@ -106,7 +107,7 @@ void saved(benchmark::State& state) {
 }
 BENCHMARK(saved)->Arg(1)->Arg(8)->Arg(64)->Arg(1000)->Arg(10000)->UseRealTime()->Unit(benchmark::kMillisecond);
 
-// ---- a file with a million objects and a million entries above the floor
+// ---- a file with a million objects and a million entries above the checkpoint row
 
 constexpr std::uint64_t million = 1'000'000;
 
@@ -176,7 +177,7 @@ void start_million(benchmark::State& state) {
 }
 BENCHMARK(start_million)->Unit(benchmark::kMillisecond)->UseRealTime();
 
-/// Through the thread, one at a time: what `open` of a cold object waits for.
+/// Loads objects through the store's thread, range(0) at a time. `open` of a cold object waits for such a load.
 void cold_load(benchmark::State& state) {
     bridge b(&big().with);
     bench::samples us;
@@ -199,7 +200,7 @@ void cold_load(benchmark::State& state) {
 }
 BENCHMARK(cold_load)->Arg(1)->Arg(64)->UseRealTime()->Unit(benchmark::kMicrosecond);
 
-/// The same without the thread.
+/// Loads objects directly from the file, without the store's thread.
 void file_load(benchmark::State& state) {
     store_file file;
     if (file.open(big().with)) return state.SkipWithError("open");
@@ -227,7 +228,7 @@ void list_page_of_256(benchmark::State& state) {
 }
 BENCHMARK(list_page_of_256)->Unit(benchmark::kMicrosecond);
 
-/// The same objects as below, alone: what one costs.
+/// Measures the cost of writing one state. It writes the same objects as checkpoint_under_savers, but without savers.
 void rewrite_states(benchmark::State& state) {
     store_file file;
     if (file.open(big().with)) return state.SkipWithError("open");
@@ -248,7 +249,7 @@ void rewrite_states(benchmark::State& state) {
 }
 BENCHMARK(rewrite_states)->Arg(40)->Arg(300)->Arg(5000)->Unit(benchmark::kMicrosecond)->UseRealTime();
 
-/// 100,000 dirty objects of a million, sorted, in chunks of 40 a commit while 64 savers go on.
+/// Writes the states of 100,000 out of a million objects, sorted by hash, 40 per commit. 64 savers write meanwhile.
 void checkpoint_under_savers(benchmark::State& state) {
     bridge b(&big().with);
     savers all{b};
@@ -265,7 +266,7 @@ void checkpoint_under_savers(benchmark::State& state) {
                 auto done = last ? std::function<void(write_result const&)>([&](auto&) { chunk(); }) : nullptr;
                 b.it->write(state_write{names[next], bytes}, std::move(done));
             }
-            if (next == names.size()) all.wanted = all.number; // the savers end with the round
+            if (next == names.size()) all.wanted = all.number; // the savers stop with the checkpoint
         };
         all.wanted = ~std::uint64_t(0);
         for (std::size_t n = 0; n < 64; ++n) all.save(n);

@@ -1,4 +1,5 @@
-// What the check for two threads costs: a call into a node enters it once; a second change of a turn does not ask it.
+// Measures the check that detects two threads using a node at once. A call into a node enters the check once. Only the
+// first change of a turn uses the check.
 #include "bench_node.hpp"
 #include <dunlin/lib/call/thread_check.hpp>
 
@@ -35,7 +36,7 @@ void thread_check_inside_already(benchmark::State& state) {
 }
 BENCHMARK(thread_check_inside_already);
 
-/// `counter += 1` of an object of a node: in one turn of a thousand changes, and each in a turn of its own.
+/// Measures `counter += 1` on a node, with a thousand changes per turn or with one turn per change.
 void thread_check_in_a_change(benchmark::State& state) {
     bool own_turn = state.range(0);
     asio::io_context io;

@@ -1,5 +1,5 @@
-// Turns and deltas through a whole space: one change sealed and queued; what comes from a peer, applied; the bytes of
-// both; the memory of one object.
+// Measures turns and deltas in a whole space: sealing and queueing one change, and applying a peer's entries. Also
+// reports the bytes of deltas, and the memory of one object.
 #include "bench_node.hpp"
 #include "two_spaces.hpp"
 #include <malloc.h>
@@ -9,9 +9,9 @@ using namespace bench;
 namespace {
 enum { in_memory, on_disk, to_a_peer };
 
-/// A turn of one change: marked, encoded, hashed into its head, in the log; with a file queued for it; with a peer
-/// sealed (ChaCha20-Poly1305) and queued for its link. Not in the time: the disk, the socket, the peer, which have
-/// their time between two batches.
+/// Measures a turn with one change, which is marked, encoded, hashed into the writer's head and added to the log. With
+/// a file, the entry is also queued for the store. With a peer, it is also encrypted (ChaCha20-Poly1305) and queued for
+/// the link. The disk, the socket and the peer work between two batches, and their time is not measured.
 void turn_with_one_change(benchmark::State& state) {
     constexpr int batch = 200;
     folder f;
@@ -79,8 +79,8 @@ void read_of_a_field(benchmark::State& state) {
 }
 BENCHMARK(read_of_a_field);
 
-/// Entries of so many deltas (bag[k] += 1, a thousand keys), from the message to the joined object: checked, hashed,
-/// logged, joined. The time is for one delta. The copy of the message that `give` makes is in it.
+/// A space receives entries of range(0) deltas each (bag[k] += 1, with a thousand keys). It checks, hashes, logs and
+/// joins them. The time is per delta, and includes the copy of the message that `give` makes.
 void remote_delta_through_a_space(benchmark::State& state) {
     constexpr int entries = 512;
     auto deltas = int(state.range(0));
@@ -110,13 +110,15 @@ void remote_delta_through_a_space(benchmark::State& state) {
 }
 BENCHMARK(remote_delta_through_a_space)->Arg(100)->Arg(1)->UseManualTime();
 
-/// No time: bytes of bag[k] += 1 in an entry of a hundred, of a lone score += 1 on a link and in the file's log.
+/// Measures bytes, not time: one bag[k] += 1 in an entry of a hundred, and a single score += 1 on a link and in the log
+/// of the file.
 void bytes_of_a_delta(benchmark::State& state) {
     two_spaces<dunlin::word::push> s(16 << 20);
     auto p = s.object<player>(s.from, "alice");
     for (int k = 0; k < 1000; ++k) p->bag["k" + std::to_string(k)] += 1, p->score += 1;
     s.from->seal();
-    auto wire = [&](int deltas) { // of the second entry, whose writer and space have their numbers on the link
+    // Returns the bytes of the second entry. By then the link has short numbers for the writer and the space.
+    auto wire = [&](int deltas) {
         dunlin::session names;
         dunlin::encoder frame;
         std::size_t before = 0;
@@ -143,7 +145,7 @@ void bytes_of_a_delta(benchmark::State& state) {
 }
 BENCHMARK(bytes_of_a_delta)->Iterations(1);
 
-/// No time: bytes that a resident object costs: what it counts itself, and what malloc says, of ten thousand.
+/// Measures bytes, not time: the memory per object for 10,000 objects, as counted by the space and by malloc.
 void bytes_of_an_object(benchmark::State& state) {
     constexpr int count = 10'000;
     auto in_use = [] { return double(::mallinfo2().uordblks); };

@@ -1,5 +1,5 @@
-// Two spaces in one process, without files and links: what `from` tells its peer, as far as it is a Word, is kept, and
-// given to `to` when a benchmark says so.
+// Two spaces in one process, without files and links. Messages of type Word that `from` sends are kept in `told`. A
+// benchmark passes them to `to` with give().
 #pragma once
 #include <boost/asio/io_context.hpp>
 #include <dunlin/dunlin.hpp>
@@ -34,7 +34,7 @@ template <class Word> struct two_spaces {
     static dunlin::ref<T> object(std::shared_ptr<dunlin::space_body> const& of, std::string const& key) {
         return {of, of->local(of->type_of(dunlin::struct_of<T>()), key)};
     }
-    /// A copy: it can be given again.
+    /// Passes a copy of the message to `to`, so the same message can be given again.
     void give(Word const& word) { to->receive(1, dunlin::space_message(word)); }
 
 private:

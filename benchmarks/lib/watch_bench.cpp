@@ -1,4 +1,4 @@
-// Many watches on one object: what one change costs who makes it, and how long until all of them were told.
+// Many watches on one object. Measures the cost of one change for its writer, and the time to notify all watches.
 #include "bench_node.hpp"
 
 using namespace bench;
@@ -27,7 +27,7 @@ void change_with_watches(benchmark::State& state) {
             }
         };
         for (std::size_t k = 0; k < count; ++k) asio::co_spawn(io, follow(), fails_all);
-        while (heard < count) co_await all.rung(); // the present state
+        while (heard < count) co_await all.rung(); // each watch first reports the present state
         for (auto _ : state) {
             heard = 0;
             auto begun = steady::now();

@@ -1,4 +1,4 @@
-// One turn with one change: body made, put into a series, hashed into its writer's head.
+// Measures a turn with one change: making the entry's body, adding it to a series, and hashing it into the head.
 #include <benchmark/benchmark.h>
 #include <dunlin/net/gossip/heads.hpp>
 

@@ -1,4 +1,4 @@
-// What people read: lines of alarms, explained errors, and what was meant by a misspelt variable.
+// Texts for people: alarm lines, explained errors, and suggestions for a misspelt environment variable.
 #include <boost/system/errc.hpp>
 #include <dunlin/lib/error.hpp>
 #include <dunlin/lib/figures/alarm_lines.hpp>
@@ -116,7 +116,7 @@ TEST(explained, errors_name_their_subject_and_equal_the_plain_ones) {
     EXPECT_FALSE(explained({}, "nothing"));
 }
 
-// A test cannot mount a file. But what is mounted on a folder is on another disk than the folder above it, too.
+// A test cannot mount a file, so it uses /proc. Like a mounted file, /proc is on another device than its parent folder.
 TEST(explained, files_are_mounted_alone_if_their_folder_is_elsewhere) {
     EXPECT_TRUE(dunlin::is_mounted_alone("/proc"));
     EXPECT_FALSE(dunlin::is_mounted_alone("/proc/self/comm"));

@@ -1,4 +1,4 @@
-// How long a process was away between two looks, by either of its clocks.
+// How long a process was suspended between two checks, according to its steady clock or its wall clock.
 #include <dunlin/lib/space/awake.hpp>
 #include <gtest/gtest.h>
 

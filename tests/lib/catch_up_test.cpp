@@ -1,4 +1,4 @@
-// What a peer is given that lacks entries: a part of the log, the advice to take the state, and pieces of the state.
+// A peer that lacks entries gets a part of the log, the advice to fetch the state, or pieces of the state.
 #include "lone_space.hpp"
 #include <dunlin/lib/space/catch_up.hpp>
 #include <gtest/gtest.h>
@@ -34,7 +34,7 @@ struct late_peer : testing::Test, answer_host, catch_up_host {
     void log_is_read(std::uint64_t request, log_range&& range) override { ranges[request] = std::move(range); }
     void state_is_read(std::uint64_t request, state_piece&& piece) override { pieces[request] = std::move(piece); }
 
-    /// Ann has made so many entries with bodies of this size.
+    /// Adds `count` entries of the writer ann to the log, each with a body of `bytes` bytes.
     void make_entries(std::uint64_t count, std::size_t bytes) {
         for (std::uint64_t n = 1; n <= count; ++n) log.append(dot(slot, n), n, 0, std::string(bytes, 'x'));
         known.adopt(slot, {count, count, {1}, {}});

@@ -51,7 +51,7 @@ struct changed_rows : testing::Test, checkpoint_host {
         all.add(o, position);
         return o;
     }
-    /// Runs what was posted, but not what is posted meanwhile.
+    /// Runs the functions that are posted now, but not those that they post. Returns how many it ran.
     std::size_t run() {
         auto now = std::exchange(posted, {});
         for (auto& f : now) f();
@@ -80,7 +80,7 @@ TEST_F(changed_rows, are_written_up_to_a_position_of_the_log) {
 TEST_F(changed_rows, are_written_some_at_a_time) {
     for (std::uint64_t n = 0; n < 100; ++n) change(std::to_string(n), n);
     all.begin(1000);
-    all.begin(1000); // it is running
+    all.begin(1000); // a checkpoint is already running
     EXPECT_EQ(run(), 1);
     EXPECT_EQ(saved.size(), 64);
     EXPECT_EQ(floors, 0);

@@ -5,7 +5,8 @@
 namespace dunlin {
 namespace {
 
-/// Two nodes that know the same three runs: the first two are of node a, so the first of them is over.
+/// Two nodes that know the same three runs. `over` and `caller` are runs of the same node, so the earlier one has
+/// ended.
 struct closing_of_two {
     writers table;
     heads known{table};
@@ -63,7 +64,7 @@ TEST(closing_steps, wait_for_the_disk_before_an_answer) {
     EXPECT_EQ(c.steps.next(c.view_of(c.answerer), c.said), closing::step::answer);
 }
 
-// A new node may have reached only this one, and may have entries of its own.
+// A new node may have reached only the answering node so far, and may have entries of its own.
 TEST(closing_steps, are_not_agreed_to_while_a_member_was_not_asked) {
     closing_of_two c;
     auto known = c.cluster.members;
@@ -76,7 +77,8 @@ TEST(closing_steps, are_not_agreed_to_while_a_member_was_not_asked) {
     EXPECT_EQ(c.steps.next(c.view_of(c.answerer), c.said), closing::step::answer);
 }
 
-// A closing says that every node has these entries, so texts and lists forget what only older entries need.
+// After a closing, texts and lists assume that every node has these entries. They free markers that only older entries
+// need.
 TEST(closing_steps, wait_until_an_answering_node_has_the_entries_of_runs_that_go_on) {
     closing_of_two c;
     c.on_disk = {};

@@ -1,4 +1,4 @@
-// Whom a node can hear: by the roster, by its links, and after this process was suspended.
+// Which members a node can reach, according to its roster and its links, and after its process was suspended.
 #include "../net/toy_replica.hpp"
 #include <dunlin/lib/space/cluster_contact.hpp>
 

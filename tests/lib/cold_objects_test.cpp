@@ -34,7 +34,7 @@ struct cold_lamps : testing::Test {
     static std::int64_t lit(std::shared_ptr<object> const& o) {
         return static_cast<cold_lamp const*>(o->value())->lit.value();
     }
-    /// The record of an entry that lights a lamp so many times. `row`: the log row that it was replayed from.
+    /// Returns the record of an entry that adds `times` to a lamp. `row` is the log row that it was replayed from.
     std::string record(std::uint64_t number, int times, std::uint64_t row = 0) {
         static_cast<cold_lamp*>(source->value())->lit += times;
         encoder delta;
@@ -44,7 +44,7 @@ struct cold_lamps : testing::Test {
         EXPECT_TRUE(source->fields().flush(source->value(), f));
         return codec.record_of({us, number, number, {}}, {}, delta.view(), row);
     }
-    /// A row with the first entry, up to this row of the log.
+    /// Returns an object row that has the first entry, and includes the log up to row `upto`.
     object_state row(std::uint64_t upto = 0) {
         auto o = codec.make(lamps, "a");
         EXPECT_TRUE(codec.apply(*o, record(1, 1)));

@@ -1,5 +1,5 @@
-// What every node has, as the calls of the last closings say: one closing later than they do, as a copy of a file may
-// have missed the latest one.
+// Which entries every node has, according to the calls for the last closings. The result lags by one closing, because a
+// copy of a file may have missed the latest closing.
 #include <dunlin/lib/members/common_entries.hpp>
 #include <gtest/gtest.h>
 
@@ -20,7 +20,7 @@ struct closings_of_three_runs {
         late.run = 2;
         for (auto& w : {early, late, own}) table.intern(w);
     }
-    /// A closing of these runs; its caller had these entries of all others.
+    /// Closes `runs`. `others` has the last entry of each other writer that the caller of the closing had.
     void close(id_vector runs, id_vector others) {
         closing_call c;
         c.closing = closed.closing() + 1;

@@ -1,4 +1,4 @@
-// The log of a space: rows, tail, dropped entries, and gaps of what came as state.
+// The log of a space: its rows, its tail in memory, dropped entries, and gaps where entries arrived as part of a state.
 #include <dunlin/lib/entries/entry_log.hpp>
 #include <gtest/gtest.h>
 
@@ -10,7 +10,7 @@ TEST(entry_log, answers_from_the_first_number_after_the_last_gap) {
     entry_log log;
     version_vector heads;
     for (std::uint32_t slot : {1, 2, 3}) heads.raise(slot, 60);
-    auto last_dropped = [&](std::uint32_t slot) { // of a node that starts with these rows
+    auto last_dropped = [&](std::uint32_t slot) { // as seen by a node that starts with these rows
         auto begun = log;
         begun.begin(heads);
         return begun.last_dropped()[slot];
@@ -42,7 +42,7 @@ TEST(entry_log, answers_nothing_below_rows_that_are_lost) {
     log.lost(11, 12);
     EXPECT_EQ(log.last_dropped()[1], 3u);
     EXPECT_EQ(log.last_dropped()[2], 12u);
-    log.lost(16, ~std::uint64_t(0)); // none of ours
+    log.lost(16, ~std::uint64_t(0)); // the log has none of these rows
     EXPECT_EQ(log.last_dropped()[1], 3u);
     log.lost(14, ~std::uint64_t(0));
     EXPECT_EQ(log.last_dropped()[1], 5u);
@@ -96,7 +96,7 @@ TEST(entry_log, knows_the_row_of_every_position_until_it_is_forgotten) {
     EXPECT_EQ(log.row_of(5), 0u);
     log.forget_rows_before(3);
     EXPECT_EQ(log.row_of(3), 8u);
-    log.forget_rows_before(7); // the last one stays: later positions may lie in it
+    log.forget_rows_before(7); // the last row stays, because later positions may be in it
     EXPECT_EQ(log.row_of(4), 8u);
 }
 

@@ -1,4 +1,4 @@
-// Ephemeral values without a space: what is sent, what is shown, and what its host hears.
+// Ephemeral values without a space: which values are sent, which are kept, and when the host is notified.
 #include <dunlin/crdt/causal/stamp.hpp>
 #include <dunlin/lib/dunlin.hpp>
 #include <dunlin/lib/sim/node_clock.hpp>
@@ -29,7 +29,7 @@ struct exchange_of_one : testing::Test, ephemeral_host {
         all.own({{1}, 1});
         all.peer_up(1, {2});
     }
-    // Nothing is in memory: values are kept, sent and told all the same.
+    // No object is in memory. Values are still kept and sent, and the host is still notified.
     object* in_memory(object_type&, std::string_view) override { return nullptr; }
     void end_running_turn() override {}
     void see_stamp_of_peer(std::uint64_t, bool impossible) override { saw_impossible |= impossible; }
@@ -76,7 +76,7 @@ TEST_F(exchange_of_one, refuses_what_no_clock_can_replace) {
 TEST_F(exchange_of_one, passes_values_on_to_other_links) {
     all.peer_up(2, {3});
     word::ephemerals hello;
-    all.receive(2, hello); // its other end takes such values
+    all.receive(2, hello); // shows that peer 2 accepts ephemeral values
     hear(1, hybrid_clock::of(clock.wall_now()), 7);
     all.tick();
     ASSERT_EQ(sent.size(), 1);

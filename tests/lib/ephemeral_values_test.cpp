@@ -1,5 +1,5 @@
-// What a space does with values that are told and not kept, by hand: an enemy's, and those that its program does not
-// know.
+// How a space handles ephemeral values, including hostile ones and those of types that its program does not know. The
+// tests deliver the messages themselves.
 #include "forged_entry.hpp"
 #include "lone_space.hpp"
 #include <dunlin/crdt/counter.hpp>
@@ -26,7 +26,7 @@ struct swarm {
 };
 DUNLIN_OBJECT(swarm, wings, heights)
 
-/// The path below heights.
+/// Returns the path of the element with this key in the map `heights`.
 std::string of_key(std::string_view key) {
     encoder out;
     out.bytes(key);
@@ -53,7 +53,7 @@ struct nest : lone::space {
     static ephemeral_value of_bird(char const* field, char const* kind, std::uint64_t stamp, std::string value) {
         return {"bird", "k", field_id(field, kind), stamp, lone::writer_of(9), true, std::move(value)};
     }
-    /// The cells that it told since.
+    /// Returns the ephemeral values that the space has sent since the last call.
     std::vector<ephemeral_value> told() {
         std::vector<ephemeral_value> all;
         for (auto& m : std::exchange(sent, {}))
@@ -74,7 +74,7 @@ TEST(ephemeral_table, of_a_stamp_that_no_clock_reaches_are_not_taken) {
     s.hear(nest::of_bird("height", "Ti", day, number_bytes(7)));
     EXPECT_EQ(s.get<bird>().height, 7);
     s.told();
-    s.get<bird>().height = 8; // who has seen it writes past it
+    s.get<bird>().height = 8; // a write gets a later stamp than the value that its writer has seen
     s.body->seal();
     auto told = s.told();
     ASSERT_EQ(told.size(), 1u);
@@ -92,7 +92,7 @@ TEST(ephemeral_table, that_are_no_values_of_their_field_are_not_taken) {
     s.hear(bad_key);
     EXPECT_EQ(s.body->ephemeral_values().size(), 0u);
     EXPECT_TRUE(s.get<bird>().height.empty());
-    s.hear(nest::of_bird("eggs", "C", s.now(), number_bytes(5))); // of a field that is no ephemeral: of nobody's
+    s.hear(nest::of_bird("eggs", "C", s.now(), number_bytes(5))); // `eggs` is not an ephemeral field
     EXPECT_EQ(long(s.get<bird>().eggs), 0);
     EXPECT_EQ(object_json(s.of<bird>()), R"({"name":null,"height":null,"song":null,"eggs":0})");
 }
@@ -124,7 +124,7 @@ TEST(ephemeral_table, of_an_object_that_is_made_later_are_shown) {
 
 TEST(ephemeral_table, an_entry_that_names_an_ephemeral_is_malformed) {
     nest s;
-    s.get<bird>().name = "dunlin"; // the schema says what its fields are
+    s.get<bird>().name = "dunlin"; // adds the fields of `bird` to the schema
     s.seal();
     for (std::string const& delta : {std::string("\0", 1), std::string("\1\0", 2), "\1" + number_bytes(5)}) {
         forged::entry_of e(lone::writer_of(5));
@@ -135,7 +135,8 @@ TEST(ephemeral_table, an_entry_that_names_an_ephemeral_is_malformed) {
     EXPECT_TRUE(s.get<bird>().height.empty());
 }
 
-// Entries are taken whatever their clock: one from the end of time takes along what is seen, and keeps nothing away.
+// An entry is accepted whatever its stamp. An erase with a stamp in the far future removes the present ephemeral
+// values, but does not block later ones.
 TEST(ephemeral_table, of_an_object_that_an_entry_from_the_end_of_time_erases) {
     nest s;
     s.get<bird>().name = "dunlin";
@@ -153,7 +154,7 @@ TEST(ephemeral_table, of_an_object_that_an_entry_from_the_end_of_time_erases) {
     EXPECT_EQ(s.get<bird>().song, "on and on");
 }
 
-// Marks of a running turn and what others say do not meet: the turn is sealed before.
+// A received value never meets a write of the running turn, because the space seals the turn first.
 TEST(ephemeral_table, heard_in_a_running_turn) {
     nest s;
     s.hear(nest::of_bird("song", "Ts", s.now(), "theirs"));
@@ -183,7 +184,7 @@ TEST(ephemeral_table, a_turn_of_them_alone_makes_no_entry_and_describes_nothing)
     EXPECT_EQ(s.digest(), digest);
 }
 
-// The oldest row is that of a field which the running turn has just written: nobody took that back.
+// A full table drops its oldest row. The running turn has just written the field of that row, and this write must stay.
 TEST(ephemeral_table, a_write_that_is_not_told_yet_survives_a_table_that_drops_what_was_there) {
     nest s;
     auto& b = s.get<bird>();
@@ -213,7 +214,8 @@ TEST(ephemeral_table, a_write_that_is_not_told_yet_survives_a_table_that_drops_w
     EXPECT_EQ(it->bytes, number_bytes(2));
 }
 
-// What is dropped of a map in which the running turn has marks is taken out of it when that is over: marks name places.
+// The running turn refers to changed elements of a map by their positions. So dropped values are removed from the map
+// only after the turn has ended.
 TEST(ephemeral_table, below_a_map_that_the_running_turn_changes_are_dropped_after_it) {
     nest s;
     auto& f = s.get<swarm>();
@@ -252,7 +254,8 @@ TEST(ephemeral_table, whose_path_is_none_are_kept_and_shown_nowhere) {
     EXPECT_FALSE(s.body->ephemeral_values().find("swarm", "k", heights, of_key("b"))) << "no value of the field";
 }
 
-// Both are said behind what a clock that is ahead has said: the second is later than the first, and not only than that.
+// The write and the erase both follow a stamp from a clock that is ahead. The stamp of the erase must be later than
+// that of the write, not only later than that clock's stamp.
 TEST(ephemeral_table, said_just_before_an_erase_go_with_it_whatever_the_clocks) {
     nest s;
     s.get<bird>().name = "dunlin";

@@ -1,4 +1,4 @@
-// When an expired object is erased, and by whom. There is no space: only this test says who can be heard.
+// When an expired object is erased, and by which node. There is no space: the test decides which members are reachable.
 #include "plain_host.hpp"
 #include <dunlin/lib/dunlin.hpp>
 #include <dunlin/lib/expiry/expiry_sweeper.hpp>
@@ -37,7 +37,7 @@ struct expired_objects : testing::Test, expiry_host, member_contact {
     }
     ~expired_objects() { all.stop(); }
 
-    /// The writer lets the lamp expire in a second.
+    /// The writer `by` sets the lamp's deadline to one second from now.
     void let_expire(std::uint32_t by) {
         auto& l = *static_cast<ending_lamp*>(lamp->value());
         l.colour = "red";

@@ -1,4 +1,4 @@
-// What a node counts: the times of saves, and the figures of a space that has an executor of its own.
+// Statistics of a node: the durations of saves, and the figures of a space that has its own executor.
 #include "two_executors.hpp"
 #include <dunlin/lib/entries/entry_log.hpp>
 #include <dunlin/lib/figures/figures.hpp>

@@ -1,4 +1,4 @@
-// What each space is told of a file that several spaces share.
+// Which rows each space receives from a file that several spaces share.
 #include <dunlin/lib/node/file_content.hpp>
 #include <gtest/gtest.h>
 

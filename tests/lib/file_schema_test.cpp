@@ -22,7 +22,7 @@ DUNLIN_OBJECT(key_ring, keys)
 
 using dunlin::test::temporary_folder;
 
-/// A run that writes one of each, and stops or not.
+/// Runs a node that writes a chest. With `second`, it also writes a key ring in another space. If `stops`, it stops.
 void use(std::string const& file, bool second, bool stops) {
     boost::asio::io_context io;
     dunlin::node node{io.get_executor(), dunlin::options().data(file)};
@@ -44,7 +44,8 @@ void use(std::string const& file, bool second, bool stops) {
     });
     io.run();
 }
-/// A run in which the spaces learn types by turns, and that does not stop: all is in the log.
+/// Runs a node whose spaces take turns to use new types. It does not call stop(), so the schema is only in the
+/// log.
 void use_by_turns(std::string const& file) {
     boost::asio::io_context io;
     dunlin::node node{io.get_executor(), dunlin::options().data(file)};
@@ -82,7 +83,7 @@ boost::system::error_code refused(std::string const& file) {
 TEST(file_schema, is_what_the_log_and_the_row_say) {
     temporary_folder at;
     use(at.file(), false, false);
-    auto first = read(at.file()); // of the log
+    auto first = read(at.file()); // the schema is only in the log
     auto by = first.at("main").at("chest").at("coins").at("MsC").as_string();
     EXPECT_EQ(by.size(), 32u) << "a node's id";
     EXPECT_EQ(first.at("main").at("chest").at("label").at("Rs").as_string(), by);
@@ -90,7 +91,7 @@ TEST(file_schema, is_what_the_log_and_the_row_say) {
     EXPECT_FALSE(first.contains("other"));
     EXPECT_EQ(read(at.file()), first) << "reading changes nothing";
     for (bool stops : {true, false}) {
-        use(at.file(), true, stops); // of rows, and of both
+        use(at.file(), true, stops); // the schema is in rows, then in rows and in the log
         auto now = read(at.file());
         EXPECT_EQ(now.at("main"), first.at("main"));
         EXPECT_EQ(now.at("other").at("key_ring").at("keys").at("Ss").as_string(), by);

@@ -1,4 +1,4 @@
-// A temporary folder of one test, in TMPDIR, gone with it.
+// A temporary folder for one test, in TMPDIR. The destructor deletes it.
 #pragma once
 #include <filesystem>
 #include <stdexcept>

@@ -1,4 +1,4 @@
-// Which writers a counter may add up: those that a closing before the latest one has closed.
+// A counter may merge the sums of runs only if they were closed before the latest closing.
 #include <dunlin/lib/members/folding.hpp>
 #include <gtest/gtest.h>
 

@@ -28,7 +28,7 @@ template <class F> void run_here(asio::io_context& io, F f) {
     if (failed) std::rethrow_exception(failed);
 }
 
-/// What is wrong in the child; 0: nothing.
+/// Runs in the child. Returns one bit for each call that did not fail with `forked`, so 0 means success.
 int fails_everywhere(asio::io_context& io, dunlin::node& node, dunlin::ref<forked_note>& x,
                      dunlin::receipt const& on_disk, dunlin::receipt const& before) {
     int wrong = 0;
@@ -70,13 +70,13 @@ TEST(fork, leaves_the_node_in_the_parent) {
             on_disk = node->seal();
             co_await on_disk->saved();
             x->n += 1;
-            before = node->seal(); // not yet saved, as far as anybody has heard
+            before = node->seal(); // the store has not confirmed it yet
         });
         io.notify_fork(asio::execution_context::fork_prepare);
         auto child = ::fork();
         ASSERT_GE(child, 0);
         if (child == 0) {
-            ::alarm(20); // a call that waits for ever ends here
+            ::alarm(20); // kills the child if a call hangs
             io.notify_fork(asio::execution_context::fork_child);
             int wrong = fails_everywhere(io, *node, x, *on_disk, *before);
             x = {};

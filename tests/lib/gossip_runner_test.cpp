@@ -1,4 +1,4 @@
-// When the replication machine of a space is called, and what becomes of what it asks for.
+// When the replication machine of a space is called, and how the actions that it requests are carried out.
 #include "../net/pipe.hpp"
 #include <boost/asio/io_context.hpp>
 #include <dunlin/lib/space/gossip_runner.hpp>
@@ -7,7 +7,7 @@
 namespace dunlin {
 namespace {
 
-/// One timer, and a time that stands still.
+/// A clock with one timer. Its time advances only in pass().
 struct one_timer final : clock {
     std::chrono::nanoseconds time = std::chrono::hours(1);
     std::function<void()> due;
@@ -24,7 +24,7 @@ struct one_timer final : clock {
     std::chrono::nanoseconds steady_now() const override { return time; }
     std::chrono::milliseconds wall_now() const override { return std::chrono::hours(1); }
     std::unique_ptr<timer> make_timer(any_io_executor) override { return std::make_unique<bell>(*this); }
-    /// So much later the timer goes off. False: it was not set.
+    /// Advances the time by t and fires the timer. Returns false if the timer was not set.
     bool pass(std::chrono::nanoseconds t) {
         time += t;
         auto f = std::exchange(due, nullptr);
@@ -55,7 +55,7 @@ struct run_gossip : testing::Test {
     one_timer time;
     test::counting_chance chance;
     empty_space space;
-    std::vector<peer_number> sent; // to these peers
+    std::vector<peer_number> sent; // the receivers of the sent messages
     std::vector<std::string> alarms;
     space_setup setup = made();
     cluster_contact contact{space.all};

@@ -70,7 +70,7 @@ struct received_state : testing::Test, state_checks {
         known.write_whole(out);
         return out;
     }
-    /// All lamps up to a hash, each lit so many times.
+    /// Returns a piece with the objects up to the hash `last`. `all` has the key and the count of each lamp.
     encoder objects_piece(std::vector<std::pair<std::string, int>> all, std::uint64_t last = hash_max) {
         std::sort(all.begin(), all.end(), [](auto& a, auto& b) {
             return object_hash("received lamp", a.first) < object_hash("received lamp", b.first);
@@ -105,7 +105,7 @@ struct received_state : testing::Test, state_checks {
         for (auto& s : all) s.write(out);
         return out;
     }
-    /// How often the lamp is lit in the state; -1: it is not there.
+    /// Returns the count of the lamp in the received state, or -1 if the state does not have the lamp.
     std::int64_t lit(std::string const& key) {
         auto it = state.objects.find({&lamps, key});
         auto o = it == state.objects.end() ? nullptr : codec.read(lamps, key, it->second);
@@ -141,9 +141,9 @@ TEST_F(received_state, comes_in_the_order_of_hashes) {
 
 TEST_F(received_state, takes_each_later_entry_once) {
     auto before = light("a", 1);
-    ASSERT_TRUE(read(heads_piece())); // it has the first entry
+    ASSERT_TRUE(read(heads_piece())); // these heads include the first entry
     auto second = light("a", 10);
-    encoder objects; // read when the peer had two entries
+    encoder objects; // a piece that was read when the peer had two entries
     objects.u8(std::uint8_t(piece_kind::objects));
     objects.u(1);
     write_writer(objects, peer);

@@ -1,4 +1,4 @@
-// An index against a sorted vector: whatever is put and erased, in whatever order.
+// Compares an index with a sorted vector, after random sequences of puts and erases.
 #include <dunlin/crdt/type/type_ops.hpp>
 #include <dunlin/lib/index/index.hpp>
 #include <dunlin/lib/sim/random.hpp>
@@ -10,7 +10,7 @@ using dunlin::index_range;
 using dunlin::index_row;
 using dunlin::object_index;
 
-struct plain_index { // the same, slowly
+struct plain_index { // a slow but simple reference implementation
     struct row {
         std::string value;
         std::int64_t ends_ms;

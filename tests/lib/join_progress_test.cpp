@@ -1,4 +1,4 @@
-// What the file of a space says of a state that is joined with its rows, and how that changes.
+// How the file of a space records the progress of joining a received state with its rows.
 #include <dunlin/lib/state/join_progress.hpp>
 #include <gtest/gtest.h>
 

@@ -29,7 +29,7 @@ template <class F> void run(asio::io_context& io, F f) {
     if (failed) std::rethrow_exception(failed);
 }
 
-/// Until it holds: by watching, not by waiting for a time.
+/// Watches the object until `holds` returns true for it. It does not poll or sleep.
 template <class T, class Holds> asio::awaitable<void> until(dunlin::ref<T> r, Holds holds) {
     auto changes = r.watch();
     auto c = co_await changes.next();
@@ -97,7 +97,7 @@ TEST(links, break_off_when_a_node_is_destroyed_and_its_executor_runs_on) {
             b.seal();
             auto heard = [k](tally& t) { return long(t.hits) == k; };
             co_await until(at_a, heard);
-        } // b is gone without a word, as in a crash
+        } // b is destroyed without stop(), as in a crash
         co_await a.stop();
     });
     while (io.poll()) {}

@@ -6,13 +6,14 @@ using namespace golden;
 
 namespace {
 
-// Two keys of golden.sums with one hash, found by trying three million. The schema, another type's object, is before.
+// Two keys of golden.sums with the same hash, found by trying three million keys. The schema object has a lower hash.
 constexpr char const *one = "k3105334", *other = "k3296248";
 std::uint64_t hash_of_key(std::string const& key) { return object_hash("golden.sums", key); }
 
 void make(golden_space& s, std::string const& key) { s.get<sums>(key).sum += 1; }
 
-/// So many objects between the schema and the two of one hash, those two, and some above.
+/// Makes the two objects with the same hash, `below` objects between the schema and them, and `above` objects with
+/// higher hashes. Returns all their keys.
 std::set<std::string> fill_around(golden_space& s, std::size_t below, std::size_t above) {
     std::set<std::string> keys{one, other};
     for (int k = 0; below || above; ++k) {
@@ -50,7 +51,8 @@ TEST(listing, goes_on_behind_two_objects_of_one_hash_at_the_end_of_a_page) {
 }
 
 TEST(listing, of_a_state_in_pieces_goes_on_behind_two_objects_of_one_hash) {
-    for (std::size_t below : {1021, 1022, 1023}) { // of a piece's 512 the schema is one, then 511 and the two
+    // A piece has 512 objects, and the schema is the first. So the two keys are at or next to the end of a piece.
+    for (std::size_t below : {1021, 1022, 1023}) {
         golden_space s(1);
         auto keys = fill_around(s, below, 20);
         std::string all;

@@ -29,7 +29,7 @@ struct read_log : testing::Test {
         nothing.finish(1, out);
         return out.take();
     }
-    /// One entry of ann, in a row of its own.
+    /// Saves one entry of the writer ann in a row of its own.
     void save(std::uint64_t row, std::uint64_t number, std::uint32_t space = our_space) {
         series one;
         one.writer = ann;

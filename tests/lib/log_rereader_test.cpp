@@ -20,7 +20,7 @@ struct reread_log : testing::Test, reread_host {
                             if (!is_late) return handler(error, found);
                             late = [=, this] { handler(error, found); };
                         }};
-    std::vector<std::uint64_t> replayed; // rows
+    std::vector<std::uint64_t> replayed; // row numbers
     int ends = 0, losses = 0, failures = 0;
 
     reread_log() { reader.set_space(ours); }
@@ -86,7 +86,7 @@ TEST_F(reread_log, has_lost_entries_if_a_row_of_the_space_is_damaged) {
     EXPECT_EQ(losses, 1);
     reader.begin(6, 7, 7);
     EXPECT_EQ(losses, 1) << "a joined state has it";
-    rows[1].spans.clear(); // it cannot be told whose entries the row had
+    rows[1].spans.clear(); // now it is unknown which space's entries the row had
     reader.begin(6, 7, 0);
     EXPECT_EQ(losses, 2);
 }

@@ -1,12 +1,12 @@
-// Lone space: a space in memory under a given writer and a standing clock, without a node; entries and states come and
-// go by hand, through the shipped words. What it makes is the same in every run.
+// Lone space: a space in memory without a node. It has a given writer and a clock that stands still, so its output is
+// the same in every run. The test passes entries and states in and out, using the real protocol messages.
 //
-//   seal()          the turn's entry, as a series of one, out of the log
-//   take(series)    as a push from a peer: machine, check, join
-//   take_state(of)  state_pull and state_chunk to and fro, until the other's state is staged and joined
-//   pieces()        the other's state as it is given
+//   seal()          ends the turn, and returns its entry from the log as a series of one
+//   take(series)    receives a push from a peer: it passes the replication machine, is checked, and is joined
+//   take_state(of)  exchanges state_pull and state_chunk until the other space's state is received and joined
+//   pieces()        returns the state of this space as a peer would receive it
 //
-// Errors  std::logic_error where the shipped code does not do what its words say.
+// Errors  std::logic_error if the space does not follow the protocol.
 #pragma once
 #include <boost/asio/io_context.hpp>
 #include <dunlin/crdt/object.hpp>
@@ -83,7 +83,7 @@ struct space {
         return t ? body->find(*t, key) : nullptr;
     }
 
-    /// The turn's entry, which has one.
+    /// Ends the turn and returns its entry. The turn must have a change.
     series seal() {
         body->seal();
         auto& e = body->log().at(body->log().next_position() - 1);
@@ -97,14 +97,14 @@ struct space {
     }
     std::uint64_t number_of(writer_id const& w) const { return body->known().of(w).number; }
 
-    /// From a peer that is nobody's own node. False: not applied whole.
+    /// Receives the series from a peer that is none of its writers. Returns false if not all entries were applied.
     bool take(series const& s) {
         meet();
         body->receive(peer, word::push{s});
         return number_of(s.writer) >= s.last();
     }
 
-    /// The whole space as a peer is given it, a chunk after the other.
+    /// Returns the state of the whole space, in the chunks that a peer would receive.
     std::vector<word::state_chunk> chunks() {
         std::vector<word::state_chunk> all;
         for (word::state_pull next; all.empty() || !all.back().last;) {
@@ -119,7 +119,7 @@ struct space {
         for (auto& c : chunks()) all.push_back(std::move(c.bytes));
         return all;
     }
-    /// False where one was refused: nothing is joined then.
+    /// Receives a state. Returns false if a chunk was refused, and then nothing is joined.
     bool take_state(std::vector<word::state_chunk> const& given) {
         if (!begin_transfer()) throw std::logic_error("no state is asked for");
         for (auto& c : given)
@@ -127,7 +127,7 @@ struct space {
         return joined();
     }
     bool take_state(space& from) { return take_state(from.chunks()); }
-    /// The machine asks for a state now: the next chunks are its answer.
+    /// Makes the replication machine ask for a state now. The chunks that are given next are the answer.
     bool begin_transfer() {
         meet();
         asked_ += std::chrono::minutes(1);
@@ -143,21 +143,22 @@ struct space {
                 }
         return false;
     }
-    /// One chunk of it. The next question, if there is one: not after the last, nor after a piece that was refused.
+    /// Delivers one chunk, and returns the space's request for the next one. There is no request after the last chunk
+    /// or after a refused one.
     std::optional<word::state_pull> give(word::state_chunk c) {
         bool last = c.last;
-        if (c.cursor.empty()) c.cursor = begun_; // the answer to the beginning
+        if (c.cursor.empty()) c.cursor = begun_; // this chunk answers the first request
         sent.clear();
         body->receive(peer, std::move(c));
         poll();
         for (auto& m : sent)
             if (auto p = std::get_if<word::state_pull>(&m)) return *p;
-        if (last) // a joined state is told of at once
+        if (last) // a space sends its heads as soon as it has joined a state
             finished_ =
                 std::any_of(sent.begin(), sent.end(), [](auto& m) { return std::holds_alternative<word::heads>(m); });
         return {};
     }
-    /// The peer goes, and with it what it had begun.
+    /// Disconnects the peer, which ends its unfinished transfer.
     void part() {
         if (std::exchange(has_peer, false)) body->peer_down(peer);
     }

@@ -1,4 +1,4 @@
-// Many writers, and hostile ones: what an entry may name, what a table holds, what is refused.
+// Many writers, and hostile ones: how many writers an entry and the table of writers can hold, and what is refused.
 #include "../heap_bytes.hpp"
 #include "forged_entry.hpp"
 #include "golden_space.hpp"
@@ -34,7 +34,7 @@ series inserting(std::uint32_t n) {
     return stranger_entry(stranger(n)).says("golden.sets", "k", "names", "Ss", set.view()).made();
 }
 
-/// Everything in the log of a space from a position on, an entry each.
+/// Returns the entries in the log of a space from this position on, one series per entry.
 std::vector<series> log_from(golden_space& s, std::uint64_t position) {
     std::vector<series> all;
     for (; position < s.body->log().next_position(); ++position) {
@@ -76,7 +76,7 @@ TEST(many_writers, are_all_named_as_dependencies_of_what_has_seen_them) {
         EXPECT_EQ(read.delta.empty(), &s != &said.back()) << "the effect comes after all of its causes";
     }
     EXPECT_EQ(named, crowd);
-    // Whoever lacks any cause, and be it the last, does not see the effect.
+    // A node that lacks even one dependency does not see the change.
     for (std::uint32_t n = 0; n + 1 < crowd; ++n) ASSERT_TRUE(takes(b, inserting(n)));
     bool all = true;
     for (auto& s : said) all = all && takes(b, s);
@@ -93,7 +93,7 @@ TEST(many_writers, do_not_make_a_turn_that_changes_nothing_an_entry) {
     golden_space a(1);
     a.know_types();
     a.get<sums>().sum += 1;
-    a.seal(); // the schema knows it
+    a.seal(); // the schema has the type now
     for (std::uint32_t n = 0; n < crowd; ++n) ASSERT_TRUE(takes(a, inserting(n)));
     a.get<sums>().sum += 1;
     a.get<sums>().sum -= 1;
@@ -165,13 +165,13 @@ TEST(heavy_many_writers, of_the_elements_of_a_list_are_all_erased_by_one_clear) 
     auto const inserted = a.seal();
     b.absorb(inserted);
     auto const number = a.body->known().of(inserted.writer).number;
-    for (std::uint32_t n = 0; n < count; ++n) { // each sets one element; crdt/list.hpp has the grammar
+    for (std::uint32_t n = 0; n < count; ++n) { // each writer sets one element; crdt/list.hpp has the grammar
         stranger_entry e(stranger(n));
         e.depends(inserted.writer, number);
         encoder sets;
         for (std::uint64_t x : {std::uint64_t(4), std::uint64_t(e.index(inserted.writer) + 1), number}) sets.u(x);
         sets.i(n);
-        sets.u(2); // how: set
+        sets.u(2); // the operation: set
         sets.u(1); // the version
         sets.i(0);
         sets.bytes("set");
@@ -208,13 +208,13 @@ TEST(many_writers, beyond_what_one_entry_can_name_make_an_atomic_refused_and_und
     EXPECT_EQ(a.body->log().next_position(), before);
 }
 
-// In memory an object in which nothing is left is forgotten: the second delta would be of nobody.
+// A space without a file forgets an object that has become empty. The second delta would then refer to a freed object.
 TEST(hostile_entries, that_name_an_object_twice_are_refused_whole) {
     golden_space a(1), b(2);
     a.know_types();
     b.know_types();
     b.body->unpin(b.of<flags>());
-    b.body->unpin(b.of<flags>()); // nobody but the space holds it
+    b.body->unpin(b.of<flags>()); // only the space holds the object now
     a.get<flags>().on = true;
     auto said = a.seal();
     ASSERT_TRUE(takes(b, said));
@@ -235,7 +235,7 @@ TEST(hostile_entries, that_name_an_object_twice_are_refused_whole) {
     EXPECT_FALSE(b.get<flags>().on);
 }
 
-// A name with a brace in it was no kind, and made a type without a part.
+// Regression: a type name with a brace was not a valid kind, so it made a type without operations.
 TEST(hostile_entries, may_call_an_object_anything_that_is_utf8) {
     golden_space b(2);
     std::uint32_t n = 1;
@@ -263,19 +263,19 @@ TEST(hostile_entries, that_name_writers_whom_their_author_has_not_seen_are_refus
     stranger_entry unseen(stranger(1));
     for (std::uint32_t n = 2; n < 60'000; ++n) unseen.index(stranger(n));
     EXPECT_FALSE(takes(b, unseen.made()));
-    stranger_entry known(stranger(1)); // though we know him
+    stranger_entry known(stranger(1)); // refused although b knows the writer that it names
     known.index(said.writer);
     EXPECT_FALSE(takes(b, known.made()));
     EXPECT_EQ(b.body->table().size(), before);
     stranger_entry seen(stranger(1));
     seen.depends(said.writer, said.first);
     EXPECT_TRUE(takes(b, seen.made()));
-    stranger_entry later(stranger(1)); // by an earlier entry of its own
+    stranger_entry later(stranger(1)); // an earlier entry of the same writer has the dependency
     later.index(said.writer);
     EXPECT_TRUE(takes(b, later.made(b.body->known().of(stranger(1)))));
 }
 
-/// It has taken this entry, and knows types by its schema alone.
+/// Gives b an entry that changes `sums`, and returns the entry. b knows the type only from the schema.
 series takes_sums(golden_space& b) {
     golden_space a(1);
     a.know_types();
@@ -285,7 +285,7 @@ series takes_sums(golden_space& b) {
     return said;
 }
 
-// Whoever starts again learns from the schema what others write.
+// Lines of the schema must stay, because a node that restarts learns the types of other nodes from them.
 TEST(hostile_entries, that_take_away_what_the_schema_says_are_refused) {
     golden_space b(2);
     auto said = takes_sums(b);
@@ -315,7 +315,7 @@ TEST(hostile_entries, about_types_that_nobody_has_described_are_refused_and_leav
     auto said = takes_sums(b);
     std::uint32_t run = 1;
     for (std::string type : {"nowhere", "a}b", "}", "{"}) {
-        encoder gone; // takes away what it has seen, in an object of no type
+        encoder gone; // a delta that erases everything seen, for an object of an unknown type
         gone.u(1);
         gone.u(1);
         gone.u(1);
@@ -327,7 +327,8 @@ TEST(hostile_entries, about_types_that_nobody_has_described_are_refused_and_leav
     }
 }
 
-// Each names one other, the last of all: that costs what it says, and not a place for everybody before.
+// Each entry depends only on the newest writer. Its memory must grow with its own size, not with the number of earlier
+// writers.
 TEST(heavy_hostile_entries, cost_no_more_memory_than_they_are_long) {
     golden_space b(2);
     auto before = heap_bytes();
@@ -344,7 +345,7 @@ TEST(heavy_hostile_entries, cost_no_more_memory_than_they_are_long) {
     EXPECT_LT(grown, 12 * bytes) << grown / count << " bytes a writer, for " << bytes / count << " on the wire";
 }
 
-// The table of writers is as large as a member's patience; whoever is known, and we ourselves, go on.
+// A member can fill the table of writers. Writers that are already known, and the node itself, can still write.
 TEST(heavy_hostile_entries, that_fill_the_table_of_writers_stop_nobody_who_is_known_already) {
     golden_space a(1), b(2);
     a.know_types();

@@ -1,4 +1,4 @@
-// Ids of nodes in hex, and which member a person means by the beginning of one.
+// Node ids in hex, and finding a member by a prefix of its id.
 #include <dunlin/lib/node/member_names.hpp>
 #include <gtest/gtest.h>
 

@@ -13,7 +13,7 @@ namespace dunlin {
 class memory_rows final : public row_access, public name_numbers {
 public:
     boost::system::error_code error; // if set, writes and listings fail with it
-    bool wants_fold = false;         // what the answers to writes say
+    bool wants_fold = false;         // returned in the answer to each write
 
     /// The row of an object. It is absent if it was never written.
     object_state& row(object_name const& name) { return rows_[{name.space, name.hash, name.type, name.key}]; }
@@ -48,7 +48,7 @@ public:
     void run() {
         while (run_one()) {}
     }
-    /// The program has ended.
+    /// Drops all pending answers, as if the program had ended.
     void drop_answers() { due_.clear(); }
 
     // ---- row_access

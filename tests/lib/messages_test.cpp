@@ -1,5 +1,5 @@
-// What a user reads when an option is wrong, or when nodes do not get together: the value, where it was set, what to
-// do.
+// The messages that a user reads when an option is wrong, or when nodes cannot connect. They name the value, where it
+// was set, and what to do.
 #include "folder.hpp"
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/co_spawn.hpp>
@@ -33,7 +33,7 @@ struct started {
     words lines;
 };
 
-/// A node that is to fail; what it writes for its user is kept.
+/// Starts a node that is expected to fail. Returns the error and the lines that the node wrote for its user.
 started start(options const& o) {
     asio::io_context io;
     started r;
@@ -80,7 +80,7 @@ TEST(messages, name_the_variable_that_set_the_value) {
     ::setenv("DUNLIN_JOIN", "127.0.0.1:0,foo", 1);
     auto o = options::from_env();
     ::unsetenv("DUNLIN_JOIN");
-    expect_error(o, net_error::bad_address, {"options.join 'foo'"}); // it is no longer there
+    expect_error(o, net_error::bad_address, {"options.join 'foo'"}); // the variable is no longer set
     ::setenv("DUNLIN_JOIN", "127.0.0.1:0,foo", 1);
     expect_error(o, net_error::bad_address, {"DUNLIN_JOIN 'foo'"});
     ::unsetenv("DUNLIN_JOIN");
@@ -256,7 +256,7 @@ TEST(messages, of_start_go_to_the_caller_alone_if_there_is_a_handler) {
 }
 
 namespace {
-/// Two nodes with these key files ("": none). Runs until both have written a line.
+/// Runs two nodes with these key files ("": none) until both have written a line. Returns the lines of each.
 std::pair<words, words> lines_of_two(std::string const& key_a, std::string const& key_b) {
     asio::io_context io;
     words a_wrote, b_wrote;

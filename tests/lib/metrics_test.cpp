@@ -1,5 +1,5 @@
-// What Prometheus and Grafana read: the text of a real node, the page that explains it, and the dashboard. What needs
-// promtool is skipped where there is none: `./run tests long` fetches it.
+// Metrics for Prometheus and Grafana: the text of a real node, the manual page, and the dashboard. Tests that need
+// promtool are skipped if it is not installed. `./run tests long` fetches it.
 #include "../source_dir.hpp"
 #include "folder.hpp"
 #include <boost/asio/io_context.hpp>
@@ -25,7 +25,7 @@ struct shelf {
 };
 DUNLIN_OBJECT_AS("metrics.shelf", shelf, books)
 
-/// Of a node with a file and a peer, after a change that both have.
+/// The metrics text of a node with a file and a peer, after one saved change.
 std::string const& text_of_a_node() {
     static std::string const text = [] {
         dunlin::test::temporary_folder folder;
@@ -66,7 +66,7 @@ bool has_promtool() { return std::system("command -v promtool >/dev/null") == 0;
 #define NEEDS_PROMTOOL()                                                                                               \
     if (!has_promtool()) GTEST_SKIP() << "skipped metrics: promtool is not installed"
 
-/// Runs `promtool ARGUMENTS` with this text as a file, or as its input. Returns what it says against it.
+/// Runs `promtool ARGUMENTS` with this text as a file, or as its input. Returns its complaints, or "" if it has none.
 std::string promtool(std::string const& arguments, std::string const& text) {
     dunlin::test::temporary_folder folder;
     auto file = folder.file("text.yml"), said = folder.file("said");

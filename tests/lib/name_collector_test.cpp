@@ -1,4 +1,4 @@
-// The names of writers that nothing uses any more leave the file. All others stay.
+// Names of writers are deleted from the file when nothing uses them any more. All other names stay.
 #include "store_folder.hpp"
 #include <boost/asio/io_context.hpp>
 #include <dunlin/lib/object/pending_deltas.hpp>

@@ -29,7 +29,7 @@ TEST(while_alive, calls_nothing_that_is_gone) {
     add(3);
     EXPECT_EQ(*owner, 5);
     owner.reset();
-    add(1); // AddressSanitizer would see it
+    add(1); // AddressSanitizer would report a use of the freed int
 }
 
 } // namespace

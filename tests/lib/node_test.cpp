@@ -1,4 +1,4 @@
-// A node alone: what a user writes, in memory and on a file.
+// A single node, used as a program would use it, with and without a file.
 #include "folder.hpp"
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
@@ -136,7 +136,7 @@ TEST(node, tells_a_watch_the_present_state_and_then_whole_entries) {
 
 TEST(node, uses_a_type_for_the_first_time_right_after_a_digest) {
     temporary_folder f;
-    auto options = dunlin::options().data(f.file()).memory(16 << 10); // so that most of them are read for the digest
+    auto options = dunlin::options().data(f.file()).memory(16 << 10); // so the digest must load most objects
     {
         asio::io_context io;
         dunlin::node node{io.get_executor(), options};

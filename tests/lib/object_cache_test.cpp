@@ -47,7 +47,7 @@ TEST_F(cached_objects, leave_in_the_order_of_their_last_use) {
     make("c");
     all.pin(a);
     ASSERT_TRUE(all.unpin(a));
-    all.release(a); // used last
+    all.release(a); // now `a` is the most recently used
     auto one = a.counted_bytes;
     EXPECT_FALSE(all.make_room(2 * one));
     EXPECT_EQ(forgotten, keys{"b"});

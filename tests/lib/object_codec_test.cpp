@@ -1,4 +1,4 @@
-// Objects as rows have them, without a space and without a file: states, and deltas that came later.
+// Encoding and decoding object rows (a state and later deltas), without a space and without a file.
 #include "memory_rows.hpp"
 #include "plain_host.hpp"
 #include <dunlin/lib/dunlin.hpp>
@@ -27,7 +27,7 @@ struct coded_rows : testing::Test {
 
     coded_rows() { codec.own(self); }
     static coded_lamp& of(std::shared_ptr<object> const& o) { return *static_cast<coded_lamp*>(o->value()); }
-    /// The record of an entry that lights a lamp so many times.
+    /// Returns the record of an entry that adds `times` to a lamp.
     std::string record(std::uint64_t number, int times, std::uint64_t row) {
         of(source).lit += times;
         encoder delta;

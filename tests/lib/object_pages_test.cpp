@@ -8,7 +8,7 @@ struct paged_objects : scattered_lamps<page_host> {
     object_pages pages{*this, cold, codec};
 
     list_page rows(std::int64_t after = -1) const { return file.page({1, 0, after}); }
-    /// All keys, read in pages with so many objects.
+    /// Returns all keys, read in pages of `limit` objects.
     keys read(std::size_t limit) {
         keys all;
         for (std::int64_t after = -1;;) {

@@ -1,4 +1,4 @@
-// When the rows of a space are read, so that nothing that was written before is missing. The file is a real one.
+// Reads of rows wait for earlier writes, so that they miss nothing. These tests use a real file.
 #include "open_store.hpp"
 #include <boost/asio/post.hpp>
 #include <dunlin/lib/object/object_rows.hpp>

@@ -12,7 +12,7 @@ struct saved_objects : stored_lamps, cache_host, saver_host {
     object_saver saver{*this, file, codec, objects};
     std::uint64_t entries = 0;
     bool is_joining = false;
-    positions unsaved; // of the calls of mark_unsaved()
+    positions unsaved; // the positions that were passed to mark_unsaved()
     keys failed;
 
     saved_objects() { codec.own(self); }

@@ -1,4 +1,4 @@
-// What objects no longer keep when runs have been closed for long.
+// Objects drop their data about single runs when these runs have been closed for long enough.
 #include "plain_host.hpp"
 #include <dunlin/lib/dunlin.hpp>
 #include <dunlin/lib/members/object_trimmer.hpp>

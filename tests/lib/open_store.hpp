@@ -19,14 +19,14 @@ struct open_store : store_folder {
         wait([&] { return open; });
     }
     ~open_store() { close(); }
-    /// Another store can open the file then.
+    /// Stops the store, so that another store can open the file.
     void close() {
         if (std::exchange(is_closed, true)) return;
         bool stopped = false;
         file.stop([&] { stopped = true; });
         wait([&] { return stopped; });
     }
-    /// Runs the executor until something is so.
+    /// Runs the executor until the condition is true.
     template <class Condition> void wait(Condition const& so) {
         for (io.restart(); !so(); io.restart())
             ASSERT_EQ(io.run_one(), 1u) << "the executor ran out while an answer was due";

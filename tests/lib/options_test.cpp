@@ -1,4 +1,4 @@
-// Settings as people write them in files of variables.
+// Parsing of settings as people write them in environment files, with extra spaces and line ends.
 #include <cstdlib>
 #include <dunlin/lib/options.hpp>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// Packed states: what the store gives back, and how much room it takes.
+// Packed (compressed) states: the store returns them unchanged, and they take less room.
 #include "store_folder.hpp"
 #include <dunlin/lib/store/packed.hpp>
 #include <fstream>
@@ -25,7 +25,7 @@ std::uint32_t format_of(std::string const& path) {
     file.read(head, sizeof head);
     return std::uint32_t(std::uint8_t(head[62])) << 8 | std::uint8_t(head[63]); // user_version, the lower half
 }
-/// Closes the file, so that all of it is in one place.
+/// Returns the format number of the file. Closes the file first, so that nothing is left in the WAL.
 std::uint32_t format_of(opened& o) {
     (void)o.file.checkpoint();
     o.file.close();
@@ -94,12 +94,12 @@ TEST(packed, damaged_states_are_refused_whatever_size_they_claim) {
     // A frame that says it has 2^40 bytes: magic number, descriptor with a size of 8 bytes, the size.
     std::string huge("\xFF\x28\xB5\x2F\xFD\xE0\0\0\0\0\0\1\0\0\1\0\0", 17);
     EXPECT_FALSE(unpack(huge));
-    // And one of 256 MiB in 20 bytes, which is within the limit of a state.
+    // A frame of a few bytes that claims 256 MiB, which is within the size limit of a state.
     std::string large("\xFF\x28\xB5\x2F\xFD\xE0\0\0\0\x10\0\0\0\0\1\0\0", 17);
     EXPECT_FALSE(unpack(large));
 }
 
-// Its checksum is right, but nobody can read it: as after a mistake of the program that wrote it.
+// The row has a correct checksum but cannot be unpacked, as after a bug in the program that wrote it.
 TEST(packed, a_row_that_cannot_be_unpacked_is_damaged) {
     opened o;
     o.write({state_write{named("note"), "\xFF\xFFno frame"}, state_write{named("other"), "sound"}});

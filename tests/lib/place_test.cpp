@@ -18,11 +18,11 @@ struct note {
 };
 DUNLIN_OBJECT(note, text, n)
 
-/// A node that runs, and what it tells.
+/// A running node, and the alarms that it raises.
 struct keeper {
     on_thread home;
     std::optional<dunlin::node> node;
-    std::vector<std::string> alarms; // of that thread
+    std::vector<std::string> alarms; // used only on the thread of `home`
 
     explicit keeper(std::string const& file) {
         home.call([&] {
@@ -84,7 +84,7 @@ TEST(place, of_a_deleted_file_takes_a_new_one_with_everything) {
             keeper k(file);
             id = k.id();
             for (int n = 0; n < 100; ++n)
-                ASSERT_FALSE(k.write("k" + std::to_string(n), std::string(9000, 'x'))); // most leave memory
+                ASSERT_FALSE(k.write("k" + std::to_string(n), std::string(9000, 'x'))); // most get evicted
             if (deleted == "folder") fs::remove_all(f.path / "data");
             if (deleted == "wal" || deleted == "file and wal") fs::remove(file + "-wal");
             if (deleted != "wal" && deleted != "folder") fs::remove(file);
@@ -98,7 +98,7 @@ TEST(place, of_a_deleted_file_takes_a_new_one_with_everything) {
             else {
                 fs::copy(file, f.file("copy.db"));
                 fs::copy(file + "-wal", f.file("copy.db-wal"));
-            } // as after kill -9
+            } // the copy is what kill -9 would leave
         }
         if (deleted != "file")
             file = f.file("copy.db");
@@ -180,9 +180,9 @@ TEST(place, that_a_backup_was_copied_or_moved_to_holds_the_backup_at_the_next_st
             fs::last_write_time(f.file(), fs::file_time_type::clock::now() + std::chrono::hours(1));
             ASSERT_FALSE(k.write("a")) << "touched, and not changed";
             for (int n = 0; n < 50; ++n)
-                ASSERT_FALSE(k.write("k" + std::to_string(n), std::string(200'000, 'x'))); // checked in
+                ASSERT_FALSE(k.write("k" + std::to_string(n), std::string(200'000, 'x'))); // forces a checkpoint
             for (auto cold : {"k3", "k9", "k15"})
-                EXPECT_EQ(k.read(cold), 1); // answered after a checkpoint that was due
+                EXPECT_EQ(k.read(cold), 1); // the load waits for a checkpoint that is due
             if (copied)
                 fs::copy(backup, f.file(), fs::copy_options::overwrite_existing);
             else
@@ -197,7 +197,7 @@ TEST(place, that_a_backup_was_copied_or_moved_to_holds_the_backup_at_the_next_st
     }
 }
 
-// A crash between the steps in which a damaged file is moved aside: the next start finds it as it was.
+// The node crashes between the steps that move a damaged file aside. The next start must find the file unchanged.
 TEST(place, of_a_file_that_was_being_moved_aside_is_its_own_again) {
     for (int step : {1, 2}) {
         temporary_folder f;

@@ -6,7 +6,7 @@
 namespace dunlin {
 
 struct plain_host : object_host {
-    dunlin::clock const* time = nullptr; // null: it stands still at wall_ms
+    dunlin::clock const* time = nullptr; // if null, the time is wall_ms
     std::int64_t wall_ms = 1'700'000'000'000;
     std::vector<object*> changed; // in the order of their first changes
     undo_log changes;

@@ -19,7 +19,8 @@ struct outcome {
     std::string text;
 };
 
-/// Beside the program of the tests, whose place only Linux tells; elsewhere the tests must run in that folder.
+/// The path of the program, which is next to the test binary. Only Linux reports where that is. On other systems, the
+/// tests must run in that folder.
 std::string program() {
 #ifdef __linux__
     return (std::filesystem::read_symlink("/proc/self/exe").parent_path() / "dunlin").string();
@@ -86,7 +87,7 @@ TEST_F(program_of_dunlin, names_the_address_that_it_cannot_use) {
     expect("status foo", 1, {"'foo'", "host:port"});
     expect("status ::1:7700", 1, {"'::1:7700'", "[::1]:7700"});
     expect("status 127.0.0.1:1", 1,
-           {"'127.0.0.1:1'", "refused", "whether the node runs"}); // port: nobody listens there
+           {"'127.0.0.1:1'", "refused", "whether the node runs"}); // port: no program listens there
     expect("schema nofile.db", 1, {"'nofile.db' is neither a file nor an address"});
 }
 
@@ -200,7 +201,7 @@ TEST_F(program_of_dunlin, removes_a_member_which_begins_anew_when_it_returns) {
     };
     auto old = id_text(second->id());
     on_node(meet());
-    auto in_the_roster = [&] { // it is written a little later
+    auto in_the_roster = [&] { // the roster is written a little later
         auto status = run("status " + address).text;
         return status.substr(0, status.find("\"links\"")).find(old) != std::string::npos;
     };

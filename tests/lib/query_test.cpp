@@ -1,4 +1,4 @@
-// A query whose node goes before its answer comes.
+// A query whose node is destroyed before the answer comes.
 #include "folder.hpp"
 #include <boost/asio/io_context.hpp>
 #include <dunlin/dunlin.hpp>

@@ -1,4 +1,4 @@
-// Records of deltas that wait for their object, as they lie in rows.
+// Records of pending deltas, as they are stored in rows.
 #include <dunlin/lib/object/pending_deltas.hpp>
 #include <gtest/gtest.h>
 
@@ -26,7 +26,7 @@ bool reads(std::uint64_t writer, std::uint64_t number, std::uint64_t other) {
 }
 } // namespace
 
-// A number beyond 44 bits became another writer's dot, and a slot beyond the table.
+// Regression: a number with more than 44 bits became the dot of another writer, with a slot outside the table.
 TEST(records, with_numbers_that_no_entry_has_are_refused) {
     EXPECT_TRUE(reads(1, 1, 2));
     EXPECT_TRUE(reads(0xFFFFFFFF, dot::number_max, 0xFFFFFFFF));

@@ -1,4 +1,5 @@
-// The rules of removals without a node: which step comes next, whose end counts, what a space takes, who is silent.
+// The rules for removing a member, without a node: which step comes next, which member ends the removal, which entries
+// a space still accepts, and which members count as silent.
 #include <dunlin/lib/members/attendance.hpp>
 #include <dunlin/lib/members/removals.hpp>
 #include <dunlin/lib/members/removed_nodes.hpp>

@@ -1,4 +1,4 @@
-// How rights to spend come out of the reserve. There is no space: this test says who witnesses a move.
+// How rights to spend move out of the reserve. There is no space: the test decides whether a move is witnessed.
 #include "plain_host.hpp"
 #include <boost/asio/post.hpp>
 #include <dunlin/lib/dunlin.hpp>

@@ -21,7 +21,7 @@ struct rotten : store_folder {
     void write(std::vector<store_write> const& writes, std::vector<write_result>* results = nullptr) {
         ASSERT_EQ(file.write_batch(1, writes, results).outcome, commit_outcome::ok) << file.last_message();
     }
-    /// With the file closed: changes a bit wherever these bytes lie (SQLite leaves old copies in free space).
+    /// Flips a bit in every copy of these bytes, as SQLite leaves old copies in free space. The file must be closed.
     void damage(std::string const& bytes) { damage(bytes, bytes.size() / 2); }
     void damage(std::string const& bytes, std::size_t which) {
         std::fstream f(with.path, std::ios::in | std::ios::out | std::ios::binary);
@@ -34,7 +34,8 @@ struct rotten : store_folder {
         }
         ASSERT_GT(places, 0);
     }
-    /// With the file closed, of the log row that ends with this text. Before each row stand its size and its id.
+    /// Changes the id of the log row that ends with this text. The file must be closed. SQLite stores the size and the
+    /// id directly before each row.
     void change_row_id(std::string const& text, char from, char to) {
         std::fstream f(with.path, std::ios::in | std::ios::out | std::ios::binary);
         std::string all{std::istreambuf_iterator<char>(f), {}};
@@ -53,7 +54,7 @@ struct rotten : store_folder {
     }
 };
 
-/// Where objects have a row; false: nobody can say.
+/// Adds the window (range of row ids) of every stored object to `there`. Returns false if the ids cannot be trusted.
 inline bool all_windows(store_file& file, std::set<std::int64_t>& there) {
     std::vector<std::int64_t> windows;
     for (std::int64_t after = -1; after != std::numeric_limits<std::int64_t>::max();)

@@ -1,4 +1,4 @@
-// Who reads rows waits for those that are being written, and the other way round.
+// Reads of rows wait for running writes, and writes wait for running reads.
 #include <dunlin/lib/object/row_writes.hpp>
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-// Sent state: a fixture with the pieces of the state that a peer sends. All checks of the space let them pass.
+// Sent state: a fixture that makes the pieces of a peer's state. Its checks accept every piece.
 //
 // The rows of the space are in space 1 of the file. Those of a state that is joined later are in space 9.
 #pragma once
@@ -24,7 +24,7 @@ struct sent_state : stored_lamps, state_checks {
         of_peer.write_whole(out);
         return out.take();
     }
-    /// The only piece with objects: this lamp, lit by the peer.
+    /// Returns a piece that has all objects of the state: one lamp with this key, lit by the peer.
     std::string lamp_piece(std::string const& key) {
         encoder out;
         out.u8(std::uint8_t(piece_kind::objects));

@@ -1,11 +1,11 @@
-// What the file has about a space as a whole, while the answers of the store come late.
+// The row that describes a space as a whole, and how it is written while answers of the store are pending.
 #include "open_store.hpp"
 #include <dunlin/lib/space/space_row.hpp>
 
 namespace dunlin {
 namespace {
 
-/// Keeps what the file has of one space.
+/// Records the row of one space when the file is opened.
 struct space_in_file final : store_sink {
     std::string joined, heads;
     std::uint64_t as_of = 0;
@@ -24,7 +24,7 @@ struct row_of_a_space : testing::Test, answer_host, space_row_host {
     heads known{table};
     std::uint32_t slot = table.intern({{1}, 1});
     join_progress join;
-    std::vector<std::uint64_t> saved; // by answer: how many entries are on disk
+    std::vector<std::uint64_t> saved; // for each answer: how many entries are on disk
     space_row row{*this, &disk.file, answer, known, join};
 
     row_of_a_space() { row.set_space(disk.file.intern(name_kind::space, "main")); }

@@ -1,4 +1,5 @@
-// Who waits for a space: each handler is called once, after the call that answers it, and not if it was cancelled.
+// Operations that wait for a space. Each handler is called exactly once, and never inside the call that completes it. A
+// cancelled handler gets `operation_aborted`.
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/cancellation_signal.hpp>
 #include <boost/asio/error.hpp>

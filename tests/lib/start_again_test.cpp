@@ -1,4 +1,4 @@
-// A start that fails is tried again, once its cause is gone, by the same node.
+// After a failed start, the same node can start again once the cause is gone.
 #include "folder.hpp"
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/co_spawn.hpp>
@@ -13,7 +13,7 @@ struct started_note {
 DUNLIN_OBJECT(started_note, n)
 namespace asio = boost::asio;
 
-/// `second` cannot start beside `first`, and can when that has stopped.
+/// Checks that `second` cannot start while `first` runs, and can start after `first` has stopped.
 asio::awaitable<void> take_over(dunlin::node& first, dunlin::node& second, boost::system::errc::errc_t why) {
     for (int k = 0; k < 2; ++k) {
         auto [failed] = co_await second.start(asio::as_tuple(asio::deferred));

@@ -1,5 +1,5 @@
-// How a space takes in the state of a peer: from the first piece to the moment when all objects are joined; also if the
-// program ends in between, or the received rows are damaged.
+// How a space takes in the state of a peer, from the first piece until all objects are joined. The tests also cover a
+// program that ends in between, and received rows that are damaged.
 #include "sent_state.hpp"
 #include <dunlin/lib/space/state_intake.hpp>
 
@@ -13,8 +13,8 @@ struct taken_state : sent_state, intake_host {
     cold_objects cold{codec};
     std::unique_ptr<state_intake> intake;
 
-    std::vector<bool> written, finished; // by piece; by state
-    std::string saved;                   // what the file says of the join
+    std::vector<bool> written, finished; // one result per piece, and one per state
+    std::string saved;                   // the progress of the join, as stored in the file
     std::vector<std::string> errors;
     int switches = 0, ends = 0;
 
@@ -22,14 +22,14 @@ struct taken_state : sent_state, intake_host {
         codec.own(self);
         start({});
     }
-    /// The program starts, with what it has saved.
+    /// Simulates a start of the program. `joined` is the progress that it had saved.
     void start(std::string const& joined) {
         file.drop_answers();
         intake = std::make_unique<state_intake>(*this, file, codec, cold, *this, ours);
         intake->own(self);
         EXPECT_TRUE(intake->found(joined, 0, false));
     }
-    /// The space has a row with this lamp, which it has lit itself.
+    /// Gives the space a row for this lamp, lit once by the space's own writer.
     void has(std::string const& key) {
         ours.adopt(self, {1, 1, {1}, {}});
         file.row(codec.name_of(lamps, key)) = {row_presence::present, 0, codec.encode(*lit_once(key, self)), {}};

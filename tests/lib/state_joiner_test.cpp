@@ -41,9 +41,10 @@ struct joined_state : testing::Test, join_host {
         for (auto& w : runs) table.intern(w);
         codec.own(0);
     }
-    /// The run has made so many entries, and this side has all of them.
+    /// Records that `side` has the first `entries` entries of the run.
     static void has(heads& side, std::uint32_t run, std::uint64_t entries) { side.adopt(run, {entries, 1, {1}, {}}); }
-    /// A row with a lamp that the run has lit so many times, or painted, in its entry `number`.
+    /// Returns a row with a lamp that the run has lit `times` times in its entry `number`. If `times` is 0, the run has
+    /// set the colour instead.
     object_state row(std::string const& key, std::uint32_t run, std::uint64_t number, int times = 0) {
         auto source = codec.make(lamps, key), o = codec.make(lamps, key);
         auto& lamp = *static_cast<joined_lamp*>(source->value());

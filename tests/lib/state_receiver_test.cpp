@@ -8,7 +8,7 @@ namespace {
 struct staged_rows : sent_state, receiver_host {
     state_receiver receiver{*this, file, codec, *this, table};
     first_state& first = receiver.first();
-    std::vector<bool> written; // by piece
+    std::vector<bool> written; // one result per piece
     int reaches = 0, gone = 0;
 
     bool has_lost_file() const override { return false; }

@@ -1,4 +1,4 @@
-// A node that stops while its program goes on: what it has accepted is in the file, and what comes later is refused.
+// A node stops while its program goes on. Changes that it has accepted are in the file, and later changes are refused.
 #include "folder.hpp"
 #include "two_executors.hpp"
 #include <boost/asio/as_tuple.hpp>
@@ -16,7 +16,7 @@ struct tally {
 };
 DUNLIN_OBJECT(tally, n, notes)
 
-/// Counts until it is refused, and says how often it was not.
+/// Increments a counter until a change is refused. Returns the number of accepted changes.
 asio::awaitable<long> count_on(dunlin::space s, std::string key, boost::system::error_code& why) {
     dunlin::ref<tally> t = co_await s.open<tally>(key);
     long accepted = 0;
@@ -111,7 +111,7 @@ TEST(stopping, refuses_what_comes_later) {
     }
 }
 
-// Who waits for a change that was accepted hears that it is saved, whenever the node is stopped.
+// A wait for an accepted change ends with "saved", no matter when the node is stopped.
 TEST(stopping, confirms_what_was_accepted) {
     temporary_folder f;
     on_thread home;

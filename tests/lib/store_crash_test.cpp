@@ -1,9 +1,9 @@
 // Power cuts after every change that a workload makes to its disk, and disks that fail under a running store.
 //
-// A workload is recorded once, with marks "attempted n" and "confirmed n" for its commits; then the power is cut after
-// each event, in several ways, and what the file says is compared with what the workload knows: whole commits are
-// there, in order, at least the confirmed and at most the attempted ones, and what they wrote (store_workload.hpp). One
-// recovery in 16 is recorded, and cut as well; one in 16 meets a disk that fails.
+// A workload is recorded once, with the marks "attempted n" and "confirmed n" for its commits. Then the power is cut
+// after each event, in several ways, and the file is compared with the workload (store_workload.hpp). The file must
+// have whole commits in order: at least the confirmed ones, and at most the attempted ones. One recovery in 16 is also
+// recorded and cut. Another one in 16 runs on a failing disk.
 #include "store_workload.hpp"
 #include <dunlin/lib/sim/node_clock.hpp>
 #include <dunlin/lib/store/store.hpp>
@@ -37,12 +37,13 @@ void check_cut(workload const& w, sim::image const& image, int attempted, int co
     if (auto what = check(file, w, sink, summary, found.cuts % 8 == 0); !what.empty())
         return found.bad(found.broken, what);
     if (found.cuts % 16) return;
-    std::vector<store_write> more{logged(1, "after the cut"), state_write{named("new"), "n"}}; // and life goes on
+    // The recovered file must accept new writes.
+    std::vector<store_write> more{logged(1, "after the cut"), state_write{named("new"), "n"}};
     if (file.write_batch(1, more).outcome != commit_outcome::ok || file.last_row() != summary.last_row + 1)
         found.bad(found.broken, "cannot go on");
 }
 
-/// The recovery of an image, and a commit after it, is recorded and cut.
+/// Records the recovery of a disk image and a WAL checkpoint after it. Then cuts the power after each recorded event.
 void cut_recovery(workload const& w, sim::image const& image, int attempted, int confirmed, finding& found) {
     sim::recording again;
     sim::disk disk("recovering", std::uint64_t(found.cuts));
@@ -64,7 +65,7 @@ void cut_recovery(workload const& w, sim::image const& image, int attempted, int
     }
 }
 
-/// The recovery of an image meets a call that fails; the file is closed as it then is, and opened again.
+/// Makes one disk call fail during the recovery of an image. Then closes the file, and checks it after a power cut.
 void fail_recovery(workload const& w, sim::image const& image, int attempted, int confirmed, finding& found) {
     sim::generator chance{std::uint64_t(found.cuts)};
     auto n = 1 + chance.below(12);
@@ -89,7 +90,7 @@ void fail_recovery(workload const& w, sim::image const& image, int attempted, in
     check_cut(w, disk.cut(chance), attempted, confirmed, found);
 }
 
-/// All cuts of one recorded run.
+/// Records one run of the workload, and checks power cuts after each of its events.
 void cut_everywhere(std::uint64_t seed, int commits, bool forget_power_loss, finding& found) {
     sim::recording recorded;
     workload w(seed);
@@ -291,7 +292,7 @@ TEST(store_crash, a_stop_on_a_full_disk_says_so_and_ends) {
     for (auto e : answers) EXPECT_EQ(e, store_errc::disk_full);
 }
 
-// A small write may rely on an earlier one: the vector of a space counts the entries before it.
+// A small write may rely on an earlier one. For example, the version vector of a space counts the entries before it.
 TEST(store_crash, a_stop_on_a_full_disk_saves_nothing_that_came_after_what_did_not_fit) {
     failing f;
     EXPECT_FALSE(f.write(logged(1, "a")));

@@ -1,4 +1,4 @@
-// Bit rot: a flipped bit in any row is found by its checksum, and nothing else stops.
+// Bit rot: a checksum detects a flipped bit in any row, and the other rows stay usable.
 #include "rotten_file.hpp"
 #include <dunlin/lib/store/store_format.hpp>
 #include <filesystem>
@@ -19,7 +19,7 @@ TEST(store_damage, a_changed_definition_of_a_table_is_found) {
     auto before = contents(std::ios::in);
     std::string const sound{std::istreambuf_iterator<char>(before), {}};
     int damaged = 0;
-    std::vector<std::size_t> places{47}; // the format of the definitions, in the header
+    std::vector<std::size_t> places{47}; // byte 47 of the header: the schema format number
     for (auto at = sound.find("CREATE "); at < store_file::page_bytes; at += 5) places.push_back(at);
     for (auto at : places) {
         auto all = sound;
@@ -148,7 +148,7 @@ TEST(store_damage, a_log_row_above_the_checkpoint_row_is_reported_with_its_space
 
 TEST(store_damage, a_log_row_whose_id_is_rot_counts_as_missing_where_it_stands) {
     for (std::uint64_t of = 1; of <= 3; ++of)
-        for (auto to : {of ^ 64, of ^ 2}) { // above all others, or below
+        for (auto to : {of ^ 64, of ^ 2}) { // the new id is above all others, or near them
             rotten r;
             r.open();
             for (std::uint64_t n = 1; n <= 3; ++n) r.write({logged(n, "row " + std::to_string(n))});
@@ -201,7 +201,7 @@ TEST(store_damage, damaged_small_rows_are_reported_and_a_lost_checkpoint_row_doe
     EXPECT_EQ(results[0].row, 301u);
 }
 
-/// Any bit of a file: found by a checksum, refused at opening, or without effect; never a wrong answer.
+/// Any flipped bit is detected by a checksum, makes the opening fail, or has no effect. It never causes a wrong answer.
 TEST(store_damage, no_flipped_bit_is_ever_believed) {
     rotten r;
     r.open();

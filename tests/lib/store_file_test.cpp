@@ -1,4 +1,5 @@
-// The file alone, on the machine's disk: what is written is read, in the same order, exactly up to where it was said.
+// store_file alone, on a real disk. It returns what was written, in the same order, and each state records exactly
+// which log rows it includes.
 #include "store_folder.hpp"
 #include <fstream>
 #include <sys/stat.h>
@@ -160,7 +161,7 @@ TEST(store_file, lists_objects_in_hash_order_page_by_page) {
     }
 }
 
-// ---- files that are not ours to open
+// ---- files that the store must refuse
 
 TEST(store_file, refuses_a_file_that_is_open_here) {
     opened o;

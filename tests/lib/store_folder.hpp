@@ -22,7 +22,7 @@ inline store_write logged(std::uint64_t number, std::string bytes, std::uint32_t
 }
 inline object_state load(store_file& file, object_name const& o) { return file.load(o.space, o.type, o.hash, o.key); }
 
-/// Everything a scan tells, as it comes.
+/// Records everything that a scan of the file reports, in order.
 struct seen_at_start : store_sink {
     std::vector<std::string> names, metas, spaces;
     std::vector<entry_span> heads;
@@ -46,7 +46,7 @@ struct seen_at_start : store_sink {
     void on_damage(store_damage const& d) override { damage.push_back(d); }
 };
 
-/// The file of such a folder, open and scanned.
+/// A store_file in a temporary folder, already opened and scanned.
 struct opened : store_folder {
     store_file file;
     seen_at_start seen;

@@ -60,7 +60,8 @@ TEST(store_file, raises_the_checkpoint_row_as_far_as_every_space_allows) {
     EXPECT_EQ(o.file.checkpoint_row(), 4u);
 }
 
-// As whoever waits for room, or for the last save, asks: it says nothing, and is answered after all before it.
+// checkpoint_write{0} changes nothing, and is answered after all earlier writes. A node uses it to wait for room in the
+// queue, or for its last save.
 TEST(store_file, raises_no_checkpoint_row_by_a_write_that_says_nothing) {
     opened o;
     o.write({logged(1, "a", 1, 1), checkpoint_write{1, 1}});
@@ -69,7 +70,7 @@ TEST(store_file, raises_no_checkpoint_row_by_a_write_that_says_nothing) {
     EXPECT_EQ(o.file.checkpoint_row(), 1u) << "row 2 is of a space that has saved no state";
 }
 
-// What the checkpoint row says would not be true.
+// Otherwise the checkpoint row would claim that the refused state is in the file.
 TEST(store_file, raises_no_checkpoint_row_before_its_space_has_heard_of_a_refused_write) {
     opened o;
     o.write({logged(1, "a", 1, 1)});
@@ -98,7 +99,7 @@ TEST(store_file, cuts_by_budget_and_by_age_in_steps) {
     EXPECT_EQ(o.file.first_row(), 401u) << "the old ones are gone, the new one stays";
 }
 
-// Whoever lacks more than the objects are large is given the objects.
+// A longer log is useless: a peer that lacks more log bytes than the objects have is sent the objects instead.
 TEST(store_file, keeps_a_log_in_proportion_to_its_objects) {
     opened o;
     std::string row(100'000, 'x');

@@ -1,4 +1,4 @@
-// Damaged files: store_damage_test.cpp.
+// How the store opens its file. store_damage_test.cpp has the tests with damaged files.
 #include "store_folder.hpp"
 #include <dunlin/lib/store/store_opener.hpp>
 

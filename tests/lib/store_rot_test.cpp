@@ -1,4 +1,5 @@
-// Bit rot at rest: one random bit of the database or of its WAL is turned, 3,000 times each. Nothing wrong is believed.
+// Bit rot on disk: one random bit of the database or of its WAL is flipped, 3,000 times each. The store must never
+// return wrong data.
 #include "store_workload.hpp"
 
 namespace dunlin {
@@ -10,7 +11,7 @@ struct aged_file {
     sim::disk disk{"aged", 5};
     workload w{5};
     sim::image image;   // the database, and its WAL if there is one
-    int wal_frames = 0; // which the next start reads
+    int wal_frames = 0; // the frames that the next start reads
 
     /// copied_again: the WAL also has frames of an earlier use.
     enum class left { closed, running, resting, copied, copied_in_part, copied_again };
@@ -29,11 +30,11 @@ struct aged_file {
         if (how >= left::copied) { EXPECT_EQ(w.file.checkpoint(), how != left::copied_in_part); }
         if (how == left::closed) w.file.close();
         image = disk.contents();
-        disk.leave(); // as by kill -9
+        disk.leave(); // as after kill -9
     }
 };
 
-// Opened again and again while the disk is full, as its owner does: each time it is closed without being checked in.
+// The store opens the file again and again while the disk is full. Each time, it closes without a WAL checkpoint.
 TEST(store_rot, of_a_wal_is_told_also_after_openings_for_which_there_was_no_room) {
     sim::disk disk("short", 5);
     sim::disk_registration here(disk);
@@ -121,8 +122,8 @@ TEST(heavy_store_rot, of_one_bit_of_the_database_is_found_or_without_effect) {
               << " pages, " << damaged_rows << " rows, " << without_effect << " without effect\n";
 }
 
-// One read turns a bit, of a page that is sound: a row that the index knows and the table does not show then is not
-// written past. What was to be added to it would be gone, and the row be as sound as before.
+// One read of a sound page returns a flipped bit. Then the index may have a row that the table does not show. A write
+// must not ignore that row: the write would be lost, and the old row would still look sound.
 TEST(heavy_store_rot, of_one_bit_that_is_read_loses_nothing_that_is_written_then) {
     aged_file aged(aged_file::left::closed);
     sim::disk sound("sound", 1);
@@ -146,7 +147,7 @@ TEST(heavy_store_rot, of_one_bit_that_is_read_loses_nothing_that_is_written_then
         seen_at_start ignored;
         ASSERT_FALSE(file.open(on(disk)));
         ASSERT_FALSE(file.scan(ignored, summary));
-        disk.flip_read(1 + chance.below(2)); // of the index or of the table
+        disk.flip_read(1 + chance.below(2)); // a read of the index or of the table
         auto before = load(whole, named(key));
         std::string const delta = "and this";
         bool erases = trial % 4 == 0, whole_anew = trial % 4 == 1;
@@ -161,7 +162,8 @@ TEST(heavy_store_rot, of_one_bit_that_is_read_loses_nothing_that_is_written_then
         }
         file.close();
         auto again = file.open(on(disk));
-        if (again || file.scan(ignored, summary)) continue; // what was read so was written so: a damaged page
+        // The flipped bit may have been written back, which damages the page.
+        if (again || file.scan(ignored, summary)) continue;
         auto after = load(file, named(key));
         if (file.broken() || after.is == row_presence::damaged) continue;
         if (erases) {
@@ -183,7 +185,7 @@ TEST(heavy_store_rot, of_one_bit_that_is_read_loses_nothing_that_is_written_then
     EXPECT_GT(refused, 0);
 }
 
-// It would stay in SQLite's cache. So what seems to be damaged or missing is read from the disk again.
+// A wrongly read page would stay in SQLite's cache. So a row that seems damaged or missing is read from disk again.
 TEST(heavy_store_rot, of_one_bit_that_is_read_hides_no_object) {
     aged_file aged(aged_file::left::closed);
     std::multimap<std::string, row_presence> whole;
@@ -217,7 +219,7 @@ TEST(heavy_store_rot, of_one_bit_that_is_read_hides_no_object) {
     EXPECT_GT(broken, 0);
 }
 
-/// Opens the file with one bit of its WAL turned; how many commits are left, each of them whole.
+/// Opens the file with one bit of its WAL flipped. Returns how many commits are left, and checks that they are whole.
 int commits_left(aged_file const& aged, int trial, sim::generator& chance) {
     sim::disk disk("rotten", std::uint64_t(trial));
     disk.load(aged.image);
@@ -234,7 +236,7 @@ int commits_left(aged_file const& aged, int trial, sim::generator& chance) {
     return sink.commit;
 }
 
-/// SQLite drops the frame and all after it without a word: what is left is what some earlier commit left.
+/// SQLite silently drops the damaged frame and all later ones. The file then has the content of an earlier commit.
 TEST(heavy_store_rot, of_one_bit_of_the_wal_takes_its_tail_and_nothing_else) {
     aged_file aged(aged_file::left::running);
     sim::generator chance(10, "rot");
@@ -245,7 +247,7 @@ TEST(heavy_store_rot, of_one_bit_of_the_wal_takes_its_tail_and_nothing_else) {
               << " took commits away; each left what one commit had left\n";
 }
 
-/// What was checked in is not played back, so nothing can be lost of it.
+/// After check_in(), the WAL is not replayed. So damage in the WAL loses nothing.
 TEST(heavy_store_rot, of_one_bit_of_the_wal_of_a_file_that_rests_takes_nothing) {
     aged_file aged(aged_file::left::resting);
     ASSERT_GT(aged.image.files.at("game.db-wal").size(), 20'000u);
@@ -253,8 +255,9 @@ TEST(heavy_store_rot, of_one_bit_of_the_wal_of_a_file_that_rests_takes_nothing) 
     for (int trial = 0; trial < trials && !HasFailure(); ++trial) { EXPECT_EQ(commits_left(aged, trial, chance), 60); }
 }
 
-/// Opens the file with one bit of its WAL turned. True if it is refused; else all in it is from one commit. The bit is
-/// not in the last commits: rot there looks like a power cut.
+/// Opens the file with one bit of its WAL flipped. Returns true if the file is refused as damaged. Otherwise checks
+/// that its content matches one commit. The bit is not in the last commits, because damage there looks like a power
+/// cut.
 bool is_found(aged_file const& aged, int trial, sim::generator& chance) {
     sim::disk disk("rotten", std::uint64_t(trial));
     disk.load(aged.image);

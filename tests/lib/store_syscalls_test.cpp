@@ -12,7 +12,7 @@ namespace {
 
 using system_call = sqlite3_syscall_ptr;
 
-/// One call fails while this lives.
+/// Makes system calls of SQLite fail, until this object is destroyed.
 class failing_calls {
     sqlite3_vfs* vfs_ = sqlite3_vfs_find("unix");
     std::vector<std::string> names_;
@@ -51,7 +51,7 @@ public:
                 return -1;
             });
     }
-    /// A disk without room for more than there is.
+    /// Simulates a full disk: a write fails if it would make a file larger.
     void growth() {
         auto call = +[](int fd, void const* from, std::size_t n, off_t at) -> ssize_t {
             struct stat now;
@@ -68,7 +68,7 @@ public:
         error = e;
         replace("fcntl", fail_to_lock);
     }
-    /// As on a disk that is mounted read-only.
+    /// Makes opening for writing fail, as on a disk that is mounted read-only.
     void opens_for_writing() {
         replace(
             "open", +[](char const* path, int flags, int mode) -> int {
@@ -94,7 +94,8 @@ TEST(store_syscalls, a_used_up_quota_or_the_greatest_size_of_a_file_is_a_full_di
     }
 }
 
-// Some pages were checked in by then, the first one too: the file is not somebody else's for that.
+// The failed checkpoint has already copied some pages, including the first. The store must not conclude from this that
+// another file has replaced its own.
 TEST(store_syscalls, a_disk_that_fills_during_a_checkpoint_loses_nothing) {
     opened o;
     o.write({logged(1, "a")});

@@ -1,4 +1,4 @@
-// The store over its file: with its thread on a real executor, and without one in virtual time.
+// The store with its file: with its own thread on a real executor, and without a thread in virtual time.
 #include "store_folder.hpp"
 #include <boost/asio/io_context.hpp>
 #include <dunlin/lib/sim/node_clock.hpp>
@@ -14,7 +14,7 @@ struct plain_clock final : clock {
     std::unique_ptr<timer> make_timer(any_io_executor) override { return nullptr; }
 };
 
-/// A store with its thread; `wait` runs the executor until something is so.
+/// A store with its thread. `wait` runs the executor until a condition is true.
 struct threaded : store_folder {
     boost::asio::io_context io;
     plain_clock time;
@@ -98,13 +98,13 @@ TEST(store, keeps_what_was_queued_when_it_stops_and_refuses_what_comes_later) {
     EXPECT_EQ(t.seen->bytes, std::string(100, 'x'));
 }
 
-// It does not look for rows of objects that are new: two may have one hash, and one may be written twice before a
-// commit.
+// The store does not search the file for objects that it knows to be new. But two new objects may have the same hash,
+// and one may be written twice before a commit.
 TEST(store, keeps_new_objects_of_one_hash_apart) {
     threaded t;
     auto one = named("one"), other = named("other");
     other.hash = one.hash;
-    t.load(one); // so it knows by now which rows there are
+    t.load(one); // after a load, the store knows which rows exist
     t.it->write(state_write{one, "1"});
     t.it->write(delta_write{other, "a"});
     t.it->write(delta_write{one, "2"});

@@ -1,7 +1,7 @@
-// A workload of a store whose every commit is known, and what must be in the file after any of them.
+// A workload for a store. It records every commit, so it knows what the file must contain after each one.
 //
-// Entries, states, deltas of a large object, an object that comes and goes, checkpoint rows, cuts of the log,
-// checkpoints of the WAL. `check` compares a file with the commit that it says it holds:
+// The workload has entries, states, deltas of a large object, an object that is written and erased repeatedly,
+// checkpoint rows, cuts of the log, and WAL checkpoints. `check` compares a file with the commit that it names:
 //   - every log row that is there is the one that was written, and none above the checkpoint row is missing;
 //   - an object's state holds exactly its entries in rows <= upto, and the log has all later ones.
 #pragma once
@@ -27,17 +27,17 @@ struct workload {
     };
     struct kept {
         std::uint64_t last_row, checkpoint_row;
-        bool extra; // the object that comes and goes is there
+        bool extra; // the object "extra" exists
     };
     std::map<std::uint64_t, std::string> rows;
     std::map<std::string, std::vector<item>> objects;
     std::vector<kept> commits{{0, 0, false}}; // by number, from 1
 
     store_file file;
-    int frames_max = 60; // of the WAL, before it is checked in
+    int frames_max = 60; // with more frames, the WAL gets a checkpoint
     std::mt19937_64 random;
     std::uint64_t next_id = 0;
-    std::map<std::string, std::uint64_t> dirty;                // object -> commit-ordered first row not in its state
+    std::map<std::string, std::uint64_t> dirty;                // object -> first log row not in its stored state
     std::map<std::string, std::vector<std::uint64_t>> pending; // ids not yet in the stored state of "big"
 
     explicit workload(std::uint64_t seed) : random(seed) {}
@@ -59,7 +59,7 @@ struct workload {
     }
     void state_for(batch& b, std::string const& key) {
         encoder out;
-        if (key == "big" && random() % 4) { // unread, as deltas
+        if (key == "big" && random() % 4) { // append deltas, and leave the stored state as it is
             for (auto id : pending[key]) out.u(id);
             b.writes.push_back(delta_write{named(key), out.take()});
         } else {
@@ -84,7 +84,7 @@ struct workload {
             auto chunk = dirty;
             for (auto& [key, row] : chunk)
                 if (random() % 5) state_for(b, key);
-            // everything dirty that was left has its first entry in a row above the checkpoint row
+            // The checkpoint row must stay below the first unsaved entry of every object that is still dirty.
             std::uint64_t checkpoint_row = file.last_row();
             for (auto& [key, row] : dirty)
                 if (row) checkpoint_row = std::min(checkpoint_row, row - 1);

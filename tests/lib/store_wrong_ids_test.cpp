@@ -5,7 +5,7 @@
 namespace dunlin {
 namespace {
 
-/// 3,000 objects.
+/// Opens the file and writes 3,000 objects.
 void fill(rotten& r) {
     r.open();
     std::vector<store_write> writes;
@@ -13,7 +13,7 @@ void fill(rotten& r) {
     r.write(writes);
 }
 
-/// The end of the id of an object, as SQLite writes it into the index: in the table it is packed in another way.
+/// The last bytes of an object's id, as SQLite writes them into the index. The table uses another encoding.
 std::string id_in_index(std::string const& key) {
     auto id = window_of(1, named(key).hash);
     std::string bytes;
@@ -31,7 +31,8 @@ TEST(store_wrong_ids, make_nobody_say_what_is_absent) {
     EXPECT_FALSE(all_windows(r.file, there));
 }
 
-// The index then has a row that does not exist, at a wrong place, where SQLite does not find it.
+// After the damage, the index names a row that does not exist. That index entry is out of order, so SQLite cannot find
+// it by searching.
 TEST(store_wrong_ids, in_the_index_are_reported_until_the_objects_are_known_to_be_there) {
     rotten r;
     fill(r);
@@ -54,14 +55,14 @@ TEST(store_wrong_ids, in_the_index_are_reported_until_the_objects_are_known_to_b
     EXPECT_EQ(r.file.integrity_check(), "ok");
 }
 
-/// As SQLite writes the id of a row into the table.
+/// Encodes a row id as SQLite does in the table (a varint).
 std::string packed(std::int64_t id) {
     std::string bytes;
     for (; id; id >>= 7) bytes.insert(bytes.begin(), char((id & 0x7F) | (bytes.empty() ? 0 : 0x80)));
     return bytes;
 }
 
-// The row seems to be of a later space, and the way along the table would end there.
+// The damaged row seems to belong to a later space, so a simple scan of the table would stop there.
 TEST(store_wrong_ids, hide_no_other_from_a_listing) {
     rotten r;
     fill(r);

@@ -64,7 +64,7 @@ struct stored_lamps : testing::Test {
         o.in_turn = false;
         return delta.take();
     }
-    /// The record of the entry `at`. With it, its writer has lit a lamp so many times in all.
+    /// Returns the record of the entry `at`. After this entry, its writer has lit a lamp `times` times in total.
     std::string record(dot at, int times = 1) {
         auto source = codec.make(lamps, "any");
         lamp_of(*source).lit += times;

@@ -1,4 +1,4 @@
-// Strangers over real TCP: what each costs before it is known, and a node that has no descriptors left.
+// Unauthenticated connections over real TCP: how much memory each costs, and a node that has no file descriptors left.
 #include "../heap_bytes.hpp"
 #include "folder.hpp"
 #include <arpa/inet.h>
@@ -26,7 +26,7 @@ using dunlin::awaitable;
 using dunlin::test::temporary_folder;
 namespace asio = boost::asio;
 
-/// Of the heap only: nothing of this is in it.
+/// Connects from 127.0.0.`host`. It uses a plain socket, so the client adds nothing to the measured heap.
 int socket_from(std::uint32_t host, std::uint16_t port) {
     int fd = ::socket(AF_INET, SOCK_STREAM, 0);
     sockaddr_in from{}, to{};
@@ -72,13 +72,13 @@ struct keyed_node {
         while (!ended && io.run_one()) {}
         if (failed) std::rethrow_exception(failed);
     }
-    /// So many handlers, or until nothing is ready.
+    /// Runs handlers until none is ready. Returns how many it ran.
     std::size_t poll() {
         io.restart();
         return io.poll();
     }
-    /// Until all who have come so far were looked at: they come in at a rate, in their order, and the last is hung up
-    /// on.
+    /// Waits until the node has accepted all connections so far. The node accepts them in order, at a limited rate. So
+    /// this function opens one more with a bad greeting, and waits until it is closed.
     void let_all_in() {
         int last = socket_from(201, port());
         EXPECT_EQ(::send(last, "GET / HTTP/1.1", 14, MSG_NOSIGNAL), 14);
@@ -91,7 +91,7 @@ struct keyed_node {
         auto a = node->address();
         return std::uint16_t(std::stoi(a.substr(a.rfind(':') + 1)));
     }
-    /// A question as a tool asks it: a whole handshake, and an answer.
+    /// Asks the node for its status as a tool does, with a full handshake. Returns the answer.
     std::string status() {
         std::string answer;
         until([&]() -> awaitable<void> {
@@ -108,12 +108,13 @@ struct keyed_node {
 
 } // namespace
 
-// Counted: every byte of the heap that the library and asio hold for it, with what malloc adds. Not: the kernel's.
+// The test counts all heap memory that dunlin and asio hold for a connection, including the overhead of malloc. It does
+// not count kernel memory.
 TEST(heavy_strangers, cost_at_most_4_KiB_each_before_they_are_known) {
     if (heap_bytes() == 0) GTEST_SKIP() << "only glibc says how much of the heap is used";
     keyed_node n;
     std::string almost = std::string("dnln\x01", 5) + std::string(67, 'x');
-    bool warm = false; // asio keeps what it has used once
+    bool warm = false; // the first round is not checked: asio keeps memory that it has used once
     for (auto& part : {almost, std::string(), std::string("dnln\x01", 5), almost}) {
         std::vector<int> sockets;
         n.poll();
@@ -153,8 +154,8 @@ TEST(strangers, of_whom_there_are_more_than_places_cost_no_more) {
     for (auto fd : sockets) ::close(fd);
 }
 
-// RLIMIT_NOFILE=32, and all of them taken: accept fails, ten times a second and not in a loop, until some are free
-// again.
+// RLIMIT_NOFILE is 32, and all descriptors are in use, so accept fails. The node must retry ten times a second, not in
+// a busy loop, until descriptors are free again.
 TEST(strangers, that_come_when_there_are_no_descriptors_are_waited_for_and_then_served) {
     keyed_node n;
     std::vector<int> waiting, fillers;

@@ -1,4 +1,5 @@
-// A node may move between threads, and stops the program when two use it at the same time. Also under ThreadSanitizer.
+// A node may move between threads, but it aborts the program if two threads use it at the same time. These tests also
+// run under ThreadSanitizer.
 #include "folder.hpp"
 #include <barrier>
 #include <boost/asio/co_spawn.hpp>
@@ -31,7 +32,7 @@ template <class F> void on_four_threads(F run) {
     for (auto& t : threads) t.join();
 }
 
-/// One handler at a time, each on another thread than the one before.
+/// Runs one handler at a time, each on another thread than the one before.
 void run_in_turn(asio::io_context& io) {
     std::atomic<unsigned> step = 0;
     std::atomic<bool> more = true;
@@ -63,7 +64,7 @@ asio::awaitable<void> count(dunlin::node& node, std::set<std::thread::id>& seen,
     co_await node.stop();
 }
 
-/// Ends with the program.
+/// Blocks until the program ends.
 void wait_for_ever() { std::latch(1).wait(); }
 
 void change_a_space_beside_an_atomic() {
@@ -99,7 +100,7 @@ void ask_a_node_that_is_being_started() {
     node.status();
 }
 
-/// Two threads enter together. The program ends with 0 if nobody has noticed it.
+/// Two threads enter the check together. The program exits with 0 if the check does not notice.
 void enter_at_the_same_moment() {
     dunlin::thread_check check;
     std::barrier together(2), both_inside(2);
@@ -113,7 +114,7 @@ void enter_at_the_same_moment() {
     enter();
 }
 
-/// All that a handler may do on its thread while it is inside a call already.
+/// Makes all the nested calls that a handler may make while its thread is already inside a call to the node.
 asio::awaitable<void> enter_again_inside(dunlin::node& node) {
     dunlin::ref<tally> one = co_await node.open<tally>("one");
     auto changes = std::make_unique<dunlin::watch<tally>>(one.watch());
@@ -154,7 +155,7 @@ TEST(threads_check, never_reports_one_thread_after_the_other) {
     asio::io_context io;
     auto node = std::make_unique<dunlin::node>(io.get_executor());
     dunlin::ref<tally> one = node->local<tally>("one");
-    one->hits += 1; // here, before anybody runs the executor
+    one->hits += 1; // on the main thread, before any thread runs the executor
     for (int k = 0; k < 3; ++k)
         std::thread([&] {
             asio::co_spawn(io, enter_again_inside(*node), [](std::exception_ptr e) { EXPECT_FALSE(e); });
@@ -163,7 +164,7 @@ TEST(threads_check, never_reports_one_thread_after_the_other) {
         }).join();
     one->hits += 1;
     std::thread([&] { one = {}; }).join();
-    node.reset(); // and destroyed here
+    node.reset(); // the node is destroyed on the main thread
 }
 
 TEST(threads_check, never_reports_a_stop_from_another_thread) {

@@ -45,7 +45,7 @@ struct place {
         work.reset();
         thread.join();
     }
-    /// Runs f() there, an awaitable, to its end.
+    /// Runs the coroutine f on this thread, waits for its end, and returns its result.
     template <class F> auto run(F f) {
         auto done = asio::co_spawn(io, std::move(f), asio::use_future);
         if (done.wait_for(std::chrono::seconds(60)) != std::future_status::ready) {
@@ -62,7 +62,7 @@ struct place {
     }
 };
 
-/// One node with the spaces `main`, on the first place, and `shop`, on the second.
+/// One node with two spaces: `main` runs on the first executor, and `shop` on the second.
 struct two_places {
     place& first;
     place& second;
@@ -271,21 +271,21 @@ TEST(threads_spaces, may_write_while_the_node_is_stopped_or_destroyed_elsewhere)
         }
 }
 
-/// The file is read on a thread of its own, and nothing of that touches what these touch.
+/// The store's thread reads the file during the start. It must share no data with the test's concurrent calls.
 TEST(threads_opening, is_beside_who_uses_types_and_spaces_for_the_first_time_or_destroys_the_node) {
     temporary_folder f;
     {
         place a, b;
         two_places n(a, b, dunlin::options().data(f.file("n.db")));
         both(b, write(*n.shop, 300, false), a, write(n.node->space("main"), 300, false));
-    } // as in a crash: all of it is read again
+    } // no stop(), as in a crash: the next start replays the whole log
     for (int round = 0; round < 10; ++round) {
         place a, b;
         std::optional<dunlin::node> node;
         a.call([&] { node.emplace(a.io.get_executor(), dunlin::options().data(f.file("n.db"))); });
         if (round % 2) {
             a.call([&] {
-                node->start([](boost::system::error_code) {}); // answered or not: it may be gone by then
+                node->start([](boost::system::error_code) {}); // the node may be destroyed before it answers
                 node->space("another");
                 node.reset();
             });

@@ -56,7 +56,7 @@ struct registered_house {
 };
 DUNLIN_OBJECT_AS("house", registered_house, rooms)
 
-/// Lines come in any order: the house is known before it is known that seats end.
+/// Schema lines arrive in any order. Here the house is known before the line that gives seats a deadline.
 TEST(type_registry, knows_deadlines_in_structs_below_maps) {
     type_registry types;
     auto& house = types.named("house");

@@ -1,4 +1,4 @@
-// Everything that waits, on a real executor: a node that is destroyed while something waits answers it all the same.
+// All operations that wait, on a real executor. If the node is destroyed meanwhile, each still gets an answer.
 #include "folder.hpp"
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/bind_allocator.hpp>
@@ -103,7 +103,8 @@ TEST(waiting, of_a_context_that_never_runs_again_is_destroyed_without_a_leak) {
         while (held.use_count() < 4) io.run_one();
         for (int k = 0; k < 20; ++k) io.poll();
     }
-    // The node is gone; what waited is queued in a context that nobody runs, and goes with it.
+    // The node is destroyed. The waiting coroutine is queued in a context that no longer runs, and is destroyed with
+    // it.
     EXPECT_GT(held.use_count(), 1);
 }
 
@@ -146,7 +147,7 @@ TEST(waiting, takes_any_token_and_runs_handlers_on_their_own_executor) {
 
     auto work = [&]() -> asio::awaitable<void> {
         using namespace asio::experimental::awaitable_operators;
-        auto opens = node.open<note>("x"); // as a value: it may be kept, begun more than once, and go on
+        auto opens = node.open<note>("x"); // a deferred operation can be copied, restarted and chained
         opens(asio::bind_executor(strand, counts));
         auto again = opens;
         dunlin::ref<note> first = co_await std::move(again);
