@@ -1,11 +1,12 @@
-// Cold objects: what memory knows of objects that are only in the file. Deltas wait for them, and some cannot be read.
+// Cold objects: the data in memory about objects that are only in the file: their pending deltas, and which of them
+// cannot be read.
 //
-//   entry ─▶ received ─┬─▶ complete(): the object is loaded: its row, and all that waits for it
-//   log   ─▶ replayed ─┘   copy(): the same, but everything stays as it is
+//   entry ─▶ received ─┬─▶ complete(): loads the object from its row and its pending deltas
+//   log   ─▶ replayed ─┘   copy(): builds a copy in the same way, but the deltas stay pending
 //
 // An object is unknown if its row cannot be read. Its deltas are dropped then. Only a peer's state can replace the
 // object, and this state must include all entries that the object needs.
-// Size     that of pending_deltas.hpp, and a vector for each unknown object.
+// Size     as in pending_deltas.hpp, plus a version vector for each unknown object.
 // Threads  the executor of the space.
 #pragma once
 #include "object_codec.hpp"
@@ -20,25 +21,26 @@ public:
     explicit cold_objects(object_codec const& codec)
         : received(type_names(codec)), replayed(type_names(codec)), codec_(codec) {}
 
-    pending_deltas received; // since this start
-    pending_deltas replayed; // from log rows above the checkpoint row, read at start
+    pending_deltas received; // deltas received since the node started
+    pending_deltas replayed; // deltas read at start from the log rows above the checkpoint row
     void clear_deltas();
     void drop_deltas(type_and_key const& name);
     bool has_deltas(type_and_key const& name) const;
 
     // ---- objects from their rows, and from the deltas that wait for them
     std::shared_ptr<object> copy(object_type& type, std::string_view key, object_state const& row) const;
-    /// Fills an object that is being loaded. Its deltas are used up. False: the row cannot be read.
-    /// `since`: the position in the log of the first delta that the row lacks, if there is one.
+    /// Fills an object that is being loaded, and removes its pending deltas. Returns false if the row cannot be read.
+    /// Sets `since` to the log position of the first delta that the row lacks, if there is such a delta.
     [[nodiscard]] bool complete(object& o, object_state const& row, std::optional<std::uint64_t>& since);
 
     // ---- unknown objects
     bool has_unknown() const { return !unknown_.empty(); }
     bool is_unknown(type_and_key const& name) const { return has_unknown() && unknown_.contains(name); }
     bool is_unknown(object const& o) const { return has_unknown() && unknown_.contains({o.type, o.key}); }
-    /// The row cannot be read. `needs`: the entries that the object may include. False: it was unknown already.
+    /// Marks the object as unknown, because its row cannot be read. `needs`: the entries that the object may include.
+    /// Returns false if the object was already unknown.
     bool set_unknown(type_and_key const& name, version_vector const& needs);
-    /// An unknown object needs this entry too. False: the object is not unknown.
+    /// Adds the entry `at` to the entries that an unknown object needs. Returns false if the object is not unknown.
     bool needs(object_type& type, std::string_view key, dot at);
     /// A peer's state with the version vector `reach` has arrived for an unknown object. True: the state replaces the
     /// object, which is known now. False: the state lacks needed entries, and the next state must cover `reach` too.

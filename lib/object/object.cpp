@@ -39,7 +39,7 @@ void object::changes_sequence(header&) { host.changes_sequence(); }
 writers const* object::writer_ids(header&) { return &host.table(); }
 undo_log* object::undo(header&) {
     return past ? past.get() : host.undo();
-} // changes after begin_anew() are undone with it
+} // changes made after begin_anew() are undone together with it
 
 void object::begin_anew() {
     if (in_turn || !is_over() || !host.may_begin_anew(*this)) return;

@@ -1,14 +1,14 @@
-// Object: a struct of fields in memory, with what its space has to know about it. Users hold it through ref<T>.
+// Object: a struct of fields in memory, plus the bookkeeping data of its space. Users hold it through ref<T>.
 //
 //   [object: type, key, pins, lists][header][struct of fields]      one block; never moves
 //
-// A ref, a watch and the running turn pin an object: it stays in memory. Of the others the least recently used is
-// evicted first. `dirty`: changed since its state was last queued for the file. `since`: the first entry that is not in
-// its stored state.
+// A ref, a watch or the running turn pins an object, so that it stays in memory. Among the unpinned objects, the least
+// recently used is evicted first. An object is `dirty` if it has changed since its state was last queued for the file.
+// `since` is the log position of the first entry that its stored state lacks.
 // Size    200 bytes before the struct.   Threads  the executor of its space.
 //
 // Folder lib/object/: objects in memory and as bytes, and deltas for those that are not in memory. Read next:
-// object_cache.hpp (who leaves the memory), pending_deltas.hpp (deltas that wait) and object_state.hpp (the bytes).
+// object_cache.hpp (eviction), pending_deltas.hpp (deltas that wait) and object_state.hpp (the bytes).
 #pragma once
 #include "../../crdt/type/struct.hpp"
 #include "../watch/watch_group.hpp"
@@ -26,17 +26,17 @@ class object;
 /// What an object needs from its space.
 class object_host {
 public:
-    /// The program changes the object, for the first time in this turn. Throws if nothing can be changed now.
+    /// Called when the program first changes the object in this turn. Throws if nothing can be changed now.
     virtual void touched(object& o) = 0;
     /// As touched(), but never refuses: the program may only want to read the object.
     virtual void take_in_turn(object& o) = 0;
-    /// True if an expired object may be emptied now. False in an atomic of another space, or if the erase would not fit
-    /// into an entry.
+    /// True if an expired object may be emptied now. False, for example, in an atomic of another space, or if the erase
+    /// would not fit into an entry.
     virtual bool may_begin_anew(object& o) const = 0;
     virtual void rights_changed(object& o) = 0;
     /// The wall clock.
     virtual std::int64_t now_ms() const = 0;
-    /// Until when an announcement is valid (leases.hpp).
+    /// The time until which this writer's announcement of its presence is valid (leases.hpp).
     virtual std::int64_t lease_ms(std::uint32_t writer, std::uint64_t stamp) const = 0;
     virtual void announced() = 0;
     /// Throws if a node of the cluster cannot read texts and lists.
@@ -70,7 +70,7 @@ struct object_type {
     bool described = false;                      // the schema of the space lists the fields of this type
     std::uint32_t number = 0;                    // in the file; 0: none yet
     boost::intrusive_ptr<watch_group> watches;   // watches of the type; null: none
-    bool holds_rights = false;                   // has bounded counters, as this program or the schema says
+    bool holds_rights = false;                   // the struct or the schema has bounded counters
     std::vector<std::size_t> rights;             // offsets of the bounded counters in the program's struct
     bool may_end = false, may_end_below = false; // may have deadlines (crdt/expiry.hpp): anywhere; in map elements
     indexed_type* indexes = nullptr;             // null: no index is kept (indexes.hpp)
@@ -78,7 +78,7 @@ struct object_type {
     std::shared_ptr<order> by_hash; // the objects of this type that are in memory
 };
 
-/// Names one object, in memory or not. Ordered by names, never by address, so that equal runs have the same order.
+/// Names one object, in memory or not. Ordered by name, never by address, so that the order is reproducible.
 struct type_and_key {
     object_type* type;
     std::string key;
@@ -105,11 +105,11 @@ public:
     std::size_t counted_bytes = 0;
     boost::intrusive_ptr<watch_group> watches; // null: none
     std::unique_ptr<undeclared_fields> undeclared;
-    std::unique_ptr<undo_log> past;       // undoes begin_anew()
+    std::unique_ptr<undo_log> past;       // undo log that can revert begin_anew()
     std::unique_ptr<std::string> records; // large objects: deltas to write instead of the whole state
     std::uint32_t pins = 0;
-    std::uint32_t unpinned = 0; // how often it was unpinned
-    std::uint32_t writing = 0;  // queued states without an answer: a load would not see them yet
+    std::uint32_t unpinned = 0; // counts the calls of unpin()
+    std::uint32_t writing = 0;  // number of unanswered writes of the state; a load would miss them
     bool in_turn = false;
     bool dirty = false;
     bool leaving = false;         // evicted as soon as its queued state is saved
@@ -124,13 +124,13 @@ public:
     void const* value() const { return const_cast<object*>(this)->value(); }
     type_ops const& fields() const { return *made_by; }
     bool live() const { return made_by->live(value()); }
-    /// Live, and its deadline has not passed.
+    /// True if the object is live and its deadline has not passed.
     bool shows() const { return made_by->may_end() || undeclared ? made_by->shows(value(), now_ms()) : live(); }
     bool is_over() const { return (made_by->may_end() || undeclared) && made_by->deadline_ms(value()) <= now_ms(); }
     /// Empties an expired object when the program uses it. This is undone at the end of the turn, and no entry is made,
     /// unless the program writes to the object in the same turn.
     void begin_anew();
-    /// This turn has changed more than ephemeral fields.
+    /// True if this turn has changed a field that is not ephemeral.
     bool makes_entry() { return head().dirty & ~made_by->ephemeral_marks(); }
     bool was_only_looked_at() const;
     void take_past_back();

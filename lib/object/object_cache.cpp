@@ -31,7 +31,7 @@ static bool is_time_to_measure(std::uint32_t uses) { return uses < 8 || (uses & 
 
 bool object_cache::unpin(object& o) {
     bool held = --o.pins;
-    // Also while it is pinned: a service may hold an object as long as it runs.
+    // Pinned objects are measured too, because a service may hold an object for as long as it runs.
     if (is_time_to_measure(++o.unpinned) || (!held && o.counted_bytes < 4096)) measure(o);
     return !held;
 }
@@ -74,7 +74,8 @@ bool object_cache::make_room(std::size_t bytes_max) {
     return looked_at == looked_at_max && evicted;
 }
 
-/// If the object is dirty or being saved, it stays until that is on disk: a load would find the old state.
+/// An object that is dirty or being saved stays in memory until its state is on disk. Otherwise a load would find the
+/// old state.
 void object_cache::evict(object& o) {
     if (!o.dirty && !o.writing) return forget(o);
     leave(o);

@@ -29,7 +29,7 @@ public:
     virtual void object_is_forgotten(object& o) = 0;
     /// Writes the state of the object to its row. saved() is called after that.
     virtual void save_state(object& o) = 0;
-    /// The object is not evicted before its rights are put back (rights.hpp).
+    /// True if the object holds rights (rights.hpp). It is not evicted until they are back in the reserve.
     virtual bool has_rights(object& o) const = 0;
     /// Puts the rights of the object back into the reserve. False: that is not possible at the moment.
     virtual bool put_rights_back(object& o) = 0;
@@ -51,14 +51,14 @@ public:
     void pin(object& o);
     /// Removes one pin. True: it was the last pin, and the caller must release or forget the object.
     [[nodiscard]] bool unpin(object& o);
-    /// Nobody pins the object, or it was used again: it is now the most recently used.
+    /// Marks an unpinned object as the most recently used. Called after its last unpin, or when it is used again.
     void release(object& o);
-    /// `o` replaces an older object, and takes over its pins and whether it was leaving.
+    /// Called when `o` replaces an older object. `o` takes over the pins and the `leaving` state of the older one.
     void replace(object& o, std::uint32_t pins, bool was_leaving);
 
     // ---- memory
     std::size_t bytes() const { return bytes_; }
-    /// All objects in memory are pinned.
+    /// True if all objects in memory are pinned.
     bool nothing_is_idle() const { return idle_.empty() && leaving_.empty(); }
     void measure(object& o);
     /// Evicts objects until the remaining ones use at most `bytes_max`. Looks at 256 objects at most, so that the
@@ -66,20 +66,20 @@ public:
     bool make_room(std::size_t bytes_max);
     /// Evicts an object, which must not be pinned.
     void evict(object& o);
-    /// The object has changed: it does not leave, as the state that is being saved lacks the change.
+    /// Cancels the eviction of an object that has changed, because the state that is being saved lacks the change.
     void stay(object& o);
-    /// The store has answered a write of the object's state. With `may_leave`, an object that is leaving is evicted.
+    /// Called when the store answers a write of the object's state. Evicts a leaving object if `may_leave` is set.
     void saved(object& o, bool may_leave);
 
     // ---- objects that are being loaded
-    /// True: this call begins to load the object.
+    /// Registers a load of the object. Returns false if the object is already being loaded.
     bool load(type_and_key const& name) { return loading_.try_emplace(name).second; }
     bool load(type_and_key const& name, open_handler handler);
     bool is_loading(type_and_key const& name) const { return loading_.contains(name); }
-    /// Somebody waits for the object.
+    /// True if a handler is waiting for the object to be loaded.
     bool is_awaited(type_and_key const& name) const;
     std::size_t loads() const { return loading_.size(); }
-    /// Ends a load, successful or not, and returns the waiting handlers. Nothing: the object was not being loaded.
+    /// Ends a load, successful or not, and returns the waiting handlers. Returns nullopt if there was no such load.
     std::optional<std::vector<open_handler>> end_load(type_and_key const& name);
     /// Ends all loads.
     std::vector<open_handler> end_loads();

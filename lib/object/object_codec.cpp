@@ -14,7 +14,7 @@ std::uint32_t object_codec::number_of(object_type& type) const {
     return type.number;
 }
 
-/// The type and the key in a damaged row may be wrong too. They are right if their hash is that of the row.
+/// The type and the key in a damaged row may be wrong too. They are trusted only if they match the hash of the row.
 object_type* object_codec::type_of(list_item const& row) const {
     if (row.object.is != row_presence::damaged) return &type_of(row.type);
     auto name = row.type ? type_name(row.type) : std::string();

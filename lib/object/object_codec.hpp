@@ -1,10 +1,10 @@
-// Object codec: the objects of a space as bytes, for the rows of its file and for its peers, and back.
+// Object codec: converts the objects of a space to bytes and back, for the rows of its file and for its peers.
 //
 //   row  := the state of an object (object_state.hpp) | deltas that came later, as records (pending_deltas.hpp)
 //   peer := the state of an object
 //
-// The file has numbers for types and writers (store.hpp). Peers get the full ids of writers. A space without a file
-// keeps a state that it receives as rows in memory: there, states have full ids too, and records have slots.
+// The file refers to types and writers by numbers (store.hpp). Peers get the full ids of writers. A space without a
+// file keeps a received state as rows in memory. In these rows, states use full ids too, and records use slots.
 // Errors  functions that read return false, or null, for bytes that cannot be read. The object must then be discarded.
 // Threads the executor of the space.
 #pragma once
@@ -24,9 +24,9 @@ public:
     object_codec(name_numbers* file, type_source& types, writers& table, object_host& host)
         : file_(file), types_(types), table_(table), host_(host) {}
     bool has_file() const { return file_; }
-    /// The slot of this run.
+    /// Sets the slot of this run in the table of writers.
     void own(std::uint32_t self) { self_ = self; }
-    /// The number of the space in the file.
+    /// Sets the number that the space has in the file.
     void set_space(std::uint32_t n) { space_ = n; }
 
     // ---- names
@@ -47,19 +47,21 @@ public:
     // ---- objects and rows
     /// A new object, which belongs to the caller: it is not in the space.
     std::shared_ptr<object> make(object_type& type, std::string_view key) const;
-    /// The object of a row; null if it cannot be read.
+    /// Decodes the object in a row. Returns null if the row cannot be read.
     std::shared_ptr<object> read(object_type& type, std::string_view key, object_state const& row) const;
     std::string encode(object const& o) const { return encode_object(o, table_, names()); }
     [[nodiscard]] bool decode(object& o, bytes_view state) const;
     /// Applies records, each of which is one entry's delta for this object. Skips those from log rows up to `upto`.
     [[nodiscard]] bool apply(object& o, bytes_view records, std::uint64_t upto = 0) const;
-    /// One object's delta of an entry as a record that can wait. `row`: the log row that it is read from; 0: none.
+    /// Encodes one object's delta from an entry as a record (pending_deltas.hpp). `row`: the log row of a replayed
+    /// entry, otherwise 0.
     std::string record_of(entry const& e, entry_body const& body, bytes_view delta, std::uint64_t row) const;
 
     // ---- objects and peers
     std::string encode_for_peers(object const& o) const { return encode_object(o, table_, full_names(table_)); }
     [[nodiscard]] bool decode_from_peer(object& o, bytes_view state) const;
-    /// Changes only the names of writers in a state. The object is not decoded.
+    /// These two convert a state between the peer form and the row form. Only the names of writers change. The object
+    /// is not decoded.
     [[nodiscard]] bool for_row(bytes_view state_from_peer, std::string& out) const;
     [[nodiscard]] bool for_peers(bytes_view state_in_row, std::string& out) const;
 
@@ -69,9 +71,9 @@ private:
     writers& table_;
     object_host& host_;
     std::uint32_t self_ = writers::none, space_ = 0;
-    mutable boost::unordered_flat_map<writer_id, std::uint32_t> numbers_; // a cache, because the store needs a lock
+    mutable boost::unordered_flat_map<writer_id, std::uint32_t> numbers_; // cached, because the store needs a lock
 
-    /// How states in rows name writers.
+    /// The way in which writers are named in the states in rows.
     writer_names names() const;
 };
 

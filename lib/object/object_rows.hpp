@@ -11,7 +11,7 @@
 
 namespace dunlin {
 
-/// What the rows need from their space.
+/// What object_rows needs from its space.
 class row_host {
 public:
     /// True if the file cannot be used until it is open again.
@@ -57,7 +57,7 @@ private:
     answers const& answer_;
     row_host& host_;
     std::size_t writes_ = 0;                          // writes of objects that the store has not answered
-    std::map<std::uint32_t, std::uint64_t> erasings_; // by space of the file: only the latest erase_all() goes on
+    std::map<std::uint32_t, std::uint64_t> erasings_; // erase_all() calls per space; only the latest continues
 
     void write_is_answered();
     void cold_row_is_written(type_and_key const& name);

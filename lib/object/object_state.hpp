@@ -12,8 +12,8 @@
 
 namespace dunlin {
 
-/// How the table names a writer. `write` writes the name of a slot. `read` returns the slot of a name; writers::none if
-/// that is no writer, or if there are too many.
+/// How the writer table of a state names writers. `write` writes the name of a slot. `read` reads a name and returns
+/// its slot. It returns writers::none if the name is not a writer, or if there are too many writers.
 struct writer_names {
     std::function<void(encoder& out, std::uint32_t slot)> write;
     std::function<std::uint32_t(decoder& in)> read;

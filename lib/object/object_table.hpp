@@ -1,7 +1,7 @@
 // Object table: the objects of a space that are in memory, by type and key.
 //
-// It consists of many small hash tables, because a hash table blocks the executor while it grows: with a million
-// objects in one table, for a tenth of a second.
+// The table consists of many small hash tables, because a hash table blocks the executor while it grows. A single table
+// with a million objects would block it for a tenth of a second.
 #pragma once
 #include "../../crdt/type/table.hpp"
 #include "object.hpp"
@@ -30,7 +30,7 @@ class object_table {
         bool operator()(object const* o, name const& n) const { return (*this)(n, o); }
     };
     using part = boost::unordered_flat_set<object*, by_name, same>;
-    std::array<part, 64> parts_; // by bits of the hash that a small table does not use
+    std::array<part, 64> parts_; // selected by hash bits that the small tables do not use
     std::size_t size_ = 0;
 
     static std::size_t part_of(name const& n) { return by_name()(n) >> 32 & 63; }

@@ -10,7 +10,7 @@ namespace dunlin {
 /// Call it for a state that is about to be written to the store.
 inline void let_pack(object const& o, std::string& state) {
     auto& fields = *o.made_by;
-    if (fields.may_forget() && !fields.members().empty()) may_be_packed(state); // without members: nobody knows them
+    if (fields.may_forget() && !fields.members().empty()) may_be_packed(state); // no members: the fields are unknown
 }
 
 } // namespace dunlin

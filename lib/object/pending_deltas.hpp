@@ -6,10 +6,11 @@
 //   row    := 0 | the log row from which the record was replayed at start
 //
 // To apply a delta, the object would have to be loaded. So the delta waits here, in one string for each object. If too
-// many wait, they are appended to the object's row, unread. A load of the object applies its row, the deltas in the
-// row, and these, in that order. A replayed record is skipped then if the stored state has its log row already; so it
-// must not be appended unread. Objects lie here in the order of listings, so a page of a listing finds them quickly.
-// Size    the records, and about 160 bytes an object. The space limits it: it writes some to their rows.
+// many deltas wait, they are appended to the object's row without being decoded. A load first reads the state in the
+// row, then applies the deltas in the row, and then the pending deltas. It skips a replayed record if the stored state
+// already includes that log row. So replayed records must never be appended to a row.
+// Objects are kept here in the order of listings, so that a page of a listing finds them quickly.
+// Size    the records, and about 160 bytes per object. The space limits the size by writing records to their rows.
 #pragma once
 #include "../../crdt/type/ops_context.hpp"
 #include <deque>
@@ -46,16 +47,16 @@ public:
 
     void add(std::uint32_t type, bytes_view key, bytes_view record_bytes, std::uint64_t position);
     bool contains(std::uint32_t type, bytes_view key) const;
-    /// The records of an object. They stay here.
+    /// Returns the records of an object without removing them.
     bytes_view look(std::uint32_t type, bytes_view key) const;
     /// Removes the records of an object and returns them; empty if there are none.
     waiting take(std::uint32_t type, bytes_view key);
-    /// The object whose records have waited longest; false if nothing waits.
+    /// Finds the object whose records have waited longest. Returns false if there are no records.
     bool oldest(place& where, std::uint64_t& since) const;
     std::size_t bytes() const { return bytes_; }
     std::size_t size() const { return size_; }
     void clear();
-    /// Calls f(hash, place) in the order of hashes, for those above `after`, until f returns false.
+    /// Calls f(hash, place) for each object with a hash above `after`, in the order of hashes, until f returns false.
     template <class F> void each_after(std::int64_t after, F f) const {
         for (auto p = part_of(std::uint64_t(after < 0 ? 0 : after)); p < parts_.size(); ++p)
             for (auto& i : parts_[p])
@@ -80,15 +81,15 @@ private:
     static constexpr std::size_t part_items = 16; // on average, at most
 
     type_names name_of_;
-    mutable std::vector<std::string> names_;           // of types by number, as far as they were needed
+    mutable std::vector<std::string> names_;           // type names by number, filled on demand
     std::vector<items> parts_ = std::vector<items>(1); // indexed by the upper hash bits; the size is a power of two
     unsigned part_bits_ = 0;
     std::size_t size_ = 0, bytes_ = 0;
-    mutable std::deque<std::pair<std::uint64_t, std::uint64_t>> order_; // since and hash, by since; some are taken
+    mutable std::deque<std::pair<std::uint64_t, std::uint64_t>> order_; // (since, hash), oldest first; some are stale
 
     std::uint64_t hash_of(std::uint32_t type, bytes_view key) const;
     std::size_t part_of(std::uint64_t hash) const;
-    /// Null: it is not there.
+    /// Returns null if the object has no records here.
     item const* find(std::uint32_t type, bytes_view key) const;
     item const* find(std::pair<std::uint64_t, std::uint64_t> const& since_and_hash) const;
     void grow();

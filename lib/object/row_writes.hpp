@@ -1,4 +1,4 @@
-// Row writes: the rows of a space that are being written, and who waits for that.
+// Row writes: tracks which rows of a space are being written, and which callers wait for these writes.
 //
 // The store answers loads and listings before it takes queued writes. So a reader waits until the queued rows are on
 // disk. While a page of rows is read, no delta is written to a row: the reader would find that delta neither in the
@@ -16,25 +16,26 @@ public:
     static constexpr std::size_t objects_max = 4096;
 
     // ---- rows of objects that are not in memory
-    /// No delta can be written to the row at the moment.
+    /// True if no delta can be written to the object's row at the moment.
     bool must_wait(type_and_key const& object) const {
         return pages_ || objects_.size() >= objects_max || objects_.contains(object);
     }
     void begin(type_and_key const& object) { ++objects_[object].queued; }
-    /// The object is to be loaded after its row is written. False: its row is not being written.
+    /// Requests a load of the object after its row is written. Returns false if the row is not being written.
     bool load_after(type_and_key const& object);
     enum class row { being_written, written, wanted }; // wanted: written, and the object is to be loaded now
-    /// A write was answered.
+    /// Called when the store has answered a write of the object's row.
     row end(type_and_key const& object);
-    /// The disk is full: forgets to load the objects for which `f` is true, and returns them.
+    /// Called when the disk is full. Cancels the requested loads of the objects for which `f` is true, and returns
+    /// these objects.
     std::vector<type_and_key> give_up_loading(std::function<bool(type_and_key const&)> const& f);
-    /// The file was opened again: nothing is being written.
+    /// Forgets the writes of all objects. Called when the file was opened again.
     void clear() { objects_.clear(); }
     bool has_objects() const { return !objects_.empty(); }
 
     // ---- rows of a state that is received, and rows that are deleted
     void begin() { ++others_; }
-    /// Ends one of these writes. True: no other is left.
+    /// Ends one of these writes. Returns true if it was the last one.
     bool end() { return --others_ == 0; }
     bool has_others() const { return others_ != 0; }
     bool none() const { return objects_.empty() && !others_; }
@@ -44,7 +45,8 @@ public:
     void end_page() { --pages_; }
 
     void wait(std::function<void()> f) { waiting_.push_back(std::move(f)); }
-    /// Takes the waiting functions. Call them after a write, a load or a join, so that they check again.
+    /// Removes and returns the waiting functions. Call them after a write, a load or a join, so that each checks again
+    /// whether it can continue.
     std::vector<std::function<void()>> take_waiting() { return std::exchange(waiting_, {}); }
 
 private:

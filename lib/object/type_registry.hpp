@@ -1,8 +1,8 @@
 // Type registry: the types of objects that a space knows. Some belong to structs of the program, others are named only
 // by the schema (schema.hpp).
 //
-// It also knows what objects of a type may hold at any depth, as maps may hold structs: deadlines, ephemeral fields,
-// bounded counters. The schema says this of fields that the program's struct does not have.
+// The registry also knows whether objects of a type may hold deadlines, ephemeral fields or bounded counters. It looks
+// at any depth, because maps may hold structs. For fields that the program's struct lacks, it uses the schema.
 // A new type of CRDT is not registered here: see docs/adding_a_type.md.
 // Threads the executor of the space.
 #pragma once
@@ -33,18 +33,18 @@ public:
     object_type& named(std::string_view name) override { return make(name, nullptr); }
     /// The type of a struct of the program. If the type is known already, it keeps the struct that it has.
     object_type& of(struct_ops const& ops) { return make(ops.name(), &ops); }
-    /// Null: there is no type with this name.
+    /// Returns null if there is no type with this name.
     object_type* find(std::string_view name) const;
     /// From now on the objects of the type are made with the program's struct.
     void adopt(object_type& type, struct_ops const& ops);
 
-    /// Adds a line of the schema. False: it is not one.
+    /// Adds a line of the schema. Returns false if the line is not valid.
     bool add_line(bytes_view line);
     bool may_have_ephemerals(object_type const& type) const {
         return type.ops->ephemeral_members() || with_ephemerals_.contains(type.name);
     }
 
-    /// Some type has a text or a list, which remember what was erased.
+    /// True if some type has a text or a list. These keep markers of erased elements.
     bool has_markers() const { return has_markers_; }
 
     dunlin::kind_registry& kinds() override { return kinds_; }
@@ -55,7 +55,7 @@ public:
 private:
     types types_;
     dunlin::kind_registry kinds_;
-    names with_rights_, with_deadlines_, with_ephemerals_; // as the schema says
+    names with_rights_, with_deadlines_, with_ephemerals_; // names of types, according to the schema
     bool has_markers_ = false;
     std::map<std::string, names, std::less<>> holders_;    // struct name -> the types that contain that struct
 

@@ -13,7 +13,7 @@ namespace dunlin {
 
 class unsaved_objects {
 public:
-    /// The object stays until its hook `unsaved` is unlinked.
+    /// Adds the object. It stays in the list until its hook `unsaved` is unlinked.
     void add(object& o) {
         auto& list = ranges_[o.hash >> (hash_bits - range_bits)];
         auto it = !list.empty() && o.since <= list.front().since ? list.begin() : list.end();

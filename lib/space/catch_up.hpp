@@ -1,4 +1,4 @@
-// Catch-up: reads what is sent to a peer that lacks entries of a space: the next part of the log, or the whole state.
+// Catch-up: reads the data for a peer that lacks entries of a space: the next part of the log, or the whole state.
 //
 //   read_log()    ─▶ entries from rows of the file and from memory; also says if the state is much smaller
 //   read_state()  ─▶ the next piece of the state (state_sender.hpp)
@@ -16,11 +16,11 @@ namespace dunlin {
 /// What the catch-up needs from its space.
 class catch_up_host {
 public:
-    /// True if the rows of objects fit the heads, and can be read.
+    /// True if the rows of objects match the heads and can be read.
     virtual bool can_read_objects() const = 0;
     /// True if the row of some object is damaged. The state would then be incomplete.
     virtual bool has_unknown_objects() const = 0;
-    /// Reads the states of the objects with the next hashes.
+    /// Reads the states of the next objects, those with hashes above `after`.
     virtual void read_objects(std::int64_t after, std::function<void(state_page&&)> then) = 0;
     /// The state of the schema object.
     virtual std::string schema_state() = 0;
@@ -38,7 +38,7 @@ public:
     /// `file`: null if there is none. `known`: the heads of the space.
     catch_up(catch_up_host& host, store* file, answers const& answer, heads const& known, entry_log& log,
              clock const& time);
-    /// The number of the space in the file.
+    /// Sets the number that the space has in the file.
     void set_space(std::uint32_t n) { reader_.set_space(n); }
 
     /// Reads entries that a peer with `have` lacks.
@@ -46,7 +46,7 @@ public:
     void read_state(std::uint64_t request, std::uint64_t token, std::string const& cursor) {
         sender_.read(request, token, cursor, time_.steady_now());
     }
-    /// The transfer has ended.
+    /// Frees the transfer with this token, which has ended.
     void drop_state(std::uint64_t token) { sender_.drop(token); }
 
 private:

@@ -36,7 +36,7 @@ void checkpointer::step(std::uint64_t until) {
     for (object* o = nullptr; n < chunk && (o = unsaved_.next(until)); ++n) host_.save_state(*o);
     while (n < chunk && host_.save_waiting_deltas(until)) ++n;
     bool replaying = host_.load_replayed();
-    bool may = host_.has_queue_room(); // the other half is for changes of users
+    bool may = host_.has_queue_room(); // half of the store's queue is reserved for changes of users
     auto go_on = [this, until] { step(until); };
     if (n == chunk && may && !host_.is_writing_much()) return host_.later(go_on);
     if ((n == chunk || replaying) && may) return host_.when_rows_have_moved(go_on);

@@ -3,11 +3,12 @@
 //
 //   idle ── begin() ─▶ running: up to 64 objects, in the order of their rows ─▶ again, or idle
 //                        │ also deltas that wait for objects that are not in memory
-//                        └─ the disk is behind, or something has to be loaded first: goes on later
+//                        └─ the disk is behind, or an object must be loaded first: continues later
 //
-// A checkpoint is due when the log above the last one has become long. It writes all changed objects: that should be at
-// most a quarter of what was written to the log. It is also due when many objects were changed for the first time
-// since they came into memory. Else eviction would soon have to write them one by one, in random order.
+// A checkpoint is due when the log has grown enough since the last checkpoint. A checkpoint writes all changed objects,
+// and their size should be at most a quarter of that growth. A checkpoint is also due when many objects were changed
+// for the first time since they came into memory. Otherwise eviction would soon have to write them one by one, in
+// random order.
 // Threads  the executor of the space.
 #pragma once
 #include "../object/unsaved_objects.hpp"
@@ -18,21 +19,21 @@ namespace dunlin {
 /// What the checkpointer needs from its space.
 class checkpoint_host {
 public:
-    /// False: rows cannot be written at the moment.
+    /// False if rows cannot be written at the moment.
     virtual bool may_checkpoint() const = 0;
     virtual void end_running_turn() = 0;
     virtual void save_state(object& o) = 0;
     /// Writes the pending deltas of one object that is not in memory, if they begin before this log position. False: no
     /// object has such deltas, or they cannot be written now.
     virtual bool save_waiting_deltas(std::uint64_t before) = 0;
-    /// Loads an object with deltas from earlier runs. False: there is none.
+    /// Begins to load one object that has replayed deltas. Returns false if there is no such object.
     virtual bool load_replayed() = 0;
-    /// The disk is not behind.
+    /// True if the write queue of the store is less than half full.
     virtual bool has_queue_room() const = 0;
-    /// So many rows are being written that more would delay the changes of users.
+    /// True if so many rows are being written that more would delay the changes of users.
     virtual bool is_writing_much() const = 0;
     virtual std::size_t resident_bytes() const = 0;
-    /// A checkpoint has ended: raises the checkpoint row as far as possible.
+    /// Called at the end of a checkpoint. Raises the checkpoint row as far as possible.
     virtual void raise_checkpoint_row() = 0;
     /// Calls f soon, unless the space has stopped by then.
     virtual void later(std::function<void()> f) = 0;
@@ -45,7 +46,7 @@ protected:
 
 class checkpointer {
 public:
-    /// `log_bytes_max`: how long the log above a checkpoint may become at most.
+    /// `log_bytes_max`: the most that the log may grow before the next checkpoint is due.
     checkpointer(checkpoint_host& host, std::size_t log_bytes_max) : host_(host), log_bytes_max_(log_bytes_max) {}
 
     // ---- changed objects
@@ -56,14 +57,15 @@ public:
     /// Writes at once all objects that were changed before this position.
     void save_all(std::uint64_t before);
 
-    // ---- when
+    // ---- when to checkpoint
     void log_has_grown(std::size_t bytes) { log_bytes_ += bytes; }
     bool is_due() const { return log_bytes_ > log_bytes_wanted() || has_many_new(); }
-    /// New objects come faster than they are written.
+    /// True if new objects are changed faster than the running checkpoint writes them.
     bool is_behind() const { return running_ && has_many_new(); }
     /// Writes all objects that were changed before this position. Does nothing if a checkpoint is running.
     void begin(std::uint64_t until);
-    /// At a stop: writes all changed objects, if that is worth it and they are few. False: it was not done.
+    /// Called when the node stops. Writes all changed objects if they are few, and if the log has grown or a checkpoint
+    /// is running. Otherwise returns false.
     bool finish();
 
 private:

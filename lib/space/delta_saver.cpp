@@ -26,7 +26,8 @@ bool delta_saver::save(pending_deltas::place const& where) {
     return true;
 }
 
-/// Takes the objects in the order of their rows, and begins again after the last one. unsaved_objects.hpp says why.
+/// Saves the deltas of the next object in the order of rows, and wraps around after the last one. unsaved_objects.hpp
+/// explains this order.
 bool delta_saver::save_next() {
     std::optional<std::pair<std::uint64_t, pending_deltas::place>> next;
     auto take = [&](std::uint64_t hash, pending_deltas::place const& where) {

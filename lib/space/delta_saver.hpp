@@ -4,7 +4,7 @@
 //   received since the start ─▶ appended to the object's row, without being decoded
 //   replayed at the start    ─▶ the object is loaded, and object_saver.hpp writes it later
 //
-// A replayed delta cannot be appended, because the row may include it already. Only a load finds that out.
+// A replayed delta cannot be appended, because the row may include it already. Only loading the object shows that.
 // Threads  the executor of the space.
 #pragma once
 #include "../object/cold_objects.hpp"
@@ -25,7 +25,7 @@ public:
     virtual std::int64_t now_ms() const = 0;
     /// Called for each write of a row. `ends_ms` says when to look for expired parts in the row, or is 0.
     virtual void row_is_queued(std::int64_t ends_ms) = 0;
-    /// The write has failed. The object is unknown until a peer's state replaces it.
+    /// Called when the write has failed. The object is then unknown until a peer's state replaces it.
     virtual void row_not_written(type_and_key const& name, write_result const& r) = 0;
 
 protected:
@@ -61,7 +61,7 @@ private:
     row_access& rows_;
     object_codec const& codec_;
     cold_objects& cold_;
-    std::int64_t last_hash_ = -1; // of the object whose deltas were written last
+    std::int64_t last_hash_ = -1; // hash of the object whose deltas were written last
 
     void save_some(std::size_t bytes_max);
     bool save_next();

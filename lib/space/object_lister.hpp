@@ -1,5 +1,5 @@
-// Object lister: reads pages of objects (object_pages.hpp) for programs and for peers, at times when the rows of the
-// file can be read.
+// Object lister: reads pages of objects (object_pages.hpp) for programs and for peers, and decides when the rows of the
+// file may be read for them.
 //
 //   list() ─▶ waits for the end of a join ─▶ reads rows ─▶ adds the objects in memory ─▶ answers
 //
@@ -13,18 +13,18 @@
 
 namespace dunlin {
 
-/// What the lister needs from its space, besides what its pages need.
+/// What the lister needs from its space, in addition to page_host.
 class lister_host : public page_host {
 public:
     virtual void end_running_turn() = 0;
-    /// Why the rows cannot be read; empty: they can.
+    /// The reason why the rows cannot be read, or no error if they can be read.
     virtual boost::system::error_code rows_error() const = 0;
-    /// A state is being joined: the rows hold more than the version vector says.
+    /// True while a state is being joined or the file is being read again. The rows must not be listed then.
     virtual bool rebuilding() const = 0;
     /// Calls f when a row was written, an object was loaded or a state was joined.
     virtual void when_rows_have_moved(std::function<void()> f) = 0;
     virtual void make_room() = 0;
-    /// The row of the object cannot be read.
+    /// Called when the row of the object cannot be read.
     virtual void now_unknown(object_type& type, std::string const& key) = 0;
     /// Asks a peer for its state, because some object cannot be read here.
     virtual void want_state() = 0;
@@ -38,9 +38,10 @@ public:
     object_lister(lister_host& host, row_access& rows, cold_objects const& cold, object_codec const& codec)
         : host_(host), rows_(codec.has_file() ? &rows : nullptr), pages_(host, cold, codec) {}
 
-    /// The next objects of one type or of all (null). Cold objects come as copies. Erased ones are included.
+    /// Lists the next objects of one type, or of all types if `type` is null. Cold objects are returned as copies.
+    /// Erased objects are included.
     void list(object_type* type, std::int64_t after, std::size_t limit, object_page done);
-    /// The same for a peer, as bytes.
+    /// Like list(), but for a peer: returns the states of the objects as bytes.
     void list_states(std::int64_t after, std::size_t limit, std::function<void(state_page&&)> then);
     /// Returns the handlers that still wait for a page. The caller must answer them.
     std::vector<object_page> stop();

@@ -115,7 +115,7 @@ bool object_pages::add_resident_states(std::int64_t after, std::size_t limit, st
     for (auto t : host_.all_types()) each_resident(*t, after, to.last, limit, [&](object& o) { all.push_back(&o); });
     std::sort(all.begin(), all.end(), [](auto a, auto b) { return a->hash < b->hash; });
     std::size_t bytes = 0, n = 0;
-    for (; n < all.size(); ++n) { // never ends between two objects of one hash
+    for (; n < all.size(); ++n) { // a page never ends between two objects with the same hash
         bool full = n >= limit || bytes > state_sender::piece_bytes;
         if (full && all[n]->hash != all[n - 1]->hash) break;
         auto& o = *all[n];
@@ -129,7 +129,7 @@ bool object_pages::add_resident_states(std::int64_t after, std::size_t limit, st
     return false;
 }
 
-/// Adds the cold objects of the page, and those that have no row yet. False: one of them cannot be read.
+/// Adds the cold objects of the page, including those without a row. Returns false if one of them cannot be read.
 bool object_pages::add_cold_states(std::int64_t after, list_page const& rows, state_page& to) const {
     std::set<std::pair<std::uint32_t, std::string>> seen;
     for (auto& row : rows.items) {
@@ -152,7 +152,7 @@ bool object_pages::add_cold_states(std::int64_t after, list_page const& rows, st
     return whole;
 }
 
-/// An object without deltas is not decoded. False: it cannot be read.
+/// Adds the state of one cold object, and decodes it only if it has deltas. Returns false if it cannot be read.
 bool object_pages::add_cold_state(type_and_key const& name, object_state const& row, state_page& to) const {
     std::string state;
     if (row.deltas.empty() && !cold_.has_deltas(name)) {

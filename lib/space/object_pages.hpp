@@ -1,11 +1,11 @@
-// Object pages: the objects of a space in the order of their hashes, a page at a time, wherever they are: in memory, in
-// rows of the file, or in deltas that wait for objects without a row.
+// Object pages: lists the objects of a space in the order of their hashes, a page at a time. An object may be in memory
+// or in a row of the file, or it may consist only of pending deltas.
 //
 //   rows of the file, from one hash to another ─┬─▶ objects(): for programs; cold objects as copies
 //                                               └─▶ states(): for peers, as bytes
 //
-// A page never ends between two objects of one hash, so the last hash says where the next page begins.
-// These functions only compute: object_lister reads the rows, after all deltas that were being written are on disk.
+// A page never ends between two objects with the same hash, so the last hash says where the next page begins.
+// These functions do no I/O. object_lister reads the rows for them, after all queued deltas are on disk.
 // Cost     O(objects of the page).
 // Threads  the executor of the space.
 #pragma once
@@ -18,13 +18,13 @@ struct objects_page {
     std::vector<std::shared_ptr<object>> objects;
     std::int64_t last = 0; // greatest hash
     bool end = false;      // no object follows
-    bool whole = true;     // false: there are more objects, but they cannot be read here
+    bool whole = true;     // false if some objects of the page cannot be read on this node
     // ---- why the page is not whole
     std::vector<type_and_key> damaged; // objects whose rows were just found to be unreadable
     bool has_nameless = false;         // a damaged row has lost its type or its key too
 };
 
-/// The rows of a space without a file.
+/// An empty page of rows, used by a space without a file.
 inline list_page const no_rows{{}, 0, true};
 
 /// What the pages need from their space.
@@ -45,12 +45,12 @@ public:
     object_pages(page_host& host, cold_objects const& cold, object_codec const& codec)
         : host_(host), cold_(cold), codec_(codec) {}
 
-    /// Which rows objects() needs.
+    /// Returns the query for the rows that objects() needs.
     list_query rows_for(object_type* type, std::int64_t after, std::size_t limit) const {
         return {0, type ? codec_.number_of(*type) : 0, after, limit, 1 << 20, true};
     }
-    /// The objects with greater hashes than `after`, of one type or of all (null). Erased ones are included.
-    /// `rows`: the next rows.
+    /// Returns the objects with hashes above `after`, of one type, or of all types if `type` is null. Erased objects
+    /// are included. `rows` is the result of the query from rows_for().
     objects_page objects(object_type* type, std::int64_t after, std::size_t limit, list_page const& rows) const;
     state_page states(std::int64_t after, std::size_t limit, list_page const& rows) const;
 

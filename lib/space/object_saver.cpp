@@ -33,7 +33,7 @@ store_write object_saver::write_of(object& o) {
         return delta_write{codec_.name_of(o), std::move(*records), 0, first_deadline(o)};
     host_.fold(o);
     auto state = codec_.encode(o);
-    if (state.size() > o.counted_bytes) objects_.measure(o); // it has grown while it was pinned
+    if (state.size() > o.counted_bytes) objects_.measure(o); // the object has grown since it was last measured
     return write_of(o, std::move(state));
 }
 
@@ -60,7 +60,7 @@ void object_saver::state_saved(type_and_key const& name, write_result const& r) 
     if (r.error && o) host_.mark_unsaved(*o, 0); // its row has not changed, so the checkpoint row must not rise
     if (r.wants_fold && o) host_.mark_unsaved(*o, host_.log_position());
     if (r.error) host_.state_not_saved(name, r);
-    // During a join the object stays in memory: the join relies on what was in memory when it read the page.
+    // During a join the object stays in memory. The join relies on which objects were in memory when it read a page.
     if (o) objects_.saved(*o, !host_.rebuilding());
     host_.check_room();
 }

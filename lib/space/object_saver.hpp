@@ -28,11 +28,11 @@ public:
 
     /// Called for each write of a row. `ends_ms` is the first deadline in the row, or 0.
     virtual void row_is_queued(std::int64_t ends_ms) = 0;
-    /// The write of an object in memory has failed. It is done again later.
+    /// Called when the write of an object in memory has failed. The write is repeated later.
     virtual void state_not_saved(type_and_key const& name, write_result const& r) = 0;
-    /// The write of a cold object has failed. The object is unknown until a peer's state replaces it.
+    /// Called when the write of a cold object has failed. The object is unknown until a peer's state replaces it.
     virtual void row_not_written(type_and_key const& name, write_result const& r) = 0;
-    /// The queue of the store is shorter now, so calls that wait for room may go on.
+    /// Called when the queue of the store has become shorter. Calls that wait for room may then continue.
     virtual void check_room() = 0;
 
 protected:
@@ -46,7 +46,8 @@ public:
     object_saver(saver_host& host, row_access& rows, object_codec const& codec, object_cache& objects)
         : host_(host), rows_(rows), codec_(codec), objects_(objects) {}
 
-    /// Keeps the delta if the object is large. `was_dirty` says that its row already lacked earlier entries.
+    /// Keeps the delta of a large object, to write it instead of the whole state. `was_dirty` says that the object's
+    /// row already lacked earlier entries.
     void keep_delta(object& o, bool was_dirty, entry const& e, entry_body const& body, bytes_view delta);
     /// Writes an object that is in memory.
     void save(object& o);

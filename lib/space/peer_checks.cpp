@@ -16,7 +16,7 @@ static bool find_seen(entry const& e, entry_body const& body, heads const& of, s
     for (std::uint32_t i = 1; i < seen.size(); ++i) {
         if (auto slot = of.table().find(body.writers[i - 1]); slot != writers::none)
             seen[i] = std::max(seen[i], before[slot]);
-        // Closed runs are no dependencies any more.
+        // Entries no longer list closed runs as dependencies.
         if (!seen[i] && of.closed().contains(body.writers[i - 1])) seen[i] = dot::number_max;
         if (!seen[i]) return false;
     }

@@ -12,11 +12,11 @@ namespace dunlin {
 /// What the checks need from their space.
 class check_host {
 public:
-    /// True if the rows do not fit the version vector. A state will then replace them.
+    /// True if the rows do not match the version vector. A peer's state will then replace them.
     virtual bool rows_mislead() const = 0;
     /// Called if this copy of the space is too old for the runs that the other nodes have closed.
     virtual void outdated() = 0;
-    /// False: too many objects are in memory. No object is evicted while a state is received in place.
+    /// False if too many objects are in memory. No object can be evicted while a state is received in place.
     virtual bool has_room_for_state() const = 0;
 
 protected:
@@ -28,10 +28,10 @@ public:
     /// `known`: the heads of the space.
     peer_checks(check_host& host, type_registry& types, space_schema& schema, heads const& known)
         : host_(host), types_(types), schema_(schema), known_(known) {}
-    /// The slot of this run.
+    /// Sets the slot of this run in the table of writers.
     void own(std::uint32_t self) { self_ = self; }
 
-    /// Checks the delta of an entry. `of`: the heads that have the author's earlier entries.
+    /// Checks the delta of an entry. `of`: heads that include the earlier entries of its author.
     [[nodiscard]] bool check(entry const& e, entry_body const& body, heads const& of) const;
 
     // ---- for the pieces of a state

@@ -87,8 +87,8 @@ void space_body::note_change(object& o, std::uint64_t members, bool remote, dot 
     watches_.note(o, c, is_saved(at));
 }
 
-/// Notifies watches of a change to a cold object. The object is loaded to find out whether it is erased. If that fails,
-/// the watches are notified all the same.
+/// Notifies watches of a change to a cold object. The object is loaded to find out whether it is erased. The watches
+/// are notified even if the load fails.
 void space_body::notify_of_pending(object_type& type, change_record c) {
     auto key = c.key;
     open(type, key, while_running([this, &type, c = std::move(c)](boost::system::error_code, object* o) mutable {

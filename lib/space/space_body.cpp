@@ -29,7 +29,7 @@ space_body::space_body(space_setup setup)
 }
 
 void space_body::own(writer_id const& w) {
-    setup_.node = w.node; // not known yet when the space was named before the node's start
+    setup_.node = w.node; // unknown until now, if the space was created before the node started
     self_ = table_.intern(w);
     codec_.own(self_);
     entries_.own(self_);
@@ -82,9 +82,9 @@ void space_body::stop() {
     on_entry = nullptr;
 }
 
-/// The error with which new waits fail; empty: they do not fail.
+/// Returns the error with which new waits fail, or no error if waiting is still possible.
 boost::system::error_code space_body::ended() const {
-    if (setup_.keep && is_forked()) return node_errc::forked; // not if simulated: that works on in the child
+    if (setup_.keep && is_forked()) return node_errc::forked; // a simulated node keeps working after a fork
     return stopped_ ? make_error_code(node_errc::stopped) : shut_out_;
 }
 
@@ -109,7 +109,7 @@ bool space_body::has_sent_all() {
 
 // ---- gossip
 
-/// Called at least ten times a second while there are links. False: the replication has to wait.
+/// Periodic work, done at least ten times a second while there are links. Returns false if the replication must wait.
 bool space_body::look_around() {
     closer_.look();
     tombstones_.look();
@@ -121,7 +121,7 @@ bool space_body::look_around() {
     return !rebuilding();
 }
 
-/// More entries may be on the disks of peers now.
+/// Called when peers may have saved more entries to their disks.
 void space_body::copies_changed() {
     waits_.check_copies();
     rights_.look_again();
@@ -165,10 +165,10 @@ void space_body::receive(peer_number from, space_message&& content) {
         if (!stopped_) ephemerals_.receive(from, *w);
         return notify_watches();
     }
-    // While a state is being joined nothing is applied: what is dropped here is pulled later.
+    // No entry is applied while a state is being joined. Entries that are dropped here are pulled again later.
     if (stopped_ || shut_out_ || !gossip_ || rebuilding()) return;
     if (auto w = std::get_if<word::progress>(&content)) return tombstones_.receive(from, *w);
-    if (store_) log_.rows_were_cut(store_->first_row()); // another space may have had rows of ours cut
+    if (store_) log_.rows_were_cut(store_->first_row()); // the log is shared: another space may have caused a cut
     gossip_->receive(from, std::move(content), now(), gossip_.out());
     was_full_ = was_full_ || full();
     gossip_.act();

@@ -1,4 +1,4 @@
-// Space body: the implementation of one space on this node: its objects, its running turn, its log, its gossip.
+// Space body: implements one space on this node, with its objects, its running turn, its log and its gossip.
 //
 //   user -> touched() ... -> seal(): one entry -> log, file, machine (net/gossip/replication.hpp) -> links
 //   links -> machine -> absorb(): seal our turn, check the whole entry, log it (memory, file), join it, notify watches
@@ -6,10 +6,10 @@
 // A turn is a group of local changes that become one entry. It begins with the first change. It ends when the posted
 // seal runs, when an atomic begins or ends, when seal() is called, or before an entry of a peer is applied. So nothing
 // from peers is ever applied in the middle of a turn.
-// An object is present, absent or unknown. A present object is in memory, or it is cold: then it consists of its row in
-// the file and of the deltas in memory that wait for it. An object is unknown if its row is damaged: opening it fails,
-// it is not part of a digest, it is not erased, and it is fetched from peers.
-// Files   The functions are in space_*.cpp. The headings in the class below say in which one.
+// An object is present, absent or unknown. A present object is in memory or cold. A cold object consists of its row in
+// the file and its pending deltas in memory. An object is unknown if its row is damaged. An unknown object cannot be
+// opened and is not part of a digest. It does not count as erased, and it is fetched from peers.
+// Files   The functions are defined in space_*.cpp. Each heading in the class below names the files.
 // Threads the executor of the space, which may differ from the node's. The store answers through `on_executor`.
 //
 // Folder lib/space/: the life of a space: turns, entries of peers, saving, and the order of all this. Read next:
@@ -31,20 +31,20 @@ public:
     ~space_body();
 
     // ---- types and objects (space_types.cpp, space_objects.cpp)
-    /// The type of a struct of this program. A type known only from the schema is adopted: its objects get this struct.
+    /// Returns the type of a struct of this program. If only the schema knew the type, its objects now get this struct.
     object_type& type_of(struct_ops const& ops, bool reserved = false);
     object_type* find_type(std::string_view name) const { return types_.find(name); }
     object* find(object_type& type, std::string_view key);
     void open(object_type& type, std::string key, open_handler handler) override;
-    /// The object, pinned, if it is in memory. Else null if there is a file; without a file the object is created.
+    /// Returns the object, pinned. If it is not in memory, returns null, or creates the object if there is no file.
     object* local(object_type& type, std::string_view key);
     void pin(object& o) override;
     void unpin(object& o) override;
     /// Throws rights_elsewhere if a bounded counter in the object has rights that are not in this run's pocket.
     void erase(object& o) override;
-    /// A page of objects, by hash, of one type or of all (null). Cold objects come as copies. Erased ones are included.
+    /// Lists a page of objects in hash order. Erased ones are included, cold ones are copies. Null `type`: all types.
     void each_object(object_type* type, std::int64_t after, std::size_t limit, object_page done) override;
-    /// All types and fields, the kind of each field, and the node that declared it.
+    /// Writes all types and fields as JSON, with the kind of each field and the node that declared it.
     void schema_json(boost::json::object& out) const { schema_.to_json(out); }
     std::size_t resident() const { return objects_.size(); }
     std::size_t resident_bytes() const override { return objects_.bytes(); }
@@ -52,7 +52,7 @@ public:
     std::size_t pending_bytes() const { return cold_.received.bytes(); }
     space_figures figures();
 
-    // ---- what happens later, and not at all if the space has stopped by then
+    // ---- deferred calls, which are dropped if the space has stopped by then
     template <class F> auto while_running(F f) {
         return while_alive(weak_from_this(), [this, f = std::move(f)](auto&&... arguments) mutable {
             if (!stopped_) f(std::forward<decltype(arguments)>(arguments)...);
@@ -72,7 +72,7 @@ public:
     void show_undeclared_ephemerals(object const& o, boost::json::object& out) const override;
 
     // ---- turns (space_turn.cpp)
-    /// Ends the running turn and makes its entry. Returns the number of the entry, to wait for; 0: nothing was changed.
+    /// Ends the running turn and makes its entry. Returns the number of the entry, or 0 if nothing was changed.
     std::uint64_t seal() override;
     void begin_atomic();
     std::uint64_t commit_atomic();
@@ -82,14 +82,14 @@ public:
     // ---- rights of bounded counters (rights.hpp)
     rights& moves() { return rights_; }
     bool may_change() const override { return !is_busy() && !overloaded(); }
-    /// No change can be made at the moment.
+    /// True if no change can be made at the moment.
     bool is_busy() const { return stopped_ || turn_.is_atomic() || turn_.is_applying() || rebuilding(); }
-    /// The node stops: puts the rights in its pockets back into the reserve, for its next run.
+    /// Called when the node stops. Puts the rights in its pockets back into the reserve, for its next run.
     void put_all_back();
-    /// What the roster says: the number of other members that have a file, and of other nodes without one.
+    /// Sets two counts from the roster: the other members that have a file, and the other nodes that have none.
     void members_are(std::size_t others, std::size_t guests);
     removed_nodes& removed() { return removed_; }
-    /// This node was removed from its cluster, or its copy is outdated: changes and waits fail with `why` from now on.
+    /// Makes all further changes and waits fail with `why`. Called if this node was removed, or its copy is outdated.
     void shut_out(boost::system::error_code why);
 
     /// Closes runs that have ended.
@@ -102,7 +102,7 @@ public:
     void leave();
     void look_whether_awake() override;
     bool is_runs(object const& o) const override { return leases_.is(o); }
-    /// True if the object is in memory although its row is unreadable. Only objects that the space itself needs can be.
+    /// True if the object is in memory although its row is unreadable. This happens only to the space's own objects.
     bool is_unknown(object const& o) const override { return cold_.is_unknown(o); }
     void end_step() override;
     void find_due(due_query query, std::function<void(std::vector<due_item> const*)> done) override;
@@ -114,11 +114,11 @@ public:
     indexes& orders() { return indexes_; }
     void end_turn_before_a_look() override;
     std::weak_ptr<void const> life() const override { return weak_from_this(); }
-    /// Entries of peers that were refused for lack of room are pulled, if there is room again.
+    /// If entries of peers were refused for lack of room, and there is room now, pulls them again.
     void take_in_again() override;
-    /// The rows do not fit the version vector: until a state is joined, no cold object is opened and no entry is taken.
+    /// True if the rows do not match the version vector. Cold objects and entries are refused until a state is joined.
     bool rows_mislead() const override { return intake_.progress().rows_mislead(); }
-    /// A state is being joined, or the file is being read again: objects that are not in memory must not be used.
+    /// True while a state is being joined or the file is being read again. Cold objects must not be used then.
     bool rebuilding() const override { return intake_.is_joining() || rereader_.is_reading(); }
 
     // ---- ephemeral values, sent to peers but never stored (ephemeral_exchange.hpp, space_ephemerals.cpp)
@@ -126,14 +126,14 @@ public:
     ephemeral_table const& ephemeral_values() const { return ephemerals_.table(); }
 
     // ---- waiting
-    /// For a save, for copies, for the cluster or for room.
+    /// The callers that wait for a save, for copies, for the cluster or for room.
     space_waits& waits() { return waits_; }
     bool synced() const override { return gossip_ && gossip_->synced(); }
-    /// This node has all that the linked nodes have.
+    /// True if this node has all entries that the linked nodes have.
     bool is_level() const { return gossip_ && gossip_->is_level(); }
     boost::system::error_code memory_full() const override;
     bool is_saved(dot d) const override { return !store_ || durable_.covers(d) || heads_.is_closed(d.slot()); }
-    /// The version vector of all applied entries; whether they are all on disk.
+    /// The version vector of all applied entries. all_saved() says whether they are all on disk.
     version_vector const& applied() const { return heads_.applied(); }
     bool all_saved() const { return !store_ || durable_.covers(heads_.applied()); }
     bool overloaded() const override;
@@ -141,7 +141,7 @@ public:
     boost::intrusive_ptr<watch_group> add_watch(object_watch& w, object* o, object_type* t);
     void remove_watch(object_watch& w, object* o, object_type* t);
 
-    // ---- replica, for the machine (space_absorb.cpp, space_disk.cpp, space_list.cpp)
+    // ---- replica, called by the replication machine (space_absorb.cpp, space_disk.cpp, space_list.cpp)
     heads const& known() const override { return heads_; }
     version_vector const& durable() const override { return durable_; }
     version_vector const& last_dropped() const override { return log_.last_dropped(); }
@@ -158,27 +158,27 @@ public:
     // ---- start, stop and links (space_start.cpp, space_body.cpp, space_reopen.cpp)
     /// Sets the writer of this run. Must be called before anything is changed.
     void own(writer_id const& w);
-    /// Called before the start if there are other nodes: the space is synced only when it has what they have.
+    /// Called before the start if there are other nodes. The space is then synced only when it has their entries.
     void wait_for_others() { setup_.alone = false; }
     void found(stored_space const& held);
     void replay(std::uint64_t row, series const& s) override;
     void start(std::function<void()> done);
     void stop();
-    /// The node stops: queues all changes for the file. Later changes throw `stopped`. Gossip goes on.
+    /// Called when the node stops. Queues all changes for the file. Later changes throw `stopped`. Gossip continues.
     void end_changes();
     /// After end_changes(): true when every linked peer has all our entries.
     bool has_sent_all();
-    /// The roster names no other member, so nobody can replace what the file has lost.
+    /// Called if the roster names no other member. Then no peer can replace the entries that the file has lost.
     void nobody_else();
-    /// The file failed: nothing is written until it is open again, and all waits for a save fail now.
+    /// Called when the file fails. All waits for a save fail now, and nothing is written until the file is open again.
     void file_lost(boost::system::error_code why);
-    /// The disk is full: opening an object fails if deltas must be written to its row first.
+    /// Called when the disk is full. Fails the opens that wait until deltas are written to the object's row.
     void file_full();
     void reopened(stored_space const& held, store_summary const& file);
-    /// Calls `then` when all that the file lacked is queued for it, or that has failed; at once if nothing is missing.
+    /// Calls `then` after the writes that the reopened file lacks are queued or have failed. If it lacks none: at once.
     void after_reopening(std::function<void()> then);
-    /// Another space of the file wants the log to be cut: checkpoints if rows above our checkpoint row hold our
-    /// entries.
+    /// Called when another space of the file wants the log to be cut. Begins a checkpoint if this space has entries in
+    /// log rows above its checkpoint row.
     void log_is_long();
     void peer_up(peer_number p, node_id const& node, bool counted);
     void peer_down(peer_number p);
@@ -197,9 +197,9 @@ public:
     entry_log const& log() const { return log_; }
     bool stopped() const override { return stopped_; }
     bool has_file() const override { return store_; }
-    /// No state is being received, and no write for one is queued.
+    /// True if no state is being received, and no write of a received state is queued.
     bool staging_is_empty() const { return intake_.is_empty() && !rows_.has_others(); }
-    std::function<void(bool remote)> on_entry; // called after each entry; tells the node of changes of the roster
+    std::function<void(bool remote)> on_entry; // called after each entry; lets the node see roster changes
 
 private:
     space_setup setup_;
@@ -213,7 +213,7 @@ private:
     bool stopped_ = false, loaded_ = false;
     bool changes_ended_ = false; // see end_changes()
     unsigned const forks_;       // number of forks when the space was made
-    bool log_damaged_ = false;   // the start has found that the log may lack entries that the heads count
+    bool log_damaged_ = false;   // found at start: the log may lack entries that the heads include
     bool was_full_ = false;      // entries of peers were refused; they are pulled when there is room
     boost::system::error_code store_error_, shut_out_; // why the file has failed, and why changes are refused
 
@@ -243,7 +243,7 @@ private:
     bool hold_entry_ = false; // the next entry must not be sent before it is on disk
     space_waits waits_{*this, setup_.executor, *setup_.clock, threads()};
     watch_notifier watches_;
-    bool room_asked_ = false, commit_posted_ = false; // a call of check_room() is due; one of committed() is due
+    bool room_asked_ = false, commit_posted_ = false; // check_room() is scheduled; committed() is scheduled
 
     // peers
     cluster_contact contact_{heads_};
@@ -343,7 +343,7 @@ private:
     void rows_fell_behind();
     void fold_log();
     void want_state() override { gossip_->want_state(); }
-    /// While a state is received in place, this is 0: a space of the file that has no rows.
+    /// Returns 0 while a state is received in place. The file has no rows for space 0, so reads find nothing.
     std::uint32_t readable_space() const override { return intake_.first().hides_rows() ? 0 : store_space_; }
     std::string reach_of_hidden_rows() override { return intake_.first().stored_reach(table_); }
     std::uint32_t place_of_state(bool in_place) override;
@@ -388,7 +388,7 @@ private:
     void start_is_complete();
     void later(std::function<void()> f) override { post(std::move(f)); }
     boost::system::error_code ended() const override;
-    /// In a forked child. The parent has the saving thread and the links: two processes must not go on as one writer.
+    /// True in a forked child. Only the parent has the storage thread and the links, and only it may act as the writer.
     bool is_forked() const { return (store_ || contact_.links()) && forks() != forks_; }
     bool look_around();
     void copies_changed();

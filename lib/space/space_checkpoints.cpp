@@ -1,5 +1,5 @@
-// Checkpoints of a space: which objects the rows lack, when they are written, and how far the checkpoint row rises
-// then. checkpointer.hpp takes the steps. object_saver.hpp and delta_saver.hpp write the rows.
+// Checkpoints of a space: tracks which objects have unsaved changes, when they are written, and how far the checkpoint
+// row then rises. checkpointer.hpp runs the steps. object_saver.hpp and delta_saver.hpp write the rows.
 #include "space_body.hpp"
 #include "space_texts.hpp"
 
@@ -7,7 +7,7 @@ namespace dunlin {
 
 // ---- objects that have changed
 
-/// The row of the object lacks the entries from this log position on.
+/// Notes that the row of the object lacks the entries from this log position on.
 void space_body::mark_dirty(object& o, std::uint64_t position) {
     closer_.changed(o);
     if (o.type->may_end) deadlines_changed(o);
@@ -35,7 +35,7 @@ void space_body::row_is_queued(std::int64_t ends_ms) {
 
 void space_body::state_not_saved(type_and_key const& name, write_result const& r) {
     bool alone = row_.is_refused(r) || !lost(r.error);
-    if (alone && !changes_ended_) // else the node raises one alarm for all
+    if (alone && !changes_ended_) // if the whole file has failed, the node raises a single alarm
         setup_.alarm("the state of " + object_text(*name.type, name.key) + " could not be saved: " + r.error.message());
 }
 
@@ -53,8 +53,8 @@ void space_body::log_is_long() {
     if (!stopped_ && loaded_ && log_.last_row() > row_.checkpoint_row()) checkpoint();
 }
 
-/// While the rows do not fit the version vector, or the schema is unknown, no object can be loaded. Then the replayed
-/// deltas wait.
+/// No object can be loaded while the rows do not match the version vector, or while the schema is unknown. So there is
+/// no checkpoint then, and the replayed deltas keep waiting.
 bool space_body::may_checkpoint() const {
     return store_ && !store_error_ && !rebuilding() && !rows_mislead() && !intake_.first().hides_rows() &&
            !(schema_.get() && is_unknown(*schema_.get()));

@@ -1,5 +1,5 @@
-// A state that a peer has sent (state_intake.hpp): where its rows are, and how the space switches to it when all of
-// them are joined.
+// The space's part in joining a peer's state (state_intake.hpp). It chooses where the received rows are stored, and
+// switches to the new state when all rows are joined.
 #include "../schema/schema.hpp"
 #include "space_body.hpp"
 
@@ -27,7 +27,7 @@ void space_body::finish_state() {
     intake_.finish(!rebuilding());
 }
 
-/// Notes for the watches of types which objects have changed that are not in memory.
+/// Notes, for the watches of types, the changed objects that are not in memory.
 static void note_rows(incoming_state const& s, type_registry const& types, object_cache const& objects,
                       watch_notifier& watches) {
     for (auto& [name, keys] : s.changed) {
@@ -111,7 +111,7 @@ void space_body::joined_in_part(std::string const& why) {
 void space_body::state_finished(bool ok) {
     post([this, ok] {
         gossip_->state_finished(ok, now(), gossip_.out());
-        if (cold_.has_unknown() || rows_mislead()) gossip_->want_state(); // from a peer that has more
+        if (cold_.has_unknown() || rows_mislead()) gossip_->want_state(); // asks for a more complete state
         gossip_.act();
     });
 }
@@ -126,7 +126,7 @@ void space_body::join_has_ended() {
     gossip_.schedule();
 }
 
-/// The file has lost entries that the heads count. The stored objects may lack them too.
+/// Called when the file has lost entries that the heads include. The stored objects may lack these entries too.
 void space_body::rows_fell_behind() {
     setup_.alarm("the file has lost entries of space " + setup_.name + ": its objects wait for a peer's state");
     intake_.progress().rows_lost(heads_);
@@ -146,8 +146,8 @@ void space_body::nobody_else() {
     fold_log();
 }
 
-/// Checkpoints, so that the hole in the log soon lies below the checkpoint row. Else the next start would find it
-/// again.
+/// Begins a checkpoint, so that the hole in the log soon lies below the checkpoint row. Otherwise the next start would
+/// find the hole again.
 void space_body::fold_log() { setup_.on_long_log ? setup_.on_long_log() : checkpoint(); }
 
 } // namespace dunlin

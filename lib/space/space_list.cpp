@@ -1,4 +1,4 @@
-// What programs and peers read of a space: pages of objects (object_lister.hpp), and its log (catch_up.hpp).
+// How programs and peers read a space: pages of objects (object_lister.hpp), and its log (catch_up.hpp).
 #include "../schema/schema.hpp"
 #include "space_body.hpp"
 #include <boost/asio/post.hpp>
@@ -53,7 +53,7 @@ void space_body::state_is_read(std::uint64_t request, state_piece&& piece) {
     });
 }
 
-/// Reads the states of the objects with the next hashes.
+/// Reads the states of the next objects, those with hashes above `after`.
 void space_body::read_objects(std::int64_t after, std::function<void(state_page&&)> then) {
     lister_.list_states(after, setup_.piece_objects, [this, then = std::move(then)](state_page&& page) {
         page.whole = page.whole && !is_unknown(*schema_.get());

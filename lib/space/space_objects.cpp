@@ -1,4 +1,4 @@
-// Objects of a space: found, loaded, pinned, evicted, erased.
+// How a space finds, loads, pins, evicts and erases its objects.
 #include "../../crdt/type/table.hpp"
 #include "../../net/explain.hpp"
 #include "../schema/schema.hpp"
@@ -33,7 +33,7 @@ bool space_body::put_rights_back(object& o) {
     return true;
 }
 
-/// Evicts objects until the memory limit is kept.
+/// Evicts objects until the space is within its memory limit.
 void space_body::make_room() {
     if (!store_ || store_error_ || stopped_ || rebuilding() || intake_.first().hides_rows()) return;
     auto others = cold_.received.bytes() + indexes_.bytes();
@@ -80,7 +80,8 @@ void space_body::open(object_type& type, std::string key, open_handler handler) 
     figures_.changed();
     if (auto o = local(type, key)) {
         if (type.known) return answer({}, o);
-        // Before the handler runs, the program may begin to use the type. Then the object is made anew, still pinned.
+        // Before the handler runs, the program may declare a struct for this type. The object is then rebuilt and stays
+        // pinned. So the handler looks it up again.
         return boost::asio::post(setup_.executor,
                                  while_alive(weak_from_this(), [this, &type, key, h = std::move(handler)]() mutable {
                                      std::move(h)(boost::system::error_code(), find(type, key));
@@ -107,8 +108,9 @@ void space_body::load(object_type& type, std::string const& key) {
     ++counts_.loads;
     auto name = codec_.name_of(type, key);
     name.space = readable_space();
-    // If the disk is behind, this load waits for it. So a program that makes many objects is slowed down, before one of
-    // its changes is refused. Loads also wait until the schema is there, which has to describe what is changed.
+    // If the disk is behind, this load waits for the disk. This slows down a program that creates many objects, before
+    // any of its changes has to be refused. Loads also go to the file until the schema is loaded, because the schema
+    // must describe every changed object.
     bool behind = !schema_.get() || store_->half_full() || checkpointer_.is_behind() ||
                   log_.unsaved_bytes() > setup_.log_bytes / 2;
     store_->load(name,
@@ -149,7 +151,7 @@ void space_body::loaded(object_type& type, std::string const& key, boost::system
     finish_open(type, key, {}, &o);
 }
 
-/// The row of the object cannot be read.
+/// Called when the row of the object cannot be read.
 void space_body::now_unknown(object_type& type, std::string const& key) {
     gossip_->want_state();
     indexes_.unknown(type);

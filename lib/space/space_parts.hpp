@@ -1,7 +1,8 @@
 // Space parts: the classes of which a space consists (docs/architecture.md has their jobs).
 //
 // No part knows the space. A part that has to call the space declares a small interface, its host, with just these
-// calls. The functions are documented in these interfaces. A function that several hosts have is implemented once.
+// calls. The functions are documented in these interfaces. If several hosts declare the same function, the space
+// implements it once.
 #pragma once
 #include "../../net/gossip/replication.hpp"
 #include "../../net/system.hpp"

@@ -1,15 +1,15 @@
 // What a space does when its file has failed, and when it is open again.
 //
-//   failed      memory and gossip go on, up to the bound of what is not saved; saved() and cold objects fail
-//   open again  file: rows ... | rows above the checkpoint row | what it lacks
-//                                -> wait for their objects again    <- the tail, with its old dots and the same bytes
+//   failed      changes and gossip continue, up to the limit for unsaved data; saved() and loads of cold objects fail
+//   open again  the deltas in the log rows above the checkpoint row become pending again;
+//               the entries that the file lacks are written again, with their old dots and the same bytes
 //
-// A failed commit may have reached the disk or not. So the space reads what the file holds. Memory still has every
-// entry that the file may lack: none is lost, none is made twice, and the writer goes on without using a number again.
+// A failed commit may or may not have reached the disk. So the space reads what the file holds. Every entry that the
+// file may lack is still in memory. So no entry is lost or made twice, and the writer never reuses a number.
 // Deltas for objects that are not in memory are read from the log again (log_rereader.hpp). Objects in memory are up to
 // date.
-// If saved entries were damaged on the disk, memory and file do not fit any more. Then nothing more is saved. The next
-// start uses the file alone, and gets the rest from peers.
+// If saved entries were damaged on the disk, the file no longer matches the memory. Then nothing more is saved. The
+// next start uses only the file, and gets the rest from peers.
 #include "../entries/entry_delta.hpp"
 #include "space_body.hpp"
 #include <boost/asio/post.hpp>
@@ -28,7 +28,7 @@ void space_body::file_lost(boost::system::error_code why) {
     bool known = bool(store_error_);
     store_error_ = why;
     if (known) return;
-    if (turn_.ends_at_commit() && turn_.plan_end()) post([this] { end_turn(); }); // no commit comes
+    if (turn_.ends_at_commit() && turn_.plan_end()) post([this] { end_turn(); }); // no commit will end the turn
     waits_.fail_saving(unsaved());
     rows_.moved();
 }
@@ -38,14 +38,14 @@ void space_body::reopened(stored_space const& held, store_summary const& file) {
     std::vector<entry_log::file_row> rows;
     rows.reserve(held.rows.size());
     for (auto& r : held.rows) rows.push_back({r.row, spans_here(r.spans)});
-    seal(); // into the tail only: nothing is written yet
+    seal(); // the entry goes only to the log in memory; nothing is written yet
     intake_.file_was_lost();
     store_error_ = store_errc::reopen_needed;
     auto from = log_.saved_position();
     log_.reopened(rows);
     for (; from < log_.saved_position(); ++from) durable_.see(log_.at(from).at);
-    // If the file has the write that ends a join, it says at which row the join ended. If not, the join ended after all
-    // rows of the file.
+    // If the write that ends a join has reached the file, the file says at which log row the join ended. Otherwise the
+    // join ended after the last log row of the file.
     if (row_.reopened(file.checkpoint_row)) {
         auto& join = intake_.progress();
         auto end = join_progress::last_joined_row(held.joined, held.as_of);
@@ -62,7 +62,7 @@ void space_body::after_reopening(std::function<void()> then) {
     after_joining_.push_back(std::move(then));
 }
 
-/// Saved entries are lost. The space goes on as if the file were still closed.
+/// Called when saved entries are lost. The space continues as if the file were still closed.
 void space_body::rows_are_lost() {
     setup_.alarm("the file has lost saved entries of space " + setup_.name +
                  ": nothing more of it is saved; restart this node");
@@ -87,7 +87,7 @@ void space_body::log_is_reread() {
             return true;
         });
     }
-    // Changes that came with a peer's state are in no entry. So they are saved before the heads that count them.
+    // Changes from a peer's state are not in any entry. So they must be saved before the heads that include them.
     if (readable_space()) checkpointer_.save_all(1);
     row_.save();
     rereader_.end();

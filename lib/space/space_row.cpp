@@ -41,7 +41,7 @@ bool space_row::is_refused(write_result const& r) {
 
 bool space_row::reopened(std::uint64_t checkpoint_row) {
     checkpoint_row_ = checkpoint_row; // it may be lower than the last one that was written
-    refused_ = 0;                     // the store counts anew
+    refused_ = 0;                     // the store also restarts its count
     return std::exchange(join_end_, join_end::written) != join_end::written;
 }
 

@@ -2,7 +2,7 @@
 // checkpoint row.
 //
 //   save()      writes heads and join_progress together. When that is answered, all earlier writes are on disk too.
-//   save(true)  is the write that ends a join. Its answer says from which row of the log on entries are replayed.
+//   save(true)  is the write that ends a join. Its answer names the log row after which entries are replayed.
 //
 // Until save(true) is answered, the heads are not written again. Otherwise the file would no longer say at which row
 // the join has ended.
@@ -14,7 +14,7 @@
 
 namespace dunlin {
 
-/// What the row needs from its space.
+/// What space_row needs from its space.
 class space_row_host {
 public:
     /// Which entries hidden rows may include, as bytes (first_state.hpp). Empty if there are no hidden rows.
@@ -33,18 +33,20 @@ public:
     /// `known`: the heads of the space.
     space_row(space_row_host& host, store* file, answers const& answer, heads& known, join_progress& join)
         : host_(host), file_(file), answer_(answer), known_(known), join_(join) {}
-    /// The number of the space in the file.
+    /// Sets the number that the space has in the file.
     void set_space(std::uint32_t n) { space_ = n; }
 
-    /// False: a write that ends a join is not answered yet. The heads are written after it.
+    /// Writes the heads and the join progress. Returns false if a write that ends a join is still unanswered. The heads
+    /// are then written after that answer.
     bool save(bool ends_join = false);
-    /// The stored states of all objects include the log up to this row.
+    /// Records that the stored states of all objects include the log up to this row.
     void raise_checkpoint_row(std::uint64_t row);
     std::uint64_t checkpoint_row() const { return checkpoint_row_; }
-    /// True if the store has refused only this write, and the file still works. The checkpoint row, and all else that
-    /// relies on the write, must wait: see checkpoint_write. Call this once for each failed write.
+    /// True if the store has refused only this write, and the file still works. The checkpoint row, and anything else
+    /// that relies on the write, must wait (see checkpoint_write). Call this once for each failed write.
     bool is_refused(write_result const& r);
-    /// The file was opened again, with this checkpoint row. True: a write that ends a join was not answered.
+    /// Called when the file was opened again, with its checkpoint row. Returns true if a write that ends a join was
+    /// never answered.
     bool reopened(std::uint64_t checkpoint_row);
 
 private:
@@ -56,7 +58,7 @@ private:
     std::uint32_t space_ = 0;
     std::uint64_t checkpoint_row_ = 0; // as stored in the file
     std::uint32_t refused_ = 0;        // how many of our writes the store has refused, as far as we know
-    /// The write that ends a join. `queued_and_outdated`: the heads are written again when it is answered.
+    /// Status of the write that ends a join. `queued_and_outdated`: the heads must be written again after its answer.
     enum class join_end : std::uint8_t { written, queued, queued_and_outdated } join_end_ = join_end::written;
 
     void answered(write_result const& r, version_vector const& reached, bool ends_join);

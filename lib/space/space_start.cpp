@@ -1,4 +1,5 @@
-// The start of a space from what its file holds: found(), replay() for each series above the checkpoint row, start().
+// Starts a space from its file. The node calls found(), then replay() for each series of entries above the checkpoint
+// row, then start().
 #include "../schema/schema.hpp"
 #include "space_body.hpp"
 
@@ -43,8 +44,8 @@ std::vector<entry_log::span> space_body::spans_here(std::vector<entry_span> cons
     return here;
 }
 
-/// Applies a series from a log row above the checkpoint row: advances the heads over the entries that they lack. The
-/// deltas wait until their objects are loaded.
+/// Applies a series of entries from a log row above the checkpoint row. The heads advance if they lack these entries.
+/// The deltas wait until their objects are loaded.
 void space_body::replay(std::uint64_t row, series const& s) {
     if (row <= intake_.progress().last_joined_row()) return;
     bool const starting = self_ == writers::none;
@@ -61,20 +62,21 @@ void space_body::replay(std::uint64_t row, series const& s) {
             heads_.assume(e, body, prior);
             is = heads_.check(e, body, prior);
         }
-        bool hashed = false; // to hash an entry is a large part of the work of a start
+        bool hashed = false; // hashing entries takes a large part of the start time
         if (is == verdict::connects) {
             bool follows = heads_[slot].prior() == prior;
             heads_.advance(e, body);
             hashed = follows && heads_[slot].number == e.number;
             see_head(slot);
-            if (!starting) unnamed_.add(slot); // else see start()
+            if (!starting) unnamed_.add(slot); // at start, start() adds the dependencies
         }
         prior = hashed ? heads_[slot].prior() : prior_of(entry_hash(prior, e.writer, e.number, e.stamp, e.body));
         if (heads_.covers(e.writer, e.number)) join_entry(e, body, 0, row);
     }
 }
 
-/// Calls then(error, object) with an object that a space always has in memory, even if its row cannot be read.
+/// Opens one of the objects that a space always keeps in memory, and calls then(error, object). There is an object even
+/// if its row cannot be read.
 template <class F> void space_body::open_own(char const* type_name, char const* key, F then) {
     auto& type = *types_.find(type_name);
     auto opened = [this, &type, key, then](boost::system::error_code ec, object* o) {
@@ -97,13 +99,13 @@ void space_body::closings_found(object& o) {
     if (heads_.is_closed(self_)) run_has_ended(false);
 }
 
-/// Called when the node has passed all that the file holds. Finds the previous run of this node, which our first entry
-/// has to name, and loads the objects that a space always has in memory.
+/// Called after the node has passed the contents of the file to the space. Finds the previous run of this node, which
+/// our first entry has to name. Then loads the objects that a space always keeps in memory.
 void space_body::start(std::function<void()> done) {
     log_.begin(heads_.applied());
     durable_.join(heads_.applied());
-    // The first entry of a run depends on everything that its node knows. It names only the latest heads: all others
-    // follow from these, and there is a head for every run that ever was.
+    // The first entry of a run depends on every entry that its node knows. Naming all heads would take too much space,
+    // because every past run has one. So the entry names only the latest heads, which imply all others.
     for (auto slot : heads_.latest()) unnamed_.add(slot);
     auto& before = entries_.before;
     for (std::uint32_t s = 0; s < heads_.size(); ++s) {
@@ -127,9 +129,9 @@ void space_body::start(std::function<void()> done) {
     });
 }
 
-constexpr std::size_t folded_at_start_max = 10'000; // if more objects wait, they are not written at start
+constexpr std::size_t folded_at_start_max = 10'000; // no checkpoint at start if more objects have replayed deltas
 
-/// Finishes what a crash has interrupted: begins a join again, or deletes the rows of a state that had not come whole.
+/// Finishes work that a crash has interrupted: restarts a join, or deletes the rows of a partly received state.
 void space_body::start_is_complete() {
     loaded_ = true;
     if (intake_.progress().is_under_way())
@@ -139,9 +141,9 @@ void space_body::start_is_complete() {
     intake_.erase_hidden_rows();
     if (rows_mislead()) gossip_->want_state();
     expiry_sweeper_.start(cold_.replayed.size() != 0);
-    // Without this, every start would read the rows again that a crash left above the checkpoint row.
+    // Without this checkpoint, every start would replay the rows that a crash left above the checkpoint row.
     if (objects_hold_ || (cold_.replayed.size() && cold_.replayed.size() <= folded_at_start_max)) checkpoint();
-    if (synced()) waits_.synced(); // alone: there is nobody to wait for
+    if (synced()) waits_.synced(); // a node that is alone has no peer to wait for
 }
 
 } // namespace dunlin

@@ -17,8 +17,8 @@ void state_intake::abandon() {
 
 void state_intake::finish(bool may_join) {
     bool enough = !progress_.rows_mislead() || (receiver_.get() && receiver_->covers(progress_));
-    // The state will replace all rows, so it must cover our heads. Since the last start these may count entries again
-    // that could not be read before.
+    // A state that replaces all rows must cover our heads. The heads may have grown at the last start, if entries that
+    // were unreadable before could be read again.
     enough = enough && (!progress_.replaces_rows() || receiver_->covers(known_, self_));
     if (!receiver_.get() || !receiver_->whole() || !enough || !may_join) {
         receiver_.give_up();
@@ -32,7 +32,7 @@ void state_intake::finish(bool may_join) {
     joiner_->join_rows();
 }
 
-// ---- what the file says
+// ---- progress that is stored in the file
 
 bool state_intake::found(bytes_view joined, std::uint64_t last_row, bool is_new) {
     progress_.read(joined, last_row);
@@ -47,7 +47,7 @@ void state_intake::erase_hidden_rows() {
     if (first().hides_rows()) receiver_.erase_hidden_rows();
 }
 
-/// The last rows of an incoming state may be lost. If its join has begun, all of them were saved.
+/// The last rows of an incoming state may be lost with the file. But if its join has begun, all its rows were saved.
 void state_intake::file_was_lost() {
     if (joiner_ && receiver_->in_place) host_.state_finished(false);
     joiner_.reset();
@@ -74,7 +74,8 @@ void state_intake::begin_joining() {
     joiner_ = std::make_shared<state_joiner>(host, codec_, known_, receiver_->heads, self_, receiver_->objects);
 }
 
-/// The objects that may differ from the received rows: those in memory, with waiting deltas, or changed by the tail.
+/// Returns the objects that may differ from the received rows. These are the objects in memory, the objects with
+/// pending deltas, and the objects changed by the entries at the end of the transfer.
 std::vector<type_and_key> state_intake::names_to_join_in_place() const {
     auto names = cold_.all();
     for (auto o : host_.objects_in_memory()) names.push_back({o->type, o->key});
@@ -114,7 +115,8 @@ void state_intake::load_rows(std::vector<type_and_key> const& names,
 }
 
 /// If our row cannot be read, the peer's object replaces it, but only if the peer has all entries that the row may have
-/// held. Otherwise the object stays unknown and its pending deltas are dropped. A later state must cover those too.
+/// held. Otherwise the object stays unknown and its pending deltas are dropped. A later state must then also include
+/// the entries of these deltas.
 join_host::cold_object state_intake::take_cold(type_and_key const& name, object_state const& row,
                                                version_vector const& reach) {
     auto& [type, key] = name;
@@ -125,7 +127,7 @@ join_host::cold_object state_intake::take_cold(type_and_key const& name, object_
         host_.now_unknown(*type, key);
         if (!cold_.replace(name, reach)) return {};
     }
-    if (!receiver_->in_place) cold_.drop_deltas(name); // else a join that fails leaves everything as it was
+    if (!receiver_->in_place) cold_.drop_deltas(name); // in place, a failed join must leave the deltas pending
     cold_.set_known(name);
     return o ? cold_object{o, true} : cold_object{codec_.make(*type, key), false};
 }
@@ -142,7 +144,7 @@ void state_intake::rows_are_joined() {
 }
 
 void state_intake::switch_over() {
-    host_.switch_to(*receiver_.get()); // writes the objects in memory too: from now on all are there
+    host_.switch_to(*receiver_.get()); // also saves the objects in memory, so every object has its row
     for (auto hash : std::exchange(nameless_, {}))
         rows_.write(erase_write{{host_.place_of_state(true), 0, hash, {}}}, [](auto&) {});
     if (!receiver_->in_place) rows_.erase_all(host_.place_of_state(false), [](bool) {});

@@ -1,14 +1,14 @@
-// State intake: takes in the state of a peer. Receives it (state_receiver.hpp), and joins it with the objects here.
+// State intake: receives the state of a peer (state_receiver.hpp), and joins it with the objects of this node.
 //
 //   take() ... finish() ─▶ the rows are joined (state_joiner.hpp) ─▶ the space joins the rest in one step ─▶ rows_fit()
 //                               └─ power or file lost ─▶ join_again()
 //
 // During a join, a joined row holds more than the version vector says. So no entry may be applied to that row, and the
-// program must not change it: opens and entries of peers wait.
+// program must not change it. Therefore calls of open() and entries of peers wait until the join ends.
 // Before the first row is joined, the file records that the join has begun, with the heads of the incoming state. If
 // the power or the file fails, the join begins again from the incoming rows, which are kept until the end.
-// If the incoming rows cannot be read any more, the space waits for a state that holds at least as much. Until then it
-// opens no cold object and takes no entries.
+// If the incoming rows cannot be read any more, the space waits for another state that includes at least the same
+// entries. Until then it opens no cold object and accepts no entries.
 // The space also waits like this if the file has lost entries that the version vector counts. A missing object may then
 // be lost rather than erased. So the rows are joined with an empty version vector, and the peer's state replaces them.
 // Threads  the executor of the space.
@@ -19,23 +19,23 @@
 
 namespace dunlin {
 
-/// What the intake needs from its space, besides what its receiver needs.
+/// What the intake needs from its space, in addition to receiver_host.
 class intake_host : public receiver_host {
 public:
     virtual object* in_memory(object_type& type, std::string_view key) = 0;
     virtual std::vector<object*> objects_in_memory() const = 0;
-    /// The row of the object cannot be read.
+    /// Called when the row of the object cannot be read.
     virtual void now_unknown(object_type& type, std::string const& key) = 0;
-    /// Writes the row of an object that is not in memory. `state` empty: deletes it.
+    /// Writes the row of an object that is not in memory. An empty `state` deletes the row.
     virtual void write_joined(object const& o, std::string state) = 0;
 
-    /// All rows are joined. Joins the objects in memory, raises the heads of the space, and calls rows_fit().
+    /// Called when all rows are joined. Joins the objects in memory, raises the space's heads, and calls rows_fit().
     virtual void switch_to(incoming_state const& s) = 0;
-    /// The state cannot be read any more, and some rows may be joined already.
+    /// Called if the received state cannot be read any more. Some rows may be joined already.
     virtual void joined_in_part(std::string const& why) = 0;
-    /// The state was joined (`ok`) or given up.
+    /// Called when the state was joined (`ok` is true) or given up.
     virtual void state_finished(bool ok) = 0;
-    /// No join is under way any more: objects can be opened again.
+    /// Called when the join has ended. Objects can be opened again.
     virtual void join_has_ended() = 0;
 
 protected:
@@ -49,14 +49,14 @@ public:
                  state_checks& checks, heads& known)
         : host_(host), rows_(rows), codec_(codec), cold_(cold), known_(known),
           receiver_(host, rows, codec, checks, known.table()) {}
-    /// The slot of this run.
+    /// Sets the slot of this run in the table of writers.
     void own(std::uint32_t self) { self_ = self; }
 
     // ---- a state that comes from a peer
     void take(std::string piece);
-    /// All pieces are written: joins them. `may_join` false: that is not possible now, and the state is given up.
+    /// Called when all pieces are written. Joins the state, or gives it up if `may_join` is false.
     void finish(bool may_join);
-    /// No more pieces come. A join that has begun goes on.
+    /// Gives up the transfer, because no more pieces will come. A join that has already begun continues.
     void abandon();
     bool is_empty() const { return !receiver_.get(); }
 
@@ -67,10 +67,10 @@ public:
     /// Begins the join again from the first row.
     void join_again();
     void erase_hidden_rows();
-    /// The file was opened again: ends what was under way. join_again() follows if a join had begun.
+    /// Called when the file was opened again. Ends any transfer or join. If a join had begun, join_again() follows.
     void file_was_lost();
 
-    // ---- how far it is
+    // ---- progress of the join
     bool is_joining() const { return joiner_ != nullptr; }
     join_progress& progress() { return progress_; }
     join_progress const& progress() const { return progress_; }
@@ -95,7 +95,7 @@ private:
     std::vector<type_and_key> names_to_join_in_place() const;
     void switch_over();
     void end(bool ok);
-    /// Wraps `f`, which does nothing if the join has ended by then.
+    /// Wraps `f`, so that it is not called after the join has ended.
     template <class F> auto while_joining(F f) { return while_alive(std::weak_ptr(joiner_), std::move(f)); }
 
     void list_rows(rows_of whose, std::int64_t after, std::function<void(row_page&&)> then) override;

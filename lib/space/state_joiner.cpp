@@ -61,15 +61,15 @@ bool state_joiner::join_up_to(std::int64_t last, row_page const& ours, row_page&
     return true;
 }
 
-/// For an object without a listed row: absent, or damaged if a row with its hash cannot be read.
+/// Returns the row to assume for an object that was not listed: damaged if a damaged row has its hash, else absent.
 object_state state_joiner::no_row(type_and_key const& name) const {
     object_state row;
     if (damaged_.contains(object_hash(name.type->name, name.key))) row.is = row_presence::damaged;
     return row;
 }
 
-/// Joins the objects that were in no page: here they have only waiting deltas or are unknown, and the state does not
-/// have them. Afterwards a damaged row without a name can no longer hide an object, unless the state lacks entries.
+/// Joins the objects that were in no page. The state lacks these objects, and on this node they are unknown or have
+/// only pending deltas. Then, if the state includes all our entries, damaged rows without a name can be deleted.
 bool state_joiner::join_rest() {
     for (auto& name : host_.cold_names())
         if (!host_.in_memory(*name.type, name.key) && !join_cold(name, no_row(name), nullptr)) return false;
@@ -78,7 +78,7 @@ bool state_joiner::join_rest() {
     return true;
 }
 
-// ---- the state lies in the rows of the space
+// ---- the state was written directly into the rows of the space
 
 void state_joiner::join_in_place(std::vector<type_and_key> names) {
     in_place_ = true;
@@ -118,7 +118,7 @@ bool state_joiner::join_cold(type_and_key const& name, object_state const& row, 
     if (theirs && !(other = codec_.read(*name.type, name.key, *theirs))) return fail(unreadable(name));
     auto [o, is_known] = host_.take_cold(name, row, objects_.reach());
     if (!o) return true;
-    bool is_watched = name.type->watches || in_place_; // in place, changes were noted when the rows came
+    bool is_watched = name.type->watches || in_place_; // in place, corrects the changes noted on arrival
     auto before = is_watched ? codec_.encode(*o) : std::string();
     objects_.join(*o, other.get(), is_known);
     auto state = codec_.encode(*o);

@@ -2,11 +2,11 @@
 //
 //   join_rows()      the state has rows of its own: ours and theirs are read a page at a time, in the order of hashes,
 //                    and the joined object replaces our row
-//   join_in_place()  the state lies in the rows of the space (first_state.hpp): only the named objects are joined
+//   join_in_place()  the state is in the rows of the space (first_state.hpp): only the named objects are joined
 //
-// Each row is safe alone, as the space raises its version vector last. Objects in memory are not joined here: the space
-// joins all of them in one step at the end. What the state has of them is noted for that.
-// If the joiner is destroyed, it does nothing more. A later one may begin again: to join twice gives the same result.
+// Rows can safely be written one by one, because the space raises its version vector last. Objects in memory are not
+// joined here. The joiner only collects their received states, and the space joins them in one step at the end.
+// Destroying the joiner stops the join. A new joiner may begin again, because joining twice gives the same result.
 // Threads  the executor of the space.
 #pragma once
 #include "../object/object_codec.hpp"
@@ -32,7 +32,7 @@ struct row_page {
 class join_host {
 public:
     enum class rows_of : std::uint8_t { space, state };
-    /// Lists the rows after this hash. Rows that were written before are in the list.
+    /// Lists the rows with hashes above `after`. The list includes the rows that were written before this call.
     virtual void list_rows(rows_of whose, std::int64_t after, std::function<void(row_page&&)> then) = 0;
     /// Loads the rows of these objects, in this order, when all queued rows are written.
     virtual void load_rows(std::vector<type_and_key> const& names,
@@ -45,13 +45,14 @@ public:
         std::shared_ptr<object> read; // null: the object stays unknown, as the peer's state lacks entries for it too
         bool is_known = true;         // false: the row could not be read, and `read` is an empty object
     };
-    /// The object from its row and from the deltas that wait for it. These are used up. `reach`: see object_joiner.
+    /// Builds the object from its row and its pending deltas, and removes these deltas. `reach`: all entries that the
+    /// peer's state includes.
     virtual cold_object take_cold(type_and_key const& name, object_state const& row, version_vector const& reach) = 0;
-    /// Writes the row of the object. `state` empty: deletes it.
+    /// Writes the row of the object. An empty `state` deletes the row.
     virtual void write_joined(object const& o, std::string state) = 0;
-    /// A damaged row with this hash, whose name is lost, hides no object any more.
+    /// Called for a damaged row that has lost its name, when no object depends on the row any more. It can be deleted.
     virtual void forget_nameless(std::uint64_t hash) = 0;
-    /// Reports whether the join has changed the object. Called only for objects that are watched.
+    /// Reports whether the join has changed the object. Called only if its type is watched, or in a join in place.
     virtual void note_joined(object const& o, bool has_changed) = 0;
 
     /// The joiner ends by calling one of the following functions.
@@ -64,7 +65,7 @@ protected:
 
 class state_joiner : public std::enable_shared_from_this<state_joiner> {
 public:
-    /// `in_memory`: gets what the state has of objects that are in memory here.
+    /// The joiner fills `in_memory` with the received states of the objects that are in memory on this node.
     state_joiner(join_host& host, object_codec const& codec, heads const& ours, heads const& theirs, std::uint32_t self,
                  std::map<type_and_key, object_state>& in_memory)
         : host_(host), codec_(codec), in_memory_(in_memory), objects_(ours, theirs, self) {}
@@ -79,7 +80,7 @@ private:
     object_joiner objects_;
     bool in_place_ = false;
     std::set<std::uint64_t> damaged_;  // hashes of our rows that cannot be read
-    std::set<std::uint64_t> nameless_; // of those whose names are lost
+    std::set<std::uint64_t> nameless_; // hashes of the damaged rows whose type or key is lost
     std::string error_;
 
     template <class F> auto while_it_joins(F f) { return while_alive(weak_from_this(), std::move(f)); }
@@ -87,7 +88,7 @@ private:
     void join_pages(row_page const& ours, row_page&& theirs);
     void join_some(std::shared_ptr<std::vector<type_and_key>> const& names);
 
-    // False: the state cannot be read any more, and error_ says why.
+    // These functions return false if the state cannot be read any more. Then error_ says why.
     [[nodiscard]] bool join_up_to(std::int64_t last, row_page const& ours, row_page&& theirs);
     [[nodiscard]] bool join_rest();
     [[nodiscard]] bool join_one_in_place(type_and_key const& name, object_state&& theirs);

@@ -1,14 +1,14 @@
-// First state: a space without any object in its file receives a peer's state directly into its own rows.
+// First state: a space that has no object in its file receives a peer's state directly into its own rows.
 //
 //   fresh ─▶ rows are received, hidden ─▶ the space's own few objects are joined ─▶ vector and heads are written: done
 //                      └─ transfer given up, or power lost ─▶ the rows are deleted ─▶ fresh
 //
-// While the rows are hidden nobody reads them, and the space writes no objects of its own to rows: its changes are in
-// memory, and in the log above the checkpoint row. So the hidden rows can be deleted at any time. Before the first of
-// them is written, the file records which entries they may include, as heads without hashes (docs/disk.md). If a start
-// finds such heads, it deletes the rows.
+// While the rows are hidden, nobody reads them, and the space writes none of its own objects to rows. Its changes are
+// in memory, and in the log above the checkpoint row. So the hidden rows can be deleted at any time.
+// Before the first hidden row is written, the file records which entries these rows may include. This record has the
+// form of heads without hashes (docs/disk.md). If a node finds such heads at start, it deletes the rows.
 //
-// Size    a vector.   Threads  the executor of its space.
+// Size    one version vector.   Threads  the executor of its space.
 #pragma once
 #include "../../net/gossip/heads.hpp"
 
@@ -19,9 +19,9 @@ class first_state {
     version_vector reach_;
 
 public:
-    /// No object of the space was ever written to a row, except to hidden rows.
+    /// True if no object of the space was ever written to a row. Hidden rows do not count.
     bool is_fresh() const { return fresh_; }
-    /// The rows of the space must not be read: they belong to a state that is still being received.
+    /// True if the rows of the space must not be read, because they belong to a state that is still being received.
     bool hides_rows() const { return hidden_; }
 
     /// Called at start. `reached`: the heads that the file stores for an unfinished join.
@@ -48,7 +48,7 @@ public:
         all.write(out);
         return out.take();
     }
-    /// The hidden rows have become ordinary rows (`joined`), or they have been deleted.
+    /// Called when the hidden rows have become ordinary rows (`joined` is true), or have been deleted.
     void end(bool joined) {
         hidden_ = false;
         fresh_ = !joined;

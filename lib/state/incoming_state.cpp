@@ -102,7 +102,8 @@ bool incoming_state::read_objects(decoder& in, std::uint32_t space, rows& out) {
     return in.ok();
 }
 
-/// Checks each entry like one from a link. Appends its deltas to the objects whose pieces do not have it yet.
+/// Checks each entry as if it had come over a link. Appends each of its deltas to the object's row, unless the piece
+/// with that object already included the entry.
 bool incoming_state::read_entries(decoder& in, std::uint32_t space, std::int64_t now_ms, rows& out) {
     entry_body body;
     for (auto n = in.count(30); n && in.ok(); --n) {
@@ -159,7 +160,7 @@ void incoming_state::ends(std::int64_t at_ms) {
     if (at_ms && (!first_end_ms || at_ms < first_end_ms)) first_end_ms = at_ms;
 }
 
-/// The range of the piece that has the objects with this hash.
+/// Returns the range of the piece that contains the objects with this hash.
 incoming_state::range const* incoming_state::range_of(std::uint64_t hash) const {
     auto it = std::lower_bound(ranges_.begin(), ranges_.end(), std::int64_t(hash),
                                [](range const& p, std::int64_t h) { return p.last < h; });

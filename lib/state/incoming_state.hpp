@@ -1,7 +1,7 @@
 // Incoming state: the state of a space while it is received from a peer. state_sender.hpp sends it and has the grammar.
 //
 //   piece ── read() ─▶ checked as a whole ─▶ rows: one for each object
-//                                        └▶ deltas of later entries: appended to those rows, unread
+//                                        └▶ deltas of later entries: appended to those rows, not decoded
 //
 // The space writes the rows to its file. So a state may be larger than memory: only its heads and a vector for each
 // piece are kept here. Without a file, the rows stay here.
@@ -19,13 +19,14 @@ namespace dunlin {
 /// The checks of a piece that only the space can make.
 class state_checks {
 public:
-    /// The state begins with these heads. False: it cannot be taken.
+    /// Checks the heads with which the state begins. Returns false if the state must be refused.
     virtual bool accepts(heads const& of_state) = 0;
-    /// The entry follows the objects of the state. `before`: the heads that have the author's earlier entries.
+    /// Checks an entry that was sent after the objects of the state. `before`: heads that include the earlier entries
+    /// of its author.
     virtual bool accepts(entry const& e, entry_body const& body, heads const& before) = 0;
     /// Learns the fields of the objects that follow, from the peer's schema object.
     virtual void learn_schema(object const& schema) = 0;
-    /// False: too many objects are in memory. No object is evicted while a state is received in place.
+    /// False if too many objects are in memory. No object can be evicted while a state is received in place.
     virtual bool has_room_for_state() const = 0;
 
 protected:
@@ -40,35 +41,35 @@ public:
 
     /// What to write for a piece, in this order.
     struct rows {
-        version_vector reach; // only in place: the entries that the rows may include
+        version_vector reach; // the entries that the rows may include; set only if `in_place`
         std::vector<store_write> list;
     };
     /// Reads the next piece. `space`: the space of the file that gets the rows. `now_ms`: the wall clock.
     [[nodiscard]] bool read(bytes_view piece, std::uint32_t space, std::int64_t now_ms, rows& out);
     /// The name of the row that has the peer's schema object, if the state is in this space of the file.
     object_name schema_row(std::uint32_t space) const;
-    /// Learns the fields of the objects from that row. This is needed after a restart. False if it cannot be read.
+    /// Learns the fields of the objects from the schema row. Needed after a restart. False if the row cannot be read.
     [[nodiscard]] bool learn_schema(object_state const& row);
     /// True if no piece with objects is missing.
     bool whole() const { return begun_ && !ranges_.empty() && ranges_.back().last == std::int64_t(hash_max); }
     /// True if the state includes all entries that the heads in `join` count, or if these heads cannot be read.
     bool covers(join_progress const& join) const;
     bool covers(dunlin::heads const& other, std::uint32_t except) const;
-    /// An object that is not in memory has changed: notes it for the watches of its type.
+    /// Notes, for the watches of the type, that an object which is not in memory has changed.
     void note_change(object_type const& type, std::string const& key, bool erased);
 
-    dunlin::heads heads; // as of the last entry
+    dunlin::heads heads; // the heads of the state, including the last entry received
     bool const in_place;
-    std::map<type_and_key, object_state> objects; // without a file: the rows
+    std::map<type_and_key, object_state> objects; // holds the rows if the space has no file
     /// Changes for watches: type -> key -> whether the object is erased. A watch reports only a limited number of keys,
     /// so this map does not grow much beyond that limit.
     std::map<std::string, std::map<std::string, bool>> changed;
     // The next two are used only for a state that is written in place.
-    std::set<type_and_key> late;   // objects in `changed` that entries after the pieces have changed again
+    std::set<type_and_key> late;   // objects in `changed` that were changed again by the entries sent last
     std::int64_t first_end_ms = 0; // the first deadline in the rows, or 0
 
 private:
-    struct range { // of the hashes in one piece
+    struct range { // the range of hashes in one piece
         version_vector as_of;
         std::int64_t last = 0; // greatest hash
     };

@@ -3,7 +3,7 @@
 namespace dunlin {
 
 namespace {
-/// Instead of a row number: the log row before this write.
+/// A special row number that means: the last log row before this write.
 constexpr std::uint64_t last_row_now = ~std::uint64_t(0);
 } // namespace
 
@@ -40,7 +40,7 @@ void join_progress::begin(heads const& of_state) {
 void join_progress::lose() { stage_ = replaces_rows() ? stage::behind : stage::ahead; }
 
 void join_progress::rows_lost(heads const& ours) {
-    if (is(stage::joining)) stage_ = stage::replacing; // the heads of that state are greater than ours
+    if (is(stage::joining)) stage_ = stage::replacing; // keeps the heads of that state, which exceed ours
     if (replaces_rows()) return;
     stage_ = stage::behind;
     encoder out;

@@ -21,7 +21,7 @@ void state_receiver::begin(bool in_place) {
     if (in_place) first_.hide();
 }
 
-/// Writes the rows of a piece. When all of them are on disk, the space is told, unless the transfer was given up.
+/// Writes the rows of a piece. Notifies the space when all of them are on disk, unless the transfer was given up.
 void state_receiver::write(bytes_view piece) {
     struct writes {
         std::shared_ptr<incoming_state> to;
@@ -53,7 +53,7 @@ void state_receiver::give_up() {
 }
 
 void state_receiver::erase_hidden_rows() {
-    if (host_.has_lost_file()) return; // done when the file is open again
+    if (host_.has_lost_file()) return; // the rows are deleted when the file is open again
     rows_.erase_all(host_.place_of_state(true), [this](bool is_cleared) {
         if (!is_cleared || state_ || !first_.hides_rows()) return;
         first_.end(false);

@@ -4,7 +4,7 @@
 //                                                                  └▶ or in place, if the space had no rows
 //
 // Rows that are written in place are hidden until the state is complete (first_state.hpp). If the transfer is given up,
-// they are deleted. A transfer that begins again replaces the one before it.
+// they are deleted. A new transfer replaces the previous one.
 // Threads  the executor of the space.
 #pragma once
 #include "../object/row_access.hpp"
@@ -19,11 +19,12 @@ public:
     /// The space of the file that gets the rows of the incoming state, or 0 if there is no file. With `in_place`, the
     /// state is written directly into the rows of the space (first_state.hpp).
     virtual std::uint32_t place_of_state(bool in_place) = 0;
-    /// All rows of the piece are on disk. `ok` is false if it cannot be taken: the transfer has to be given up.
+    /// Called when all rows of the piece are on disk. If `ok` is false, the piece was refused or could not be written,
+    /// and the transfer must be given up.
     virtual void piece_is_written(bool ok) = 0;
     /// Saves the progress of a join, and which entries hidden rows may include. Called before these rows are written.
     virtual void save_progress() = 0;
-    /// The hidden rows are deleted. The space can use its rows again.
+    /// Called when the hidden rows have been deleted. The space can use its rows again.
     virtual void hidden_rows_are_gone() = 0;
     virtual bool has_lost_file() const = 0;
     /// The wall clock.
@@ -41,12 +42,12 @@ public:
                    writers& table)
         : host_(host), rows_(rows), codec_(codec), checks_(checks), table_(table) {}
 
-    /// Takes the next piece. `may_stay`: a state that begins with this piece may be written in place.
+    /// Takes the next piece. If the piece begins a state and `may_stay` is true, the state is written in place.
     void take(std::string piece, bool may_stay);
     /// The state that is being received, or that is complete and being joined. Null: there is none.
     incoming_state* get() const { return state_.get(); }
     incoming_state* operator->() const { return state_.get(); }
-    /// Goes on with a state that was received completely before the last start, or before the file was opened again.
+    /// Continues with a state that was received completely before the last start, or before the file was opened again.
     void resume() { begin(false); }
     /// Forgets the state, because it was joined or because its rows may be lost.
     void end() { state_.reset(); }

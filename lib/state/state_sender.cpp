@@ -117,7 +117,7 @@ void state_sender::give_tail(std::uint64_t request, std::uint64_t token, log_ran
     give(request, *t, std::move(piece));
 }
 
-/// Sends a piece. If it is larger than a message, as one large object can make it, it is sent in parts.
+/// Sends a piece. One large object can make a piece larger than a message. Such a piece is sent in parts.
 void state_sender::give(std::uint64_t request, transfer& t, state_piece piece) {
     piece.token = t.token;
     if (piece.bytes.size() <= part_bytes) return answer_(request, std::move(piece));

@@ -1,20 +1,21 @@
 // State sender: sends the state of a space to peers that ask for it, piece by piece. incoming_state.hpp
 // receives it, lib/space/state_joiner.hpp joins it.
 //
-//   piece := 0 | heads                                               as of the beginning
+//   piece := 0 | heads                                               the heads when the transfer began
 //          | 1 | u n, n x {writer 24, u number} | u last hash | bytes schema
 //              | u m, m x {bytes type, bytes key, bytes state}
-//          | 2 | u n, n x series                                     what was applied since, in order
-//          | 3 | u more | bytes part                                 of a piece that is larger than a message may be
+//          | 2 | u n, n x series                                     entries applied since then, in order
+//          | 3 | u more | bytes part                                 part of a piece that is too large for a message
 //
-// The space goes on changing while its objects are read. So each piece with objects has the version vector at which it
-// was read, and a later entry is joined to an object only if this vector lacks it. In the end the receiver has one
-// state at one vector. `schema` is the state of the schema object: it names the fields in this piece.
-// Bounds   8 transfers; one that nobody continues for a minute is given up.
+// The space keeps changing while its objects are read. So each piece with objects carries the version vector at which
+// it was read. The receiver joins a later entry with an object only if this vector lacks the entry. In the end, all
+// objects of the receiver are at the same version vector.
+// `schema` is the state of the schema object. It names the fields in this piece.
+// Bounds   at most 8 transfers. A transfer is given up if the peer does not continue it for a minute.
 // Threads  the executor of the space.
 //
 // Folder lib/state/: the whole state of a space, for a peer that lacks too much. Read next: join_progress.hpp and
-// first_state.hpp: what a node does with a state that it gets.
+// first_state.hpp (how a node handles a state that it receives).
 #pragma once
 #include "../../net/gossip/replication.hpp"
 
@@ -33,10 +34,10 @@ struct state_page {
     bool whole = false;    // false: an object in the range cannot be read here
 };
 
-/// What the sender reads: the space.
+/// The interface through which the sender reads the space.
 class state_source {
 public:
-    /// The state can be read as a whole, and it has no gap after the entries in `have`.
+    /// True if all objects can be read, and the log still has every entry after those in `have`.
     virtual bool can_continue(version_vector const& have) const = 0;
     virtual void read_objects(std::int64_t after, std::function<void(state_page&&)> then) = 0;
     virtual std::string schema_state() = 0;
@@ -65,7 +66,7 @@ private:
     struct transfer {
         std::uint64_t token = 0;
         std::uint64_t closing = 0; // latest closing when the transfer began; later closings fold counters differently
-        version_vector have;       // the entries that the receiver has by the pieces sent so far
+        version_vector have;       // the entries that the pieces sent so far include
         instant used{};
         state_piece whole; // a large piece that is sent in parts
         std::size_t given = 0;

@@ -1,8 +1,8 @@
 // State size: decides whether a peer that lacks many entries gets a space faster as a state than from the log.
 //
-// Both sizes are estimated. Objects are sent in the order of their hashes, which are evenly spread: so the first
-// objects show how large the whole state is. The part of the log that was just read for the peer shows how large the
-// rest is. A wrong estimate only costs time.
+// Both sizes are estimates. Objects are sent in the order of their hashes, which are evenly spread. So the size of the
+// state can be estimated from its first objects. The size of the missing entries is estimated from the part of the log
+// that was just read for the peer. A wrong estimate only costs time.
 //
 // Size    constant.   Threads  one at a time.
 #pragma once
@@ -14,7 +14,7 @@ namespace dunlin {
 /// A number of entries or objects, and their size.
 struct load_of_a_peer {
     double count = 0, bytes = 0;
-    /// Each item means work for the receiver, whatever its size.
+    /// Each item causes a fixed amount of work for the receiver, in addition to its bytes.
     double cost() const { return bytes + 200 * count; }
 };
 
@@ -30,7 +30,7 @@ class state_size {
 public:
     static bool is_worth_a_look(load_of_a_peer const& log) { return log.cost() >= log_min; }
 
-    /// Estimates the whole state from the objects up to the hash `last`. `end`: these are all objects.
+    /// Estimates the size of the state from the objects with hashes up to `last`. `end`: there are no more objects.
     void measure(load_of_a_peer const& first, std::int64_t last, bool end, instant now) {
         auto part = end ? 1 : double(last + 1) / double(hash_max + 1);
         all_ = {first.count / part, first.bytes / part};

@@ -5,19 +5,19 @@
 //   load ──┘          loads first ─┘  (at most 64 or 1 ms between two commits)
 //
 // Rules
-//   - Writes keep their order: a state is on the disk after the entries that were queued before it, and before those
-//     that were queued after it (store_rows.hpp).
+//   - Writes keep their order. A state reaches the disk after the entries that were queued before it, and before the
+//     entries that were queued after it (store_rows.hpp).
 //   - A load overtakes queued writes. So an object whose state is queued stays in memory until that write is answered.
 //   - Every write is answered exactly once, when its outcome is final. A full disk is not final: on_state reports
 //     disk_full, and the queue waits. The store tries again every second (checkpoint, cut the log to the checkpoint
 //     row, checkpoint, commit). Loads go on meanwhile.
 //   - unknown_outcome is final. All queued writes are answered with it, the file is closed, and on_state reports
-//     broken. Until open() is called again, everything is answered reopen_needed. Then the owner compares the file with
-//     its memory, and writes again what the file lacks.
-//   - The numbers of names stay valid after that: open() first writes the names that the file lacks.
+//     broken. Until open() is called again, every request fails with reopen_needed. After open(), the owner compares
+//     the file with its memory, and repeats the writes that the file lacks.
+//   - The numbers assigned to names stay valid after such a failure: open() first writes the names that the file lacks.
 // States   closed -> open <-> disk_full; open -> broken -> open; any -> stopped.
-// Bounds   full() is true from queue_bytes_max on. Then the caller accepts no new changes until it is false. The store
-//          never refuses a write because of this: the writes after it would follow a gap.
+// Bounds   full() is true once queue_bytes_max bytes are queued. The caller must then accept no new changes until it is
+//          false. The store itself never refuses a write because it is full: that would leave a gap among the writes.
 // Threads  open(), stop() and the destructor are called on the executor, all else on any thread. Answers come on the
 //          executor, in order. The storage thread calls clock.steady_now() and wall_now(). Destruction without stop()
 //          loses what is queued, and answers nothing. After fork(), the child process may only destroy the store: the
@@ -49,7 +49,7 @@ public:
     static constexpr int wal_frames_max = 1000;
     static constexpr std::chrono::nanoseconds idle_before_checkpoint = std::chrono::seconds(1);
     static constexpr std::chrono::nanoseconds full_retry = std::chrono::seconds(1);
-    static constexpr std::chrono::nanoseconds look_every = std::chrono::seconds(5); // whether the file was deleted
+    static constexpr std::chrono::nanoseconds look_every = std::chrono::seconds(5); // checks for a deleted file
 
     /// Starts a storage thread. The other constructor runs the work on `runner`.
     store(any_io_executor executor, clock& clock, std::size_t queue_bytes_max = std::size_t(64) << 20);
@@ -61,20 +61,20 @@ public:
 
     /// Sets the handler for changes of the state and their reasons. Call it before open().
     void on_state(std::function<void(store_state, error_code)> handler);
-    /// Opens, checks and scans the file; also after `broken`. If it fails, the owner calls it again after a while.
+    /// Opens, checks and scans the file. Also used after `broken`. If it fails, the owner calls it again after a while.
     void open(store_options options, std::shared_ptr<store_sink> sink,
               std::function<void(error_code, store_summary)> done);
-    /// Writes all that is queued, checkpoints the WAL and closes the file. Writes that do not fit on a full disk are
-    /// answered disk_full.
+    /// Writes all that is queued, checkpoints the WAL and closes the file. Writes that do not fit on a full disk fail
+    /// with disk_full.
     void stop(std::function<void()> done);
 
     void write(store_write write, std::function<void(write_result const&)> done = {});
-    /// If the file certainly has no row for the object, it is not read for the answer, unless `look` is set.
+    /// If the store knows that the object has no row, it answers without reading the file. `look` forces the read.
     void load(object_name object, std::function<void(error_code, object_state)> done, bool look = false);
     void list(list_query query, std::function<void(error_code, list_page)> done);
-    /// Objects with a deadline, the earliest first.
+    /// Lists the objects that have a deadline, the earliest first.
     void due(due_query query, std::function<void(error_code, std::vector<due_item>)> done);
-    /// Reads rows of the log from `row` on: at least one, if there is one.
+    /// Reads log rows, beginning at `row`. Returns at least one row if any exists, even if it exceeds `bytes_max`.
     void read_rows(std::uint64_t row, std::size_t bytes_max,
                    std::function<void(error_code, std::vector<log_row>)> done);
 
