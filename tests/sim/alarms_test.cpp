@@ -1,4 +1,4 @@
-// What a node without on_alarm writes for people, in virtual time: one line for each cause, which names it.
+// The log lines that a node without on_alarm writes, in virtual time. Each cause gets one line, which names the cause.
 #include "cluster_fixture.hpp"
 #include <dunlin/lib/node/node_body.hpp>
 
@@ -20,7 +20,7 @@ void expect_one_line(words const& lines, words const& parts) {
     for (auto& p : parts) EXPECT_NE(lines[0].find(p), std::string::npos) << "no \"" << p << "\" in" << all;
 }
 
-/// One more node, in memory, that joins n0 with a key of its own or with none.
+/// An extra node without a file. It joins n0, with a different cluster key or without a key.
 struct guest {
     sim::world& world;
     sim::node_clock clock{world, "guest"};

@@ -1,4 +1,4 @@
-// A node behind a relay: it listens in one place and is told to others by another.
+// A node behind a relay: it listens on one address and announces another address to its peers.
 #include "cluster_fixture.hpp"
 
 using namespace clusters;
@@ -6,7 +6,7 @@ using namespace clusters;
 TEST(announce, is_the_address_that_others_are_told_and_dial) {
     cluster c(3, seed(61), [](std::size_t i, dunlin::options& o) {
         if (i == 1) o.announce("door:9");
-        if (i == 2) o.join("n0:1"); // of node 1 it hears from the roster alone
+        if (i == 2) o.join("n0:1"); // node 2 learns of node 1 only from the roster
     });
     auto& host = c.wire().attach("door");
     auto& process = c.time().make_process("door");
@@ -14,7 +14,7 @@ TEST(announce, is_the_address_that_others_are_told_and_dial) {
     int knocks = 0;
     process.spawn([](dunlin::acceptor& a, int& n) -> awaitable<void> {
         for (;;) {
-            auto caller = co_await a.accept(); // and lets it fall: a relay that is out of order
+            auto caller = co_await a.accept(); // drops the connection, like a broken relay
             ++n;
         }
     }(*door, knocks));

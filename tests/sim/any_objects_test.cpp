@@ -33,7 +33,7 @@ DUNLIN_OBJECT_AS("named.shop", shop, stock)
 auto const returned = boost::asio::as_tuple(boost::asio::deferred); // errors are returned, not thrown
 constexpr char const* hero_type = "named.hero";
 
-/// Node 0 has the structs and writes the first object. Node 1 knows only what the cluster tells.
+/// Node 0 has the structs and writes the first object. Node 1 knows the type only from the replicated schema.
 void begin(cluster& c) {
     c.run(0, [](dunlin::node& n) -> awaitable<void> {
         dunlin::ref<hero> h = co_await n.open<hero>("ada");
@@ -264,7 +264,7 @@ TEST(any_objects, a_watch_gives_the_present_state_and_then_the_latest) {
     }
 }
 
-/// The program begins to use a type while it holds one of its objects by name: the object is made anew.
+/// The program begins to use a type while it holds one of its objects by name. The node then rebuilds that object.
 TEST(any_objects, refs_and_watches_stay_when_the_program_begins_to_use_the_type) {
     cluster c(2, seed(1));
     begin(c);

@@ -1,4 +1,5 @@
-// A machine that was suspended, and a process that was stopped: what others have put off meanwhile is not taken away.
+// A suspended machine or a stopped process resumes. It must not erase objects whose deadline other nodes have extended
+// in the meantime.
 #include "cluster_fixture.hpp"
 
 namespace asleep {
@@ -36,8 +37,8 @@ std::string guests(cluster& c, std::size_t i) {
     });
 }
 
-/// Node 0 has set the deadline, and is away for so long; the others put it off all the time. Nothing reaches it
-/// meanwhile: they have long given its links up, and it does not know that.
+/// Node 0 sets the deadline and is then away for `time`, while node 1 keeps extending the deadline. No message reaches
+/// node 0 meanwhile. The other nodes have given up their links to it, but node 0 does not know that.
 void is_away(cluster& c, bool asleep, std::chrono::seconds time) {
     keep(c, 0, 60s);
     ASSERT_SETTLES(c);
@@ -58,7 +59,7 @@ void is_away(cluster& c, bool asleep, std::chrono::seconds time) {
         EXPECT_EQ(guests(c, 2), "AnnAnn");
     }
     EXPECT_EQ(guests(c, 0), "AnnAnn") << c.describe();
-    c.advance(5min); // and it goes when nobody keeps it
+    c.advance(5min); // the data expires when nobody extends the deadline
     EXPECT_EQ(guests(c, 0) + guests(c, 1) + guests(c, 2), "");
 }
 } // namespace asleep
@@ -81,7 +82,7 @@ TEST(asleep, a_process_that_was_stopped_neither) {
     }
 }
 
-// Nothing is heard of the others at first: their links are slow to come back.
+// After node 0 wakes up, it receives nothing from the others at first, because the links are slow to come back.
 TEST(asleep, and_cut_off_when_it_wakes_it_waits) {
     for (bool sleeps : {true, false}) {
         cluster c(3, seed(7800 + sleeps));
@@ -107,7 +108,7 @@ TEST(asleep, and_cut_off_when_it_wakes_it_waits) {
     }
 }
 
-// Nobody but the links says whether somebody puts it off.
+// No node is a member with a file. So only its links tell a node whether another node might extend the deadline.
 TEST(asleep, and_cut_off_where_no_node_has_a_file_it_waits) {
     for (bool sleeps : {true, false}) {
         cluster c(2, seed(7900 + sleeps), [](std::size_t, dunlin::options& o) { o.data(""); });
@@ -129,7 +130,7 @@ TEST(asleep, and_cut_off_where_no_node_has_a_file_it_waits) {
         c.advance(20s);
         ASSERT_SETTLES(c);
         for (std::size_t i : {0, 1}) EXPECT_EQ(guests(c, i), "AnnAnn") << i;
-        c.advance(5min); // and it goes when nobody keeps it
+        c.advance(5min); // the data expires when nobody extends the deadline
         EXPECT_EQ(guests(c, 0) + guests(c, 1), "");
     }
 }

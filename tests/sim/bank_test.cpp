@@ -1,6 +1,7 @@
-// A bank under everything: deposits and spends at 3 to 6 nodes, cut networks, power cuts, kills, orderly stops, old
-// copies of one member's file put back, two processes from one copy. Checked at every step: nobody shows less than
-// zero, and no more was spent, counted outside by who asked, than was deposited.
+// A bank under all kinds of faults. Between 3 and 6 nodes deposit and spend. The faults are partitions, power cuts,
+// kills, orderly stops, restored old copies of one member's file, and two processes started from one copy. After every
+// step the test checks that no node shows a negative balance, and that no more was spent than was deposited. The
+// callers count these sums, outside of dunlin.
 #include "cluster_fixture.hpp"
 #include <boost/asio/as_tuple.hpp>
 #include <random>
@@ -21,12 +22,12 @@ struct bank {
     std::mt19937_64 r;
     std::size_t nodes, victim;
     std::vector<std::string> const keys{"a", "b", "c"};
-    std::map<std::string, std::int64_t> deposited, spent; // as those saw it who did it
+    std::map<std::string, std::int64_t> deposited, spent; // as counted by the callers
     std::size_t asked = 0, granted = 0;
     std::vector<dunlin::sim::image> copies;
     bool faults = true;
 
-    /// In every fourth only node 0 has a file.
+    /// With every fourth seed, only node 0 has a file.
     explicit bank(std::uint64_t seed, bool copies_too)
         : c(3 + seed % 4, seed,
             [seed](std::size_t i, dunlin::options& o) {
@@ -57,7 +58,7 @@ struct bank {
                     ++granted;
                 }
             });
-        case 2: // all or nothing, of two
+        case 2: // an atomic transfer between two vaults
             return c.spawn(i, [this, key, other = keys[draw(keys.size())], n](dunlin::node& node) -> awaitable<void> {
                 dunlin::ref<vault> from = co_await node.open<vault>(key);
                 dunlin::ref<vault> to = co_await node.open<vault>(other);
@@ -101,7 +102,7 @@ struct bank {
         case 5:
             if (victim < nodes && copies.size() < 8) copies.push_back(c.disk(victim).contents());
             break;
-        case 6: // an old copy is put back; or one more process is started from it
+        case 6: // restores an old copy, or starts a second process from it
             if (victim == nodes || copies.empty()) break;
             if (c.size() == nodes && one_in(3)) {
                 c.twin(victim, copies[draw(copies.size())]);
@@ -138,7 +139,7 @@ struct bank {
             check();
         }
         c.heal();
-        if (c.size() > nodes && c.running(nodes)) c.kill(nodes); // two processes of one identity take turns for ever
+        if (c.size() > nodes && c.running(nodes)) c.kill(nodes); // else the two processes take turns for ever
         for (std::size_t k = 0; k < nodes; ++k)
             if (!c.running(k)) c.restart(k);
         c.advance(90s);

@@ -1,8 +1,9 @@
-// Memory stays where the settings put it: a disk that is slow or full under as many writes as come, watchers and peers
-// that never read, refs without number.
+// Memory stays within the configured limits. The cases: a slow or full disk under unlimited writes, watchers and peers
+// that never read, and very many refs.
 //
-// Counted is the heap, with what malloc adds, so in release builds only; where a simulated disk takes bytes meanwhile,
-// whose own memory cannot be told apart, what the space itself counts.
+// The tests measure the heap, including the overhead of malloc, so they do this only in release builds. A simulated
+// disk stores its bytes on the same heap. So if the disk is written to during a test, the test uses the byte counts of
+// the space instead.
 #include "../heap_bytes.hpp"
 #include "enemy.hpp"
 
@@ -14,12 +15,12 @@ using dunlin::node_errc;
 
 constexpr std::size_t MiB = 1 << 20;
 
-/// What a space counts: unsaved entries, objects in memory, deltas that wait for others.
+/// The bytes that a space counts: unsaved entries, objects in memory, and pending deltas.
 std::int64_t counted_bytes(dunlin::space_body& s) {
     return std::int64_t(s.log().unsaved_bytes() + s.resident_bytes() + s.pending_bytes());
 }
 
-/// Writes to 200 objects as fast as 10^6 a second, a turn each, until it is refused; from then on it tries again at
+/// Writes to 200 objects, 10^6 times a second, with one turn for each write. After a write is refused, it tries again
 /// every millisecond.
 struct writer {
     cluster& c;
@@ -76,7 +77,7 @@ struct pair_of_nodes {
             true);
         EXPECT_SETTLES(c);
     }
-    /// Highest heap over so many seconds, and highest of what the spaces count.
+    /// Returns the largest heap size during `seconds`. Sets `counted` to the largest byte count of either space.
     std::int64_t most(int seconds, std::int64_t& counted) {
         std::int64_t m = 0;
         counted = 0;
@@ -200,7 +201,7 @@ TEST(heavy_bounds, of_refs_of_more_objects_than_memory_may_hold) {
         EXPECT_GT(all.size(), 10'000u);
         all.clear();
         auto p = co_await n.open<player>("one more");
-        co_await n.ready(); // what was let go is on its way to the disk
+        co_await n.ready(); // the released objects are still being written to disk
         p->score += 1;
         auto r = n.seal();
         co_await r.saved();
@@ -249,7 +250,7 @@ TEST(heavy_bounds, of_saved_watches_while_nothing_is_saved) {
                     n.seal();
                     if (k % 100 == 99) co_await two.c.time().sleep(1ms);
                 }
-            } catch (boost::system::system_error const&) {} // overloaded: enough
+            } catch (boost::system::system_error const&) {} // overloaded: stop writing
             co_return k;
         };
         co_await write(500);

@@ -1,10 +1,11 @@
-// Causes are seen before effects, and an atomic is one entry, however the network delays what.
+// Causes are seen before effects, and an atomic is one entry, whatever messages the network delays.
 #include "cluster_fixture.hpp"
 #include <dunlin/lib/space/space_body.hpp>
 
 using namespace clusters;
 
-// n0 writes causes, n1 answers each with an effect. n2 hears n1 at once, and of n0 only what n1 passes on when asked.
+// n0 writes causes, and n1 answers each with an effect. n2 receives the entries of n1 at once. It gets the entries of
+// n0 only by asking n1 for them.
 TEST(cluster, shows_no_effect_before_its_cause) {
     cluster c(3, seed(21));
     ASSERT_SETTLES(c);

@@ -1,4 +1,4 @@
-// What must hold in a history after each step, and in the end.
+// The checks of a history: after each step, and at the end.
 #include "history.hpp"
 #include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
@@ -41,8 +41,7 @@ std::string history::run(int steps) {
         if (promised.failure().empty()) check_end();
         if (promised.failure().empty()) check_told();
         if (promised.failure().empty()) check_silence();
-    } catch (
-        boost::system::system_error const& e) { // some nodes have next to no memory, and their users hold all of it
+    } catch (boost::system::system_error const& e) { // some nodes have very little memory, and refs hold all of it
         if (e.code() != dunlin::node_errc::memory_full) promised.fail(e.what());
     } catch (std::exception const& e) { promised.fail(e.what()); }
     if (promised.failure().empty()) return {};
@@ -52,7 +51,7 @@ std::string history::run(int steps) {
            said;
 }
 
-/// Its alarms, each text once, beside those of links.
+/// The alarms of node i, except link alarms. Each text is listed once, with its count.
 std::string history::told_by(std::size_t i) {
     std::map<std::string, int> times;
     for (auto& a : c.alarms(i))
@@ -65,8 +64,8 @@ std::string history::told_by(std::size_t i) {
 void history::fail(std::string const& what_broke) { promised.fail(what_broke); }
 bool history::is_safe(std::size_t i) const { return !what.has_victim() || (i != menu::victim && i < what.nodes); }
 
-/// Whoever has the same heads, before and after its digest was computed, has the same digest. A copy that is outdated
-/// may have changes that nobody else takes.
+/// Checks that nodes with the same heads have the same digest. A node counts only if its heads did not change while its
+/// digest was computed. An outdated copy is skipped, because it may have changes that no other node accepts.
 void history::compare() {
     std::map<std::map<std::string, std::uint64_t>, std::vector<std::size_t>> same;
     for (std::size_t i = 0; i < c.size(); ++i) {
@@ -86,7 +85,7 @@ void history::compare() {
     }
 }
 
-/// Empty if it cannot be had now: a disk that fails again and again, a row that is damaged.
+/// The digest of node i. Empty if it is not available now, for example because of a failing disk or a damaged row.
 std::string history::digest_soon(std::size_t i) {
     auto answer = std::make_shared<std::optional<std::string>>();
     dunlin::digest_objects(c.node(i).body()->spaces().at("main"),
@@ -123,14 +122,14 @@ std::string history::difference(std::size_t a, std::size_t b) {
     return out;
 }
 
-/// Memory and disk stay within their settings, and a little.
+/// Checks that the memory use of node i stays within its settings, plus a small margin.
 void history::check_bounds(std::size_t i) {
     auto over = [&](char const* of, std::size_t is, std::size_t most) {
         if (is > most)
             fail(name_of(i) + " has " + std::to_string(is) + " bytes of " + of + ", at most " + std::to_string(most));
     };
     for (auto& [name, s] : c.node(i).body()->spaces()) {
-        // The books are held by refs, and what is not on disk yet cannot leave memory.
+        // The margin is needed because refs hold the books, and unsaved objects cannot leave memory.
         over("objects", s->resident_bytes(), what.memory + (1 << 20));
         over("waiting deltas", s->pending_bytes(), what.memory / 4 + (8 << 20));
         over("waiting entries", s->machine().waiting_bytes(), std::size_t(1) << 20);
@@ -138,7 +137,8 @@ void history::check_bounds(std::size_t i) {
 }
 
 namespace {
-/// A value made of the object's state and of what is known of its asides looks as it does; else what differs.
+/// Builds a second object from the state of `o` and from the ephemeral table, and compares the two. Returns the first
+/// difference, or an empty string.
 std::string difference_to_what_is_known(dunlin::space_body& space, dunlin::object& o) {
     using namespace dunlin;
     std::unique_ptr<object, void (*)(object*)> made(object::make(o.host, *o.type, o.key), object::destroy);
@@ -178,7 +178,8 @@ std::string difference_to_what_is_known(dunlin::space_body& space, dunlin::objec
 }
 } // namespace
 
-/// What is told and not kept: all know the same, what is in memory shows just that, and one write more is shown by all.
+/// Checks the ephemeral values. All nodes must know the same values, and objects in memory must show exactly these. One
+/// more write must then reach all nodes.
 void history::check_told() {
     auto all = [this](std::size_t i, std::map<std::string, std::string>& known) {
         auto& space = *c.node(i).body()->spaces().at("main");
@@ -228,7 +229,7 @@ void history::check_told() {
                 dunlin::ref<one::last_word> w = co_await n.open<one::last_word>("w");
                 co_return w->said.value();
             });
-            // A table that is nearly full, and was filled while its own clock was a day ahead, drops what is said now.
+            // An almost full table drops new values if it was filled while the node's clock was a day ahead.
             if (seen != last && !partly) fail(name_of(k) + " does not show the last that " + name_of(i) + " said");
         }
     }
@@ -258,7 +259,8 @@ void history::heal() {
     }
     auto healed = c.time().now();
     bool one = c.settle(settle_limit / 2);
-    // What the victim alone had and rot took nobody can give back: its operator moves the file aside.
+    // No peer can restore data that only the victim had and that bit rot destroyed. So the operator moves the file
+    // aside.
     if (!one) compare();
     if (!one && what.rot) {
         ++given_up;
@@ -272,7 +274,7 @@ void history::heal() {
     healed_in = c.time().now() - healed;
 }
 
-/// What the index says is what the objects say, in one look.
+/// Checks that the index and the objects agree at one moment.
 awaitable<void> history::check_order(dunlin::node& n, std::size_t i) {
     std::map<std::string, dunlin::ref<stay>> all;
     for (dunlin::page_cursor cursor; !cursor.end;) {
@@ -293,7 +295,8 @@ awaitable<void> history::check_order(dunlin::node& n, std::size_t i) {
             promised.fail(name_of(i) + ": the index shows another " + key);
 }
 
-/// A row that has rotted is found when it is read. Then a peer sends it.
+/// Runs `look` at node i, and retries while an object is unknown. A node finds a damaged row only when it reads the
+/// row. A peer then sends the object.
 void history::run_when_known(std::size_t i, std::function<awaitable<void>(dunlin::node&)> const& look) {
     for (int tries = 1;; ++tries) {
         try {
@@ -306,7 +309,7 @@ void history::run_when_known(std::size_t i, std::function<awaitable<void>(dunlin
 }
 
 void history::check_end() {
-    c.advance(seconds(3)); // watches hear of the last changes
+    c.advance(seconds(3)); // so that watches get the last changes
     for (std::size_t i = 0; i < what.nodes; ++i) {
         run_when_known(i, [this, i](dunlin::node& n) -> awaitable<void> {
             dunlin::ref<books> b = co_await n.open<books>("books");
@@ -321,7 +324,7 @@ void history::check_end() {
             try {
                 co_await check_order(n, i);
             } catch (boost::system::system_error const& e) {
-                if (e.code() != dunlin::node_errc::memory_full) throw; // some nodes have next to none
+                if (e.code() != dunlin::node_errc::memory_full) throw; // some nodes have very little memory
             }
         });
     }
@@ -332,7 +335,7 @@ void history::check_end() {
     });
 }
 
-/// Nodes that agree and have nothing to do say so once a second and link, and nothing more.
+/// Checks that idle nodes that agree send only one message per second on each link.
 void history::check_silence() {
     c.advance(seconds(10));
     auto before = c.wire().carried_bytes();

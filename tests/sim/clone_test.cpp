@@ -1,12 +1,12 @@
-// One writer in two processes: a copy of a running machine. Its runs draw the same chance from the same file, so both
-// are the same run of the same node, and each makes entries of its own under the same numbers.
+// One writer in two processes: a copy of a running machine. Both start from the same file and draw the same random
+// numbers, so they are the same run of the same node. Each makes its own entries under the same entry numbers.
 #include "cluster_fixture.hpp"
 
 using namespace clusters;
 
 namespace {
 
-/// Node 0 and a copy of it that was made while it ran; both have written, where neither hears of the other.
+/// Node 0 and a copy that was made while node 0 ran. Both have written, on different sides of a partition.
 struct cloned {
     cluster c;
     std::size_t copy;
@@ -66,7 +66,7 @@ TEST(clone, stops_nobody_else) {
     w.c.advance(30s);
     EXPECT_EQ(score(w.c, 3, "by one"), 1) << w.c.describe();
     EXPECT_EQ(score(w.c, 1, "by three"), 3) << w.c.describe();
-    // Nobody has a mixture: an object of one branch, or of the other.
+    // No node has a mixture: each has the objects of only one of the two branches.
     for (std::size_t i = 1; i < 4; ++i) EXPECT_FALSE(exists(w.c, i, "a0") && exists(w.c, i, "b0")) << w.c.describe();
 }
 
@@ -79,7 +79,7 @@ TEST(clone, that_is_started_from_the_file_later_is_another_writer) {
         change(c, 0, "a", [](player& p) { p.score += 1; }, true);
         change(c, copy, "a", [](player& p) { p.score += 10; }, true);
     }
-    c.advance(60s); // they take turns on the links of their node
+    c.advance(60s); // the two processes take turns on the links of their node
     c.kill(copy);
     ASSERT_SETTLES(c);
     EXPECT_EQ(score(c, 1, "a"), 34);

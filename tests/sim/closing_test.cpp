@@ -1,4 +1,4 @@
-// Runs that are over are closed: vectors, heads and counters grow with the nodes that there are, not with their starts.
+// Ended runs are closed. So vectors, heads and counters grow with the number of nodes, not with the number of starts.
 #include "damage.hpp"
 #include <boost/asio/as_tuple.hpp>
 
@@ -6,7 +6,7 @@ using namespace clusters;
 
 namespace {
 
-/// Closes runs soon: when four are over, or one for twenty seconds.
+/// A cluster that closes runs early: when four runs have ended, or twenty seconds after one has ended.
 struct restarting : cluster {
     explicit restarting(std::size_t nodes, std::uint64_t s, adjuster const& adjust = {})
         : cluster(nodes, s, adjust, false) {
@@ -20,7 +20,7 @@ struct restarting : cluster {
     dunlin::heads const& heads(std::size_t i) { return node(i).space("main").body()->known(); }
     std::uint64_t closings(std::size_t i) { return heads(i).closed().closing(); }
     std::size_t named(std::size_t i) { return vector(i).size(); }
-    /// Until each has heard of so many closings.
+    /// Advances time until each running node knows `wanted` closings. False if that takes longer than `most`.
     bool close(std::uint64_t wanted, nanoseconds most = 5min) {
         auto end = time().now() + most;
         auto all = [&] {
@@ -42,7 +42,7 @@ void one_more(player& p) {
 bool says(cluster& c, std::size_t i, std::string const& text) {
     return std::any_of(c.alarms(i).begin(), c.alarms(i).end(), [&](auto& a) { return a.find(text) != a.npos; });
 }
-/// What opening gives there; empty if it works.
+/// The error message of opening "alice" at node i; empty if it works.
 std::string refusal(cluster& c, std::size_t i) {
     return c.run(i, [](dunlin::node& n) -> awaitable<std::string> {
         auto [ec, p] = co_await n.open<player>("alice", boost::asio::as_tuple(boost::asio::deferred));
@@ -89,7 +89,7 @@ TEST(closing, of_a_node_that_is_alone_needs_nobody) {
     EXPECT_EQ(score(c, 0, "alice"), 120);
 }
 
-// What was taken away before and after a closing stays away, and what is there stays, whoever wrote it.
+// Values that were removed before or after a closing stay removed. All other values stay, whichever run wrote them.
 TEST(closing, leaves_all_values_as_they_are) {
     restarting c(3, seed(803));
     for (int k = 0; k < 12; ++k) {
@@ -169,8 +169,8 @@ TEST(closing, lets_new_nodes_in) {
     EXPECT_EQ(score(c, 0, "alice"), 31);
 }
 
-// The member that it has reached loses power at once. It must not forget the new node: else the others close runs
-// without asking that node, and nobody takes its changes any more.
+// A new node reaches one member, which then loses power at once. The member must not forget the new node. Otherwise the
+// others close runs without asking the new node, and no node accepts its changes any more.
 TEST(closing, asks_a_new_node_that_only_one_member_has_met) {
     for (auto met : {1ms, 3ms, 8ms, 18ms, 50ms, 200ms, 1000ms}) {
         SCOPED_TRACE(met.count());
@@ -202,7 +202,7 @@ TEST(closing, asks_a_new_node_that_only_one_member_has_met) {
     }
 }
 
-// Its file is from before two closings: what it lacks of closed runs nobody can tell it any more.
+// The old copy has missed at least two closings. No peer can tell any more which entries of closed runs it lacks.
 TEST(closing, stops_an_old_copy_of_a_file_and_leaves_the_others_alone) {
     restarting c(3, seed(806));
     change(c, 0, "alice", one_more, true);
@@ -243,7 +243,7 @@ TEST(closing, stops_an_old_copy_of_a_file_and_leaves_the_others_alone) {
     EXPECT_EQ(score(c, 2, "alice"), before + 2) << "it is the same node, with a new file";
 }
 
-// A backup of last night is as good as a node that was away since then.
+// A node with last night's backup is treated like a node that has been away since last night.
 TEST(closing, takes_a_copy_that_has_missed_one_closing) {
     restarting c(3, seed(807));
     for (int k = 0; k < 9; ++k) {
@@ -320,7 +320,7 @@ TEST(closing, gives_the_file_a_number_that_earlier_programs_refuse) {
 
 namespace {
 
-/// Months of a cluster in which nodes stop, crash, are cut off and come back. One field is only ever added to: its sum
+/// Simulates months in which nodes stop, crash, are cut off and come back. `score` is only ever incremented, so its sum
 /// is known.
 void live_for_months(std::uint64_t s, int steps) {
     SCOPED_TRACE("seed " + std::to_string(s));

@@ -1,4 +1,4 @@
-// The words in which the tests of the cluster say what they do.
+// Helper functions for the tests of a cluster.
 #pragma once
 #include "player.hpp"
 #include <dunlin/lib/sim/cluster.hpp>
@@ -13,7 +13,7 @@ using dunlin::awaitable;
 using dunlin::sim::cluster;
 using std::chrono::nanoseconds;
 
-/// Told, so that the log of a test that failed has it.
+/// The seed from the environment, or else `fallback`. It is printed, so that the log of a failed test shows it.
 inline std::uint64_t seed(std::uint64_t fallback) {
     auto chosen = dunlin::sim::world::seed_from_env(fallback);
     std::cout << "[     SEED ] " << chosen << '\n';
@@ -22,7 +22,7 @@ inline std::uint64_t seed(std::uint64_t fallback) {
 
 inline std::string key_of(int k) { return "p" + std::to_string(k); }
 
-/// Changes the player `key` at node i by `f`, and gives the receipt's dot a chance to be waited for with `saved`.
+/// Changes the player `key` at node i by `f`. With `saved`, waits until the change is saved.
 template <class F> void change(cluster& c, std::size_t i, std::string key, F f, bool saved = false) {
     c.run(i, [key = std::move(key), f, saved](dunlin::node& n) -> awaitable<void> {
         dunlin::ref<player> p = co_await n.open<player>(key);
@@ -70,7 +70,7 @@ inline std::uint64_t cut_entries(cluster& c, std::size_t i) {
     for (std::uint32_t s = 0; s < floor.size(); ++s) sum += floor[s];
     return sum;
 }
-/// So many saved turns of 1 KB each: a log with a small budget is cut by them.
+/// Writes and saves `turns` turns of 1 KB each. A log with a small budget then drops its old entries.
 inline void fill_log(cluster& c, std::size_t i, int turns = 400) {
     for (int k = 0; k < turns; ++k) {
         auto write = [name = std::string(1000, char('a' + k % 26))](player& p) { p.name = name; };
@@ -78,14 +78,14 @@ inline void fill_log(cluster& c, std::size_t i, int turns = 400) {
     }
 }
 
-/// How many entries were made in all, as node i has seen.
+/// The total number of entries that node i has seen.
 inline std::uint64_t entries(cluster& c, std::size_t i) {
     std::uint64_t sum = 0;
     for (auto& [writer, n] : c.vector(i)) sum += n;
     return sum;
 }
 
-/// Keys of what is there of a type at node i, page by page.
+/// The keys of all existing objects of type T at node i, read page by page.
 template <class T = player> std::vector<std::string> listed(cluster& c, std::size_t i) {
     return c.run(i, [](dunlin::node& n) -> awaitable<std::vector<std::string>> {
         std::vector<std::string> all;

@@ -1,4 +1,4 @@
-// Whole nodes in virtual time: what a cluster promises, scenario by scenario.
+// Whole nodes in virtual time. Each test checks one guarantee of a cluster.
 #include "cluster_fixture.hpp"
 
 using namespace clusters;
@@ -122,7 +122,7 @@ TEST(cluster, takes_a_newcomer_in_through_any_member) {
     c.restart(3);
     EXPECT_EQ(score(c, 3, "alice"), 5) << "open waits for the first synchronisation";
     c.advance(10s);
-    c.crash(2); // its sponsor: by now it knows the others
+    c.crash(2); // node 3 joined through node 2, but knows the others by now
     change(c, 3, "alice", [](player& p) { p.score += 1; });
     ASSERT_SETTLES(c);
     EXPECT_EQ(score(c, 0, "alice"), 6);
@@ -173,7 +173,7 @@ TEST(cluster, shows_an_atomic_whole_or_not_at_all) {
     c.spawn(1, [&](dunlin::node& n) -> awaitable<void> {
         dunlin::ref<player> a = co_await n.open<player>("a");
         dunlin::ref<player> b = co_await n.open<player>("b");
-        for (;;) { // looks again and again, without waiting for anything but time
+        for (;;) { // polls every millisecond, without using a watch
             whole = whole && long(a->score) + long(b->score) == 0;
             if (long(a->score) != 0) ++seen;
             co_await c.time().sleep(1ms);
@@ -274,7 +274,7 @@ TEST(cluster, brings_who_fell_below_the_log_up_to_date_by_state) {
     ASSERT_SETTLES(c);
     EXPECT_FALSE(look(c, 2, "alice", [](player& p) { return p.friends.contains("gone"); }));
     EXPECT_EQ(score(c, 2, "p3"), 20);
-    // B to C by log while A, from whom B has it as state, is away.
+    // Node 2 got the state from node 0. While node 0 is away, node 2 can still send entries from its log to node 1.
     c.crash(0);
     change(c, 2, "alice", [](player& p) { p.score += 1; });
     ASSERT_SETTLES(c);

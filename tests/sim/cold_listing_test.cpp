@@ -1,5 +1,4 @@
-// Listings after a start: objects whose last changes wait in the log are found where they lie and are not loaded for
-// it.
+// Listings after a start. A listing finds objects whose last changes are still in the log, without loading them.
 #include "cluster_fixture.hpp"
 #include <algorithm>
 #include <set>
@@ -22,7 +21,7 @@ TEST(cold_listing, tells_what_rows_and_the_log_hold_together_without_loading_it)
         erase(c, 0, key_of(k));
         keys.erase(key_of(k));
     }
-    for (int k = 300; k < 340; ++k) { // these stand in the log alone
+    for (int k = 300; k < 340; ++k) { // these exist only in the log
         change(c, 0, key_of(k), [](player& p) { p.name = "N"; }, true);
         keys.insert(key_of(k));
     }
@@ -36,7 +35,7 @@ TEST(cold_listing, tells_what_rows_and_the_log_hold_together_without_loading_it)
     for (int round = 0; round < 2; ++round) {
         c.kill(0);
         c.restart(0);
-        c.advance(1s); // what the log alone had goes to rows
+        c.advance(1s); // objects that were only in the log get rows
         auto loaded = resident(c);
         auto found = listed(c, 0);
         EXPECT_EQ(found.size(), keys.size());

@@ -1,7 +1,7 @@
-// The changes that the tests of crashes and disks make, and what an object must hold of them.
+// The changes that the crash and disk tests make, and the values that the objects must have after them.
 //
-// What change n of writer w does depends on these two numbers only. A writer's entries are applied in their order; so
-// what is there follows from how many of each writer's changes are known: nothing else has to be written down.
+// The effect of change n of writer w depends only on n and w. The entries of a writer are applied in order. So the
+// expected values follow from the number of known changes of each writer, and nothing else has to be recorded.
 #pragma once
 #include "cluster_fixture.hpp"
 
@@ -26,7 +26,7 @@ struct expected {
     long total[2] = {0, 0};
     bool extra[2] = {false, false};
 
-    /// All of the first m[w] changes of each writer.
+    /// The values after the first m[w] changes of each writer w.
     explicit expected(int const (&m)[2]) {
         for (int w = 0; w < 2; ++w)
             for (int n = 1; n <= m[w]; ++n) {
@@ -46,7 +46,8 @@ struct expected {
 
 using made_handler = std::function<void(dunlin::receipt const&)>;
 
-/// The number of its entry. `attempted` is called before anything is changed, `made` at once after it.
+/// Makes change n of writer w, and returns the number of its entry. Calls `attempted` before the change and `made`
+/// right after it.
 inline awaitable<std::uint64_t> make_change(dunlin::node& node, int w, int n, std::function<void()> const& attempted,
                                             made_handler const& made) {
     dunlin::ref<player> total = co_await node.open<player>("total");
@@ -55,7 +56,7 @@ inline awaitable<std::uint64_t> make_change(dunlin::node& node, int w, int n, st
     dunlin::ref<player> extra = co_await node.open<player>("extra" + std::to_string(w));
     attempted();
     auto who = std::to_string(w);
-    total->bag[who] += 1; // the first: a change that is refused is not made at all
+    total->bag[who] += 1; // comes first: if this is refused, nothing has changed
     p->score += n;
     p->friends.insert(mark_of(w, n));
     p->name = std::string(400 + n % 500, char('a' + n % 26));
@@ -72,7 +73,7 @@ inline awaitable<std::uint64_t> make_change(dunlin::node& node, int w, int n, st
 
 inline void narrow(std::size_t, dunlin::options& o) { o.memory(24 << 10).log_budget(32 << 10); }
 
-/// How many it has counted.
+/// Sets m[w] to the number of changes of writer w that the object "total" has counted at this node.
 inline void count_by_total(cluster& c, std::size_t node, int (&m)[2]) {
     c.run(node, [&m](dunlin::node& n) -> awaitable<void> {
         dunlin::ref<player> total = co_await n.open<player>("total", 0s);
@@ -80,7 +81,8 @@ inline void count_by_total(cluster& c, std::size_t node, int (&m)[2]) {
     });
 }
 
-/// Whether all objects of the node hold exactly the first m[w] changes of each writer. Empty, or what is wrong.
+/// Checks that the objects of the node hold exactly the first m[w] changes of each writer. Returns a description of the
+/// differences, or an empty string.
 inline std::string compare(cluster& c, std::size_t node, int const (&m)[2]) {
     expected const all(m);
     return c.run(node, [&all](dunlin::node& n) -> awaitable<std::string> {

@@ -1,14 +1,14 @@
-// Crash points of a whole node: one run of it is recorded on its disk, and the power is cut after every change of that.
+// Crash points of a whole node. The disk operations of one run are recorded, and a power cut is tried after each.
 //
-//   workload  node 1 of two writes, takes entries, evicts under 24 KiB of memory, cuts its log under 32 KiB, and takes
-//             a state from node 0, whose log has been cut; recorded from the creation of the file on
-//   cut       after each write, sync, truncate, create and remove: any mixture of sectors, with noise, or only what was
-//             synced
-//   look      at every cut, in the file itself: integrity_check, rows, sums, no state ahead of the log, the entries of
-//             node 1: at least those confirmed, at most those attempted
-//   reopen    at some cuts, a real node: each object holds exactly the entries that the vector says
-//   again     at some of these the recovery is recorded and cut too, or meets a disk that fails
-//   reunite   at some, with node 0: both end with all that both had, and nothing of node 0 is gone
+//   workload  node 1 of two writes, receives entries, evicts objects (24 KiB of memory) and drops log entries (32 KiB
+//             of log). It also gets a state from node 0, whose log was cut. Recording starts before the file exists
+//   cut       after each write, sync, truncate, create and remove. The disk keeps any mixture of sectors, a mixture
+//             with noise, or only the synced data
+//   look      at every cut, checks the file itself: integrity_check, rows, checksums, no state ahead of the log. Of
+//             the entries of node 1, it must have at least the confirmed ones and at most the attempted ones
+//   reopen    at some cuts, starts a real node. Each object must hold exactly the entries that the vector lists
+//   again     at some of these cuts, the recovery is recorded and cut too, or the disk fails during the recovery
+//   reunite   at some cuts, node 1 meets node 0. Both must end with all data of both, and node 0 must lose nothing
 #pragma once
 #include "crash_model.hpp"
 #include <dunlin/lib/store/store_file.hpp>
@@ -20,9 +20,9 @@ namespace crash_points {
 struct recorded_run {
     std::uint64_t seed;
     sim::recording disk;
-    sim::image other;                     // what node 0 has on its disk in the end
-    std::vector<std::uint64_t> number[2]; // of the entry of change n, from 1
-    std::string writer[2];                // as a vector names it
+    sim::image other;                     // the disk of node 0 at the end
+    std::vector<std::uint64_t> number[2]; // by writer: the entry number of change n, with n from 1
+    std::string writer[2];                // the names of the writers in a version vector
     int changes[2] = {0, 0};
 
     recorded_run(std::uint64_t s, int rounds) : seed(s), number{{0}, {0}} { record(rounds); }
@@ -65,7 +65,7 @@ private:
                 one(c, chance.below(3) ? 1 : 0);
                 if (chance.happens(0.3)) c.advance(std::chrono::microseconds(chance.below(30'000)));
             }
-            c.advance(1500ms); // idle: the WAL is checked in
+            c.advance(1500ms); // the node is idle, so SQLite checkpoints the WAL
             c.partition({0}, {1});
             for (int k = 0; k < 20; ++k) one(c, 1);
             for (int k = 0; k < 120; ++k) {
@@ -93,7 +93,7 @@ private:
     }
 };
 
-// ---- what may be found after a cut
+// ---- the checks after a cut
 
 struct finding {
     int looked = 0, reopened = 0, again = 0, faults = 0, reunited = 0; // points of each kind
@@ -114,7 +114,7 @@ struct finding {
     }
 };
 
-/// What stands in the file itself.
+/// Collects the contents of the file, without a node.
 struct file_reader final : dunlin::store_sink {
     std::map<std::pair<dunlin::name_kind, std::string>, std::uint32_t> names;
     std::map<std::uint32_t, std::string> heads;
@@ -148,7 +148,7 @@ struct file_reader final : dunlin::store_sink {
     }
 };
 
-/// Looks at the file; empty, or what is wrong with it.
+/// Checks the file. Returns a description of the first problem, or an empty string.
 inline std::string look_at(dunlin::store_file& file, file_reader& sink, char const* vfs) {
     dunlin::store_options o;
     o.path = "node.db";
@@ -178,7 +178,7 @@ inline std::string look_at(dunlin::store_file& file, file_reader& sink, char con
     return {};
 }
 
-/// How many changes of each writer the vector of the node says.
+/// Sets m[w] to the number of changes of writer w that the node's version vector covers.
 inline void count_by_vector(cluster& c, std::size_t node, recorded_run const& run, int (&m)[2]) {
     auto vector = c.vector(node);
     for (int w = 0; w < 2; ++w) {
@@ -186,7 +186,7 @@ inline void count_by_vector(cluster& c, std::size_t node, recorded_run const& ru
         m[w] = int(std::upper_bound(run.number[w].begin(), run.number[w].end(), last) - run.number[w].begin()) - 1;
     }
 }
-/// All cuts of one run, each looked at and some reopened: one in `reopen_every`.
+/// Tries all power cuts of one run. Checks the file after each cut, and starts a node after one in `reopen_every`.
 class cutter {
     recorded_run const& run_;
     finding& found_;
@@ -215,7 +215,7 @@ class cutter {
         check_numbers(int(std::upper_bound(numbers.begin(), numbers.end(), last) - numbers.begin()) - 1, "in the file");
     }
 
-    /// A node on it, alone.
+    /// Starts node 1 on `image`, without a peer, and checks it.
     void reopen(sim::image const& image, int& counted, std::string const& where) {
         ++counted;
         cluster c(2, run_.seed, narrow, false);
@@ -228,14 +228,14 @@ class cutter {
     void check(cluster& c, std::string const& where) {
         int m[2];
         try {
-            count_by_total(c, 1, m); // an open waits until a join that was cut off is finished; the vector does not
+            count_by_total(c, 1, m); // opening waits for an interrupted join to finish; the vector does not
             count_by_vector(c, 1, run_, m);
             if (auto wrong = compare(c, 1, m); !wrong.empty()) return found_.bad(found_.broken, where + ": " + wrong);
         } catch (boost::system::system_error const& e) { return found_.bad(found_.broken, where + ": " + e.what()); }
         check_numbers(m[1], where);
     }
 
-    /// Its recovery is recorded, and cut as well.
+    /// Records the recovery from `image`, and tries a power cut after each of its disk operations.
     void cut_recovery(sim::image const& image) {
         sim::recording again;
         {
@@ -255,7 +255,7 @@ class cutter {
         }
     }
 
-    /// Its recovery meets a disk that fails; then the power is cut, or the process dies.
+    /// Makes the disk fail during the recovery from `image`. Then cuts the power or kills the process.
     void fail_recovery(sim::image const& image) {
         using sim::disk_fault;
         auto n = 1 + chance_.below(14);
@@ -275,7 +275,7 @@ class cutter {
         c.disk(1).add(faults[chance_.below(std::size(faults))]);
         try {
             c.restart(1);
-        } catch (boost::system::system_error const&) {} // and says so
+        } catch (boost::system::system_error const&) {} // the start may report the fault
         c.advance(1500ms);
         c.disk(1).clear_faults();
         chance_.happens(0.5) ? c.crash(1) : c.kill(1);
@@ -319,7 +319,7 @@ public:
     cutter(recorded_run const& run, finding& found, int reopen_every)
         : run_(run), found_(found), chance_(run.seed, "cuts"), reopen_every_(reopen_every) {}
 
-    /// `honoured`: whether the disk did what it was told by the n-th event. Goes on after losses only if `all`.
+    /// `honoured(n)` says whether the disk really performed event n. Stops at the first problem, unless `all` is set.
     void cut_everywhere(std::function<bool(std::size_t)> const& honoured = {}, bool all = false, std::size_t step = 1) {
         auto disk_model = run_.disk.start;
         for (std::size_t k = 0; k < run_.disk.events.size() && (all || found_.clean()); ++k) {

@@ -1,5 +1,5 @@
-// The power of a whole node is cut after every change of its disk; see crash_points.hpp. And the tests of that test:
-// disks that do not do what they are told have to be found out.
+// The power of a whole node is cut after every change of its disk; see crash_points.hpp. Further tests check the method
+// itself: it must detect disks that ignore syncs.
 #include "crash_points.hpp"
 
 using namespace crash_points;
@@ -11,7 +11,7 @@ void report(finding const& f) {
     testing::Test::RecordProperty("points", f.points());
 }
 
-std::size_t of_the_wal(recorded_run const& run) { // its number among the files
+std::size_t of_the_wal(recorded_run const& run) { // the file number of the WAL
     std::size_t files = run.disk.start.next_file();
     for (auto& e : run.disk.events) {
         if (e.what != sim::disk_op::create) continue;
@@ -21,14 +21,14 @@ std::size_t of_the_wal(recorded_run const& run) { // its number among the files
     return sim::disk_model::none;
 }
 
-/// As with synchronous=NORMAL: the WAL is synced before it is checked in and when it begins anew, and not for a commit.
+/// Acts like synchronous=NORMAL: the WAL is synced before a WAL checkpoint and when it restarts, but not for a commit.
 std::function<bool(std::size_t)> without_syncs_of_commits(recorded_run const& run, std::size_t wal) {
     auto& all = run.disk.events;
     return [&all, wal](std::size_t k) {
         if (all[k].what != sim::disk_op::sync || all[k].file != wal) return true;
         for (auto n = k; n-- > 0;)
             if (all[n].what == sim::disk_op::write) {
-                if (all[n].file == wal && all[n].at == 0) return true; // its header
+                if (all[n].file == wal && all[n].at == 0) return true; // the header of the WAL
                 break;
             }
         for (auto n = k + 1; n < all.size(); ++n)

@@ -1,4 +1,4 @@
-// Damage: what rot and other programs do to the file of a node that does not run.
+// Functions that damage the file of a stopped node, as bit rot or another program would.
 #pragma once
 #include "cluster_fixture.hpp"
 #include <dunlin/lib/store/sqlite.hpp>
@@ -6,9 +6,9 @@
 
 namespace clusters {
 
-// ---- a node whose objects lie in rows
+// ---- a node whose objects are stored in rows
 
-/// Node 1 has so little memory that objects leave it.
+/// Gives node 1 so little memory that it evicts objects.
 inline void little_memory(std::size_t i, dunlin::options& o) {
     if (i == 1) o.memory(8 << 10);
 }
@@ -19,11 +19,11 @@ inline void fill_player(player& p) {
     p.bag["sword"] += 2;
     p.online.enable();
 }
-/// So many others that what node 1 had in its little memory goes to its row.
+/// Changes 40 other players, so that node 1 evicts its earlier objects and writes them to their rows.
 inline void crowd_out(cluster& c) {
     for (int k = 0; k < 40; ++k) change(c, 1, "p" + std::to_string(k), [](player& p) { p.score += 1; });
 }
-/// Node 1 makes alice, whom all get to know, has her in a row, and is stopped.
+/// Creates alice at node 1, and waits until all nodes have her and her row is written. Then stops node 1.
 inline void stop_with_alice(cluster& c) {
     change(c, 1, "alice", fill_player);
     crowd_out(c);
@@ -31,7 +31,7 @@ inline void stop_with_alice(cluster& c) {
     c.advance(2s);
     c.stop(1);
 }
-/// What an open of the player says.
+/// The error code of opening the player `key` at node i.
 inline boost::system::error_code opening(cluster& c, std::size_t i, std::string const& key) {
     return c.run(i, [key](dunlin::node& n) -> awaitable<boost::system::error_code> {
         try {
@@ -41,9 +41,9 @@ inline boost::system::error_code opening(cluster& c, std::size_t i, std::string 
     });
 }
 
-// ---- and what happens to them
+// ---- damage to these rows
 
-/// Runs SQL on the file of a node that does not run; the number of rows it changed.
+/// Runs SQL on the file of a stopped node. Returns the number of changed rows.
 inline int change_file(cluster& c, std::size_t i, std::string const& sql) {
     sqlite3* db = nullptr;
     int changed = -1;
@@ -57,7 +57,7 @@ inline int change_file(cluster& c, std::size_t i, std::string const& sql) {
     return changed;
 }
 
-/// Turns a bit in the middle of the blob `column` of a player's row, and nothing else.
+/// Flips one bit in the middle of the blob `column` of a player's row.
 inline int flip(cluster& c, std::size_t i, std::string const& key, std::string const& column) {
     sqlite3* db = nullptr;
     EXPECT_EQ(sqlite3_open_v2("node.db", &db, SQLITE_OPEN_READWRITE, c.disk(i).vfs_name()), SQLITE_OK);
@@ -88,7 +88,7 @@ inline int flip(cluster& c, std::size_t i, std::string const& key, std::string c
     return changed;
 }
 
-/// A state with a sound checksum, as a program that writes nonsense would leave it.
+/// Writes `state` to a player's row with a valid checksum, as a program that writes nonsense would.
 inline void write_state(cluster& c, std::size_t i, std::string const& key, std::string const& state) {
     struct names : dunlin::store_sink {
         std::map<std::pair<dunlin::name_kind, std::string>, std::uint32_t> numbers;

@@ -9,7 +9,7 @@ namespace {
 namespace sim = dunlin::sim;
 using namespace std::chrono_literals;
 
-/// One connection with the settings of a node's file, or some of them.
+/// An SQLite connection with the settings of a node's file. `settings` can change some of them.
 struct connection {
     sqlite3* db = nullptr;
     int opened = SQLITE_OK;
@@ -50,7 +50,7 @@ std::string insert(std::uint64_t n) {
     return "INSERT INTO t VALUES(" + std::to_string(n) + ", '" + value_of(n) + "');";
 }
 
-// Marks: 2n attempted, 2n + 1 confirmed.
+// Sets the mark 2n before commit n is attempted, and the mark 2n + 1 when it is confirmed.
 void commits(connection& c, sim::disk& d, std::uint64_t count) {
     for (std::uint64_t n = 1; n <= count; ++n) {
         d.mark(2 * n);
@@ -62,7 +62,8 @@ struct verdict {
     int cuts = 0, lost = 0, broken = 0, holes = 0;
 };
 
-/// Opens what a cut left, and compares: confirmed <= present <= attempted, no gap, each row what its number makes it.
+/// Opens the files that a power cut left. Checks that confirmed <= present <= attempted, that no row is missing in
+/// between, and that each row has the right value.
 void judge(verdict& v, sim::image const& left, std::uint64_t confirmed, std::uint64_t attempted, sim::disk& scratch) {
     ++v.cuts;
     scratch.load(left);

@@ -1,5 +1,5 @@
-// Enemy: a member of a simulated cluster. It has the key, passes the handshake of the shipped link, and then says
-// whatever a test wants; it reads what it is told, unless the test wants a peer that never reads.
+// Enemy: a fake member of a simulated cluster. It has the key and passes the real link handshake. Then it sends
+// whatever a test wants. It reads all incoming messages, unless the test wants a peer that never reads.
 #pragma once
 #include "../lib/forged_entry.hpp"
 #include "cluster_fixture.hpp"
@@ -18,11 +18,11 @@ struct enemy_line {
     dunlin::session names;
     bool ended = false;
     boost::system::error_code why;
-    std::vector<std::pair<std::string, dunlin::space_message>> heard; // with the name of its space
-    std::vector<std::string> refusals;                                // of a close
+    std::vector<std::pair<std::string, dunlin::space_message>> heard; // each with the name of its space
+    std::vector<std::string> refusals;                                // the texts of `close` messages
     std::function<void(std::string const&, dunlin::space_message&)> on_word = [](auto&, auto&) {};
 
-    /// Every word of that kind that was said about the space.
+    /// All received messages of type `Word` for the space.
     template <class Word> std::vector<Word> all(std::string_view space = "main") const {
         std::vector<Word> found;
         for (auto& [name, said] : heard)
@@ -76,7 +76,7 @@ public:
     dunlin::cluster_key key;
     dunlin::identity own;
     writer_id writer;
-    std::uint64_t kinds = dunlin::kinds_known; // 0: as a node of the first release
+    std::uint64_t kinds = dunlin::kinds_known; // 0: acts like a node of the first release
 
     explicit enemy(cluster& c, std::string name = "enemy")
         : c_(c), name_(name), process_(c.time().make_process(name)), host_(c.wire().attach(name)),
@@ -104,7 +104,7 @@ public:
         o.queue_max_bytes = 256u << 20;
         return o;
     }
-    /// A link with node i; it says that it has `main`, and hears what node i has.
+    /// Opens a link to node i. Unless `tool` is set, announces the space `main` and waits for the node's answer.
     enemy_line& call(std::size_t i, bool reads = true, bool tool = false) {
         auto& l = lines_.emplace_back();
         c_.time().run(process_.get_executor(), dial("n" + std::to_string(i) + ":1", terms(tool), l.over));
@@ -125,7 +125,7 @@ public:
         l.names.write("main", m, frame);
         raw(l, frame.view());
     }
-    /// What a frame of the link carries, byte for byte.
+    /// Sends `bytes` unchanged as one frame of the link.
     void raw(enemy_line& l, dunlin::bytes_view bytes) {
         if (l.ended || !l.over->queue(bytes)) return;
         process_.spawn(flush(l));
@@ -136,7 +136,7 @@ public:
     dunlin::sim::generator& chance() { return chance_; }
 };
 
-/// What node i knows of the space `main`, as a member would learn it.
+/// The space `main` of node i.
 inline dunlin::space_body& main_of(cluster& c, std::size_t i) { return *c.node(i).space("main").body(); }
 inline writer_id writer_at(cluster& c, std::size_t i) { return main_of(c, i).table().id(main_of(c, i).self()); }
 inline dunlin::head head_of(cluster& c, std::size_t i, writer_id const& w) { return main_of(c, i).known().of(w); }

@@ -32,7 +32,7 @@ struct besieged {
                 true);
         EXPECT_SETTLES(c);
     }
-    /// All that an honest member had seen.
+    /// A new entry of `author` that depends on all entries that node 0 has seen.
     entry_of seen(writer_id const& author) {
         entry_of e(author);
         auto& known = main_of(c, 0).known();
@@ -40,7 +40,7 @@ struct besieged {
             if (known[s].number && known.table().id(s) != author) e.depends(known.table().id(s), known[s].number);
         return e;
     }
-    /// Every node writes, hears the others, and has what they have.
+    /// Checks that the cluster still works: every node writes, all nodes converge, and no honest writer is frozen.
     void go_on() {
         auto before = score(c, 0, "after");
         for (std::size_t i : {0, 1, 2}) change(c, i, "after", [](player& p) { p.score += 1; });
@@ -51,7 +51,7 @@ struct besieged {
     }
 };
 
-inline std::string erasing(std::uint64_t writer, std::uint64_t number) { // of set, by name; others below
+inline std::string erasing(std::uint64_t writer, std::uint64_t number) { // for a set; the other types follow
     encoder e;
     e.u(2);
     e.bytes("x");
@@ -60,7 +60,8 @@ inline std::string erasing(std::uint64_t writer, std::uint64_t number) { // of s
     e.u(number);
     return e.take();
 }
-/// Deltas that take away what `writer` wrote up to `number`, one a type.
+/// For each field type, a function (writer, number) that makes a delta. The delta removes what `writer` wrote up to
+/// entry `number`.
 inline std::map<std::string, std::function<std::string(std::uint64_t, std::uint64_t)>> removals() {
     return {{"name:Rs",
              [](auto w, auto n) {

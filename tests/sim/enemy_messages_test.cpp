@@ -26,7 +26,7 @@ TEST(enemy_protocol, that_says_what_is_no_message_is_closed_and_nothing_of_it_is
     std::vector<std::string> wrong{
         std::string(1000, '\xFF'),
         std::string(1000, '\0'),
-        one(77, [](encoder&) {}), // unknown
+        one(77, [](encoder&) {}), // an unknown message type
         one(1,
             [](encoder& e) {
                 e.u(1);
@@ -43,7 +43,7 @@ TEST(enemy_protocol, that_says_what_is_no_message_is_closed_and_nothing_of_it_is
                 e.u64(1);
                 e.u64(1);
                 e.u8(0);
-            }), // a space never named
+            }), // a space that was never declared
         space() + one(16,
                       [](encoder& e) {
                           e.u(0);
@@ -58,14 +58,14 @@ TEST(enemy_protocol, that_says_what_is_no_message_is_closed_and_nothing_of_it_is
                           e.u64(1);
                           e.u8(1);
                           e.u8(1);
-                      }), // longer
+                      }), // one byte too long
         space() + one(18,
                       [](encoder& e) {
                           e.u(0);
                           e.u8(1);
                           e.u(huge);
                           e.u(0);
-                      }), // counts beyond all
+                      }), // a huge count
         space() + one(19,
                       [](encoder& e) {
                           e.u(0);
@@ -81,7 +81,7 @@ TEST(enemy_protocol, that_says_what_is_no_message_is_closed_and_nothing_of_it_is
                           e.u(99);
                           e.u(1);
                           e.u(1);
-                      }), // a writer never named
+                      }), // a writer that was never declared
         space() + one(20,
                       [](encoder& e) {
                           e.u(0);
@@ -103,7 +103,7 @@ TEST(enemy_protocol, that_says_what_is_no_message_is_closed_and_nothing_of_it_is
                           e.u(0);
                           e.u(1'000'000);
                           e.raw(std::string(2'000'000, '\1'));
-                      }), // a million
+                      }), // a million items
         space() + one(24,
                       [](encoder& e) {
                           e.u(0);
@@ -161,7 +161,7 @@ TEST(enemy_protocol, that_says_what_is_no_message_is_closed_and_nothing_of_it_is
     EXPECT_EQ(score(c, 0, "p"), 2);
 }
 
-// Changed at random, many messages are still messages: some are acted on, all are survived.
+// Many messages are still valid after random bit flips. The nodes act on some of them, and must survive all.
 TEST(enemy_protocol, that_says_things_nearly_right_leaves_honest_nodes_equal) {
     cluster c(3, seed(425));
     for (std::size_t i : {0, 1, 2})

@@ -1,4 +1,4 @@
-// What the tests of a member that breaks the protocol share.
+// Shared helpers for the tests of a member that breaks the protocol.
 #pragma once
 #include "enemy.hpp"
 
@@ -11,7 +11,7 @@ using dunlin::encoder;
 using dunlin::node;
 using namespace dunlin::wire_bounds;
 
-/// Node 0 has what node 1 lacks, and node 1 must ask for it while an enemy keeps it busy.
+/// Node 1 lacks entries of node 0, and must ask for them while an enemy keeps it busy.
 struct lagging {
     cluster c;
     enemy bad;

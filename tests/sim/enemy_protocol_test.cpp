@@ -1,9 +1,10 @@
-// A member that breaks or drags out the conversation: what it asks and answers costs others a bounded time and memory.
+// A member that breaks the protocol or answers very slowly. Its requests and answers cost other nodes only bounded time
+// and memory.
 #include "enemy_protocol_fixture.hpp"
 
 namespace enemy_protocol_tests {
 
-// A pull that is not answered keeps its place for five seconds; whoever never answers is not asked again at once.
+// An unanswered pull holds its slot for five seconds. A peer that never answers is not asked again at once.
 TEST(enemy_protocol, that_promises_entries_and_never_gives_any_keeps_no_peer_from_giving_them) {
     lagging l(421);
     std::deque<enemy> many;
@@ -63,7 +64,7 @@ TEST(enemy_protocol, that_drags_a_state_out_keeps_no_peer_from_giving_entries) {
     EXPECT_TRUE(l.caught_up(180s));
 }
 
-// Whoever begins one transfer after the other pushes no other one out.
+// A peer that starts one state transfer after another does not displace the transfers of other peers.
 TEST(enemy_protocol, that_begins_states_again_and_again_keeps_no_newcomer_from_its_state) {
     cluster c(2, seed(423), [](std::size_t, dunlin::options& o) { o.log_budget(64 << 10); }, false);
     c.restart(0);
@@ -90,7 +91,7 @@ TEST(enemy_protocol, that_begins_states_again_and_again_keeps_no_newcomer_from_i
     EXPECT_EQ(score(c, 1, "p299"), 1);
 }
 
-// A state says nothing of a node's present run that the node does not know itself.
+// A node refuses a state that claims more entries of the node's present run than the node has made.
 TEST(enemy_protocol, cannot_move_a_nodes_own_number_by_a_state) {
     for (auto number : {std::uint64_t(1000), dunlin::dot::number_max}) {
         cluster c(2, seed(426));
@@ -141,7 +142,8 @@ TEST(enemy_protocol, cannot_move_a_nodes_own_number_by_a_state) {
     }
 }
 
-// It is a member, and its identity is its own: the key is what lets it in, and what it is called it cannot choose.
+// The enemy gets a link because it has the cluster key. But its node id follows from its own identity, so it cannot
+// choose the id.
 TEST(enemy_protocol, of_an_unknown_identity_is_let_in_under_that_identity_and_counts_for_nothing) {
     cluster c(2, seed(427));
     change(c, 0, "p", [](player& p) { p.score += 1; });

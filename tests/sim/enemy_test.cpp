@@ -1,10 +1,12 @@
-// A member that lies: it has the key, so it is heard; and whatever it says, honest nodes keep working and converge,
-// nothing is half applied, and no other member's writer stops. enemy_protocol_test.cpp has its questions and answers.
+// A member that lies. It has the key, so nodes accept its link. Whatever it sends, honest nodes keep working and
+// converge, no entry is half applied, and no other member's writer stops. enemy_protocol_test.cpp tests its requests
+// and answers.
 #include "enemy_fixture.hpp"
 
 namespace enemy_tests {
 
-// A removal of what nobody has written yet would take it away where it comes later, and not where it came before.
+// The enemy removes a value that nobody has written yet. If nodes accepted that, the result would depend on whether the
+// removal or the write arrives first.
 TEST(enemy, cannot_take_away_what_it_has_not_seen) {
     for (auto& [member, removal] : removals()) {
         SCOPED_TRACE(member);
@@ -81,7 +83,7 @@ TEST(enemy, cannot_bring_in_writers_by_naming_them) {
     b.go_on();
 }
 
-// Nobody but the node makes entries of its present writer.
+// Only the node itself makes entries of its present writer.
 TEST(enemy, cannot_write_under_a_nodes_own_name_at_that_node) {
     besieged b(404);
     auto a = writer_at(b.c, 0);
@@ -115,7 +117,7 @@ TEST(enemy, cannot_change_an_entry_that_is_known) {
     b.go_on();
 }
 
-// The sentence: a forged head from a third party freezes nobody.
+// A forged head from a third node does not freeze any writer.
 TEST(enemy, freezes_nobody_by_a_forged_head) {
     for (std::uint64_t more : {std::uint64_t(0), std::uint64_t(1), std::uint64_t(1'000'000'000), far_number}) {
         besieged b(409);
@@ -140,7 +142,7 @@ TEST(enemy, freezes_nobody_by_a_forged_head) {
     }
 }
 
-// A dot with two contents is the liar's own; what others write goes on everywhere.
+// If the enemy sends two contents for one dot, only its own writer is harmed. The writes of others still spread.
 TEST(enemy, harms_only_its_own_entries_by_saying_one_thing_here_and_another_there) {
     besieged b(410);
     for (std::size_t i : {0, 1, 2}) {
@@ -154,7 +156,7 @@ TEST(enemy, harms_only_its_own_entries_by_saying_one_thing_here_and_another_ther
     b.c.advance(10s);
     for (std::size_t i : {0, 1, 2}) {
         EXPECT_EQ(score(b.c, i, "after"), 3) << i;
-        // The others have it from node 0, before they hear the enemy himself.
+        // Nodes 1 and 2 get the entry from node 0 before they get the enemy's other version.
         if (i) { EXPECT_TRUE(told(b.c, i, "two contents of one entry") || told(b.c, i, "cloned")) << i; }
         for (std::size_t k : {0, 1, 2})
             EXPECT_EQ(head_of(b.c, i, writer_at(b.c, k)).number, head_of(b.c, k, writer_at(b.c, k)).number);
@@ -174,7 +176,7 @@ TEST(enemy, of_the_year_9999_and_of_the_end_of_time_decides_nothing_for_ever) {
             EXPECT_EQ(look(b.c, i, "p", [](player& p) { return p.name.value(); }), "9999")
                 << "no entry is refused for its clock";
         EXPECT_TRUE(told(b.c, 1, "more than a minute ahead"));
-        change(b.c, 2, "p", [](player& p) { p.name = "present"; }); // who has seen it beats it
+        change(b.c, 2, "p", [](player& p) { p.name = "present"; }); // replaces the value that node 2 has seen
         change(b.c, 0, "q", [](player& p) { p.name = "present"; });
         ASSERT_SETTLES(b.c);
         auto bound = dunlin::hybrid_clock::of(b.c.clock(0).wall_now() + dunlin::hybrid_clock::ahead_max) + (1 << 16);
@@ -182,7 +184,7 @@ TEST(enemy, of_the_year_9999_and_of_the_end_of_time_decides_nothing_for_ever) {
             EXPECT_EQ(look(b.c, i, "p", [](player& p) { return p.name.value(); }), "present") << i;
             EXPECT_LT(head_of(b.c, i, writer_at(b.c, 0)).stamp, bound) << "nobody's clock went along";
         }
-        // And its own writer goes on, as far as its stamps let it.
+        // The enemy's own writer can continue, as far as its time stamps allow.
         auto at = head_of(b.c, 1, b.bad.writer);
         b.bad.say(line,
                   word::push{b.seen(b.bad.writer).says("player", "q", "score", "C", adding(1)).made(at, at.stamp)});
@@ -224,13 +226,13 @@ TEST(enemy, at_the_end_of_64_bits_makes_sums_saturate_the_same_everywhere) {
 TEST(enemy, at_the_last_number_of_a_writer_is_refused_and_stops_only_that_writer) {
     besieged b(413);
     auto& line = b.bad.call(1);
-    head last; // nobody has what comes before: it waits, and is forgotten
+    head last; // no node has the earlier entries, so this entry waits and is then dropped
     last.number = far_number - 1;
     last.stamp = 7;
     b.bad.say(line, word::push{b.seen(b.bad.writer).says("player", "p", "score", "C", adding(1)).made(last, 8)});
     b.c.advance(30s);
     EXPECT_EQ(main_of(b.c, 1).machine().waiting_entries(), 0u);
-    last.number = far_number; // and beyond it there is none
+    last.number = far_number; // no larger number exists
     b.bad.say(line, word::push{b.seen(b.bad.writer).says("player", "p", "score", "C", adding(1)).made(last, 8)});
     b.c.advance(1s);
     EXPECT_TRUE(line.ended);
@@ -308,7 +310,7 @@ TEST(enemy, that_nests_deeply_is_refused) {
     b.go_on();
 }
 
-// Names are any UTF-8: also those that look like a part of a kind.
+// Names may be any UTF-8 text, even text that looks like a part of a kind.
 TEST(enemy, may_call_types_and_keys_what_it_likes) {
     besieged b(416);
     auto& line = b.bad.call(1);
@@ -325,7 +327,7 @@ TEST(enemy, may_call_types_and_keys_what_it_likes) {
         lines.bytes(text);
         lines.u(1);
         w.nonce = 9;
-        auto& again = b.bad.call(1); // whoever was refused once is not heard again on that link
+        auto& again = b.bad.call(1); // after a refusal, the node ignores this sender on the old link
         b.bad.say(again, word::push{b.seen(w)
                                         .says("dunlin.schema", "schema", "lines", "Ss", lines.view())
                                         .says(name, name, "score", "C", adding(1))

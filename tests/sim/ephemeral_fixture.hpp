@@ -1,5 +1,4 @@
-// Roaming: an object that tells where it is, and the words in which the tests of ephemerals say who moves and who sees
-// it.
+// Helpers for the tests of ephemeral values: an object with a position, and functions that move it and read it.
 #pragma once
 #include "cluster_fixture.hpp"
 #include <boost/describe/class.hpp>
@@ -46,7 +45,7 @@ template <class F> auto peek(cluster& c, std::size_t i, std::string key, F f) {
         co_return f(r);
     });
 }
-/// -1: nothing.
+/// The position that node i shows, or -1 if there is none.
 inline std::int64_t position(cluster& c, std::size_t i, std::string key = "ada") {
     return peek(c, i, std::move(key), [](auto& r) { return r->at.empty() ? std::int64_t(-1) : r->at.value(); });
 }
@@ -59,7 +58,7 @@ inline std::string all_positions(cluster& c, std::string key = "ada") {
 inline dunlin::ephemeral_table const& table(cluster& c, std::size_t i) {
     return c.node(i).space("main").body()->ephemeral_values();
 }
-/// Sixty a second for so many writes, from 1 on.
+/// Writes the positions 1 to `steps`, sixty per second.
 inline void walk(cluster& c, std::size_t i, int steps, std::string key = "ada") {
     c.run(i, [&c, steps, key = std::move(key)](dunlin::node& n) -> awaitable<void> {
         dunlin::ref<roamer> r = co_await n.open<roamer>(key);
@@ -69,7 +68,7 @@ inline void walk(cluster& c, std::size_t i, int steps, std::string key = "ada") 
         }
     });
 }
-/// What a watch of that object at node i was told of `at`, one after the other.
+/// Watches "ada" at node i, and appends each new value of `at` to `told`.
 inline void follow_at(cluster& c, std::size_t i, std::vector<std::int64_t>& told) {
     c.spawn(i, [&told](dunlin::node& n) -> awaitable<void> {
         dunlin::ref<roamer> r = co_await n.open<roamer>("ada");

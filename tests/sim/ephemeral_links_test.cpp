@@ -16,7 +16,7 @@ TEST(ephemeral, over_a_slow_link_is_the_newest_and_no_queue) {
     slow.bandwidth_bytes_per_s = 400;
     slow.window_bytes = 1024;
     c.wire().set_faults(slow);
-    c.wire().reset("n0", "n1"); // the window is that of a new connection
+    c.wire().reset("n0", "n1"); // only a new connection gets the small window
     c.advance(20s);
     auto most = std::make_shared<std::size_t>(0);
     c.spawn(0, [&c, most](dunlin::node& n) -> awaitable<void> {
@@ -67,7 +67,8 @@ TEST(ephemeral, is_told_to_who_joins_later) {
     EXPECT_EQ(table(c, 2).size(), 200u);
 }
 
-// The node between knows nothing of the fields: it tells them on, and shows them by the schema.
+// The program of the middle node lacks the ephemeral fields. The node still forwards them, and shows them by the
+// schema.
 TEST(ephemeral, that_a_program_does_not_have_is_told_on_and_shown) {
     cluster c(3, seed(926));
     auto use = [&](std::size_t i) {
@@ -89,7 +90,7 @@ TEST(ephemeral, that_a_program_does_not_have_is_told_on_and_shown) {
     EXPECT_EQ(use(1), R"({"name":"Ada","score":0,"at":6})");
 }
 
-// n0 and n2 hear each other only through n1: at once, and sixty times a second.
+// n0 and n2 reach each other only through n1. It forwards each value at once, sixty times a second.
 TEST(ephemeral, is_passed_on_where_the_mesh_is_not_full) {
     cluster c(3, seed(927));
     c.wire().block("n0", "n2");
@@ -105,7 +106,7 @@ TEST(ephemeral, is_passed_on_where_the_mesh_is_not_full) {
     EXPECT_EQ(told.back(), 600);
 }
 
-// All hear the writer: what the others add is a small part.
+// If all nodes are linked to the writer, forwarding adds little traffic.
 TEST(ephemeral, is_not_told_by_everybody_where_all_hear_the_writer) {
     cluster c(5, seed(928));
     move_to(c, 0, 0);
@@ -126,7 +127,8 @@ TEST(ephemeral, is_not_told_by_everybody_where_all_hear_the_writer) {
     EXPECT_LE(c.wire().carried_segments() - before, quiet * 5 / 4) << "and then there is silence";
 }
 
-// The path between two of three is cut and nobody has noticed: within a second or so the third tells it.
+// The path between two of three nodes is cut, and no node has noticed. The third node forwards the value within about a
+// second.
 TEST(ephemeral, that_a_link_swallows_comes_another_way) {
     cluster c(3, seed(929));
     move_to(c, 0, 1);

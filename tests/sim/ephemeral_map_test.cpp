@@ -1,4 +1,4 @@
-// Ephemerals below maps in a cluster: cursors by name, and elements that hold one.
+// Ephemeral values inside maps, in a cluster: cursors by name, and elements that have an ephemeral field.
 #include "ephemeral_map_fixture.hpp"
 
 namespace ephemeral_map_tests {
@@ -34,7 +34,7 @@ TEST(ephemeral_map, is_shown_everywhere_and_makes_no_entry) {
     EXPECT_EQ(look(c, 0, [](auto& r) { return r->cursors.size() + r->typing.size(); }), 1u);
 }
 
-// Between an ephemeral and the entries there is no order: the position may be here before its guest.
+// Ephemeral values and entries are not ordered with each other, so a position may arrive before its guest.
 TEST(ephemeral_map, of_an_element_that_comes_later_is_shown_with_it) {
     cluster c(2, seed(942));
     use(c, 0, [](lobby& l) { l.title = "Hall"; });
@@ -154,7 +154,8 @@ TEST(ephemeral_map, is_told_to_watches_and_copied_by_snapshots) {
     }));
 }
 
-// The node between knows neither the maps nor the element's field: it tells them on, and shows the maps by the schema.
+// The program of the middle node lacks the maps and the element's field. The node still forwards the values, and shows
+// the maps by the schema.
 TEST(ephemeral_map, that_a_program_does_not_have_is_told_on_and_shown) {
     cluster c(3, seed(947));
     EXPECT_EQ(json<before_maps::lobby>(c, 1), R"({"title":null,"guests":{}})");
@@ -180,7 +181,7 @@ TEST(ephemeral_map, that_a_program_does_not_have_is_told_on_and_shown) {
     EXPECT_EQ(json<before_maps::lobby>(c, 1), R"({"title":"Hall","guests":{},"cursors":{"eve":4}})");
 }
 
-// Of a table that is full of others: the turn that holds marks in the map is over before a key is taken out of it.
+// The ephemeral table overflows. The map drops an evicted key only after the turn that changes the map has ended.
 TEST(ephemeral_map, is_bounded_with_all_others) {
     cluster c(2, seed(948), [](std::size_t, dunlin::options& o) { o.memory(16 << 20); });
     use(c, 0, [](lobby& l) { l.title = "Hall"; });
@@ -244,7 +245,8 @@ void begin_tickets(ticket& t, desk& d) {
 }
 } // namespace
 
-// What is over has no ephemeral; one written alone is no use of it, so nothing is said and nothing is shown.
+// An expired struct has no ephemeral values. Writing only an ephemeral value does not revive the struct, so that value
+// is neither sent nor shown.
 TEST(ephemeral_map, of_what_is_over_is_shown_and_told_only_with_a_change) {
     cluster c(2, seed(949));
     use_tickets(c, 0, [](ticket& t, desk& d) {
@@ -276,7 +278,8 @@ TEST(ephemeral_map, of_what_is_over_is_shown_and_told_only_with_a_change) {
     EXPECT_EQ(seats(c, 0) + " " + seats(c, 1), "3/1 3/0 3/1 3/0");
 }
 
-// Over at one node and put off at the other, behind a cut: what was written to it meanwhile was said by nobody.
+// During a partition, a struct expires at node 0 while node 1 extends its deadline. The ephemeral values that node 0
+// writes to it meanwhile are never sent.
 TEST(ephemeral_map, of_what_was_over_at_one_node_alone_is_as_it_was) {
     cluster c(2, seed(950));
     use_tickets(c, 0, [](ticket& t, desk& d) {
@@ -318,7 +321,7 @@ TEST(ephemeral_map, of_what_was_over_at_one_node_alone_is_as_it_was) {
     EXPECT_EQ(seats(c, 0) + " " + seats(c, 1), "1/0 1/0 1/0 1/0");
 }
 
-// One turn that changes something and moves somebody: who waits for the disk is told of what is there.
+// One turn changes a stored field and an ephemeral value. A watch of saved changes reports only the stored field.
 TEST(ephemeral_map, is_not_told_to_watches_of_what_is_saved) {
     cluster c(1, seed(951));
     use(c, 0, [](lobby& l) {

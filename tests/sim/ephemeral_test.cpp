@@ -1,4 +1,4 @@
-// Ephemerals in a cluster: the newest is shown everywhere, and nothing of it is ever kept.
+// Ephemeral values in a cluster: every node shows the newest value, and no node ever stores it.
 #include "ephemeral_fixture.hpp"
 
 namespace ephemeral_tests {
@@ -27,7 +27,7 @@ TEST(ephemeral, makes_no_entry_no_commit_and_no_row) {
     cluster c(2, seed(902));
     move_to(c, 0, 1);
     ASSERT_SETTLES(c);
-    (void)position(c, 1); // its program knows the type
+    (void)position(c, 1); // so that the program of node 1 knows the type
     c.advance(30s);
     struct taken {
         std::uint64_t entries, syncs, writes, used;
@@ -53,7 +53,7 @@ TEST(ephemeral, makes_no_entry_no_commit_and_no_row) {
     EXPECT_EQ(take(0), before.first);
 }
 
-// A name is written in the same turn: it is in the entry, and the position is not.
+// One turn writes a name and a position. The entry contains the name, but not the position.
 TEST(ephemeral, beside_other_changes_is_not_in_the_entry) {
     cluster c(2, seed(903));
     roam(c, 0, "ada", [](roamer& r) {
@@ -125,7 +125,7 @@ TEST(ephemeral, that_is_the_last_word_of_a_node_that_stops_is_told) {
                 ada.erase();
             else
                 ada->at.reset();
-            ada->score += 1; // an entry stands before it
+            ada->score += 1; // so an entry is sent before the ephemeral values
             co_await n.stop();
         });
         c.advance(5s);
@@ -194,7 +194,7 @@ TEST(ephemeral, has_an_age) {
         EXPECT_GE(age, 2900ms);
         EXPECT_LE(age, 3500ms);
     }
-    c.clock(1).skew(10 * std::chrono::hours(24)); // far ahead: what it says is not young for ten days
+    c.clock(1).skew(10 * std::chrono::hours(24)); // far ahead: its values must not look new for ten days
     move_to(c, 1, 2);
     c.advance(5s);
     EXPECT_EQ(position(c, 0), 2);
@@ -209,7 +209,7 @@ TEST(ephemeral, goes_with_its_object) {
         r.name = "Ada";
         r.at = 1;
     });
-    move_to(c, 1, 2, "bob"); // of which there is nothing else
+    move_to(c, 1, 2, "bob"); // bob has no stored fields
     ASSERT_SETTLES(c);
     c.advance(2s);
     c.partition({0, 1}, {2});
@@ -224,7 +224,7 @@ TEST(ephemeral, goes_with_its_object) {
     c.advance(5s);
     EXPECT_EQ(position(c, 1) + position(c, 1, "bob"), -2);
     EXPECT_EQ(position(c, 2) + position(c, 2, "bob"), 3) << "it is cut off";
-    c.heal(); // and does not bring back what was erased
+    c.heal(); // node 2 must not bring back the erased values
     ASSERT_SETTLES(c);
     c.advance(30s);
     EXPECT_EQ(all_positions(c), "-1 -1 -1");
@@ -324,8 +324,8 @@ TEST(ephemeral, is_told_to_watches_and_never_as_saved) {
     c.advance(1s);
     EXPECT_EQ(all, (std::vector<heard>{{"ada", true, false, false, true}}));
     EXPECT_TRUE(saved.empty());
-    move_to(c, 1, 3);        // its own
-    move_to(c, 0, 4, "cid"); // which is not there
+    move_to(c, 1, 3);        // a write at the watching node
+    move_to(c, 0, 4, "cid"); // this object does not exist
     c.advance(1s);
     ASSERT_EQ(all.size(), 3u);
     EXPECT_EQ(all[1], (heard{"ada", true, false, false, false}));

@@ -1,10 +1,11 @@
-// Small and exhaustive: three nodes, two writers, at most six changes, and every order in which they, their entries and
-// the pieces of a state can meet. Whatever happens in between, a node that has some entries is in the state of one that
-// got these entries alone.
+// A small, exhaustive test: three nodes, two writers, at most six changes. It tries every order of the changes, the
+// deliveries of their entries, and the pieces of a state. In every order, a node must have the same state as a node
+// that got the same entries and nothing else.
 //
-// A depth-first walk over situations: what each node knows, what is on its way, what was given. The way to a situation
-// is replayed from the beginning; one that was seen is not gone on from, as what follows is the same. So every order is
-// covered, and their number is counted along the graph.
+// The test is a depth-first search over situations. A situation is what each node knows, which messages are in flight,
+// and which pieces were sent. The path to a situation is replayed from the beginning. The search stops at a situation
+// that it has seen before, because the rest would be the same. So every order is covered, and the number of orders is
+// counted on the graph.
 #include "three_replicas.hpp"
 #include <gtest/gtest.h>
 #include <iostream>
@@ -14,7 +15,7 @@ using namespace small_world;
 
 namespace {
 
-/// What entries alone make, by heads: equal heads are equal entries.
+/// The state of a node that got only entries. It is cached by heads, because equal heads mean equal entries.
 struct entries_alone {
     std::unordered_map<std::uint64_t, std::string> known;
 
@@ -39,7 +40,7 @@ struct walk {
     scenario const& plan;
     entries_alone alone;
     std::unordered_map<std::string, std::uint32_t> seen;
-    std::vector<std::vector<std::uint32_t>> after; // situation -> those that follow
+    std::vector<std::vector<std::uint32_t>> after; // for each situation, its successors
     std::vector<std::vector<action>> todo;
     std::size_t replays = 0, joins = 0, steps = 0, ranges = 0;
     std::vector<action> way;
@@ -94,7 +95,7 @@ struct walk {
         ranges += r.ranges;
         if (!failure.empty()) return;
         if (replays % 16 && !r.enabled().empty())
-            return; // what was left unsaid comes by gossip: looked at now and then
+            return; // gossip delivers the rest; that is checked only in some replays
         if (!r.settle()) fail("they do not meet");
         compare(r);
     }
@@ -113,7 +114,7 @@ struct walk {
             } catch (std::logic_error const& e) { fail(e.what()); }
         }
     }
-    /// Of whole orders, from the first situation to one in which nothing is left to happen.
+    /// The number of complete orders, from the first situation to one in which nothing more can happen.
     double orders() {
         std::vector<double> ways(after.size(), -1);
         std::vector<std::uint32_t> stack{0};
@@ -132,7 +133,7 @@ struct walk {
     }
 };
 
-/// Every order of it; what is printed says how much that was.
+/// Tries every order of the scenario, and prints how many there were.
 void every_order(scenario const& s) {
     walk w(s);
     w.run();
@@ -142,8 +143,9 @@ void every_order(scenario const& s) {
     std::cout << s.name << ": " << w.orders() << " orders through " << w.seen.size() << " situations, " << w.replays
               << " replays, " << w.alone.known.size() << " sets of entries\n";
 }
-/// "01 | xg yg | xs xe | xg" : nodes 0 and 1 write; their changes; what was known before. Then: cuts, late, ahead,
-/// again, range.
+/// Parses a scenario such as "01 | xg yg | xs xe | xg". The parts are: the two nodes that write, the changes of the
+/// first, the changes of the second, and the changes known at the start. A fifth part may list options: cuts, late,
+/// ahead, again, range.
 scenario read_scenario(std::string const& text) {
     scenario s;
     s.name = text, s.cuts = false;
@@ -172,7 +174,7 @@ void every_order_of(std::vector<std::string> const& all) {
 }
 } // namespace
 
-// DUNLIN_SCENARIO='01|xg xs|xe xg|xg|cuts ahead' with one of these tries another.
+// To try another scenario, run one of these tests with DUNLIN_SCENARIO='01|xg xs|xe xg|xg|cuts ahead'.
 TEST(heavy_exhaustive, orders_of_the_givers_and_another_nodes_changes) {
     every_order_of({"01|xg yg|xs", "01|xe|yg|xg yg xa ys"});
 }

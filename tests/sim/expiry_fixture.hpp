@@ -43,7 +43,7 @@ template <class T, class F> auto with(cluster& c, std::size_t i, std::string key
         co_return f(x);
     });
 }
-/// A session of that user, hit once, that ends so long from now.
+/// Creates and saves a session of `user`, with one hit, that expires after `after`.
 inline void begin(cluster& c, std::size_t i, std::string key, std::chrono::milliseconds after,
                   std::string user = "Ann") {
     c.run(i, [=](dunlin::node& n) -> awaitable<void> {
@@ -61,7 +61,7 @@ inline bool there(cluster& c, std::size_t i, std::string key = "s") {
 inline std::string user(cluster& c, std::size_t i, std::string key = "s") {
     return with<session>(c, i, std::move(key), [](auto& s) { return std::string(s->user.value()); });
 }
-/// Objects in which anything is live, in memory or in a row: what a listing does not show counts too.
+/// The number of objects with live data, in memory or in a row. Includes expired objects, which a listing hides.
 inline std::size_t left(cluster& c, std::size_t i) {
     return c.run(i, [](dunlin::node& n) -> awaitable<std::size_t> {
         auto body = n.space("main").body();

@@ -1,5 +1,5 @@
-// Deadlines in a cluster: what ends is shown nowhere, is taken away by one node, and leaves nothing; what was put off
-// stays.
+// Deadlines in a cluster. No node shows an expired object, one node erases it, and nothing of it remains. An object
+// whose deadline was extended stays.
 #include "expiry_fixture.hpp"
 
 namespace expiry_tests {
@@ -50,12 +50,13 @@ TEST(expiry, that_is_put_off_goes_on) {
     for (std::size_t i : {0, 1, 2}) EXPECT_EQ(left(c, i), 0u);
 }
 
-// The node that set it does not know that it was put off: it hides it, and waits for those whom it cannot hear.
+// Node 0 set the deadline and does not know that it was extended. It hides the object, but does not erase it while it
+// cannot reach the other members.
 TEST(expiry, that_is_put_off_beyond_a_cut_is_not_taken_away_meanwhile) {
     cluster c(3, seed(503));
     begin(c, 0, "s", 2min);
     ASSERT_SETTLES(c);
-    c.advance(5s); // until it knows who the members are
+    c.advance(5s); // until node 0 knows the members
     c.partition({0}, {1, 2});
     c.advance(40s);
     with<session>(c, 1, "s", [](auto& s) {
@@ -92,7 +93,7 @@ TEST(expiry, of_a_node_that_is_gone_is_taken_away_by_about_one_of_the_others) {
     EXPECT_LE(entries(c, 1), made + 30) << "20 sessions, and six nodes who could";
 }
 
-// Each of them says the deadline again with what it changes: all are its setters, and one takes it away.
+// Each node repeats the deadline with its change. So all nodes count as setters, but only about one erases the object.
 TEST(expiry, that_all_nodes_have_said_is_taken_away_by_about_one) {
     cluster c(6, seed(511));
     c.advance(5s);
@@ -116,7 +117,7 @@ TEST(expiry, that_all_nodes_have_said_is_taken_away_by_about_one) {
     }
 }
 
-// It comes back with what it knew, and the others have put it off meanwhile.
+// Node 0 comes back with the old deadlines, which the others have extended in the meantime.
 TEST(expiry, that_was_put_off_while_its_node_was_away_goes_on) {
     cluster c(3, seed(512), [](std::size_t, dunlin::options& o) { o.memory(256 << 10); });
     c.advance(5s);
@@ -129,7 +130,7 @@ TEST(expiry, that_was_put_off_while_its_node_was_away_goes_on) {
             s->hits += 1;
             s->expires.keep(5h);
         });
-    c.advance(3h); // far beyond the hour for which others would wait for it
+    c.advance(3h); // much longer than the hour that the others would wait for node 0
     c.restart(0);
     c.advance(3min);
     ASSERT_SETTLES(c);
@@ -139,7 +140,7 @@ TEST(expiry, that_was_put_off_while_its_node_was_away_goes_on) {
                       900u);
 }
 
-// One member is away for good: an hour later about one of those who are left takes each away, not all of them at once.
+// One member never returns. After an hour, each object is erased by about one of the remaining nodes, not by all.
 TEST(expiry, that_a_member_might_have_put_off_is_taken_away_by_about_one_in_the_end) {
     cluster c(7, seed(513));
     c.advance(5s);

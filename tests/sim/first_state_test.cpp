@@ -1,6 +1,6 @@
-// The first state of a node with an empty file goes right where it will stay. Wherever the power is cut, the process
-// killed or the disk fails: nothing of a part of it is shown, what was confirmed here is there, and in the end all is
-// as elsewhere.
+// A node with an empty file writes its first state directly to the final rows. The tests cut the power, kill the
+// process or fail the disk at every point. The node must never show a partial state, must keep its own confirmed
+// changes, and must converge in the end.
 #include "damage.hpp"
 
 using namespace clusters;
@@ -9,7 +9,7 @@ namespace {
 using dunlin::node;
 using dunlin::sim::disk_fault;
 
-/// Node 0 gives, its log being cut; node 1 has every entry; node 2 has never run.
+/// Disk images. Node 0 has cut its log, so it sends the state. Node 1 has every entry. Node 2 has never run.
 struct disks_of_givers {
     std::vector<dunlin::sim::image> disks;
     static constexpr std::uint64_t seed = 78;
@@ -41,7 +41,7 @@ struct disks_of_givers {
     }
 };
 
-/// What node 2 says while the state comes, again and again, until its disk is dead; `confirmed` of it is on the disk.
+/// Node 2 writes repeatedly while the state arrives, until its disk dies. `confirmed` counts the saved changes.
 void write_and_confirm(cluster& c, long& confirmed) {
     c.spawn(2, [&](node& n) -> awaitable<void> {
         for (long k = 1; k < 30; ++k) {
@@ -63,11 +63,11 @@ bool dies_after(cluster& c, std::uint64_t after, long& confirmed) {
         c.restart(2);
         write_and_confirm(c, confirmed);
         for (int k = 0; k < 50 && !c.disk(2).dead(); ++k) c.advance(20ms);
-    } catch (boost::system::system_error const&) {} // it died before the node had started
+    } catch (boost::system::system_error const&) {} // the disk died before the node had started
     return c.disk(2).dead();
 }
 
-/// All of the state or nothing of it.
+/// Starts node 2 without peers, and checks that it shows all of the state or none of it.
 void look_alone(cluster& c, std::string const& when) {
     c.partition({0}, {1}, {2});
     c.restart(2);
@@ -79,7 +79,7 @@ void look_alone(cluster& c, std::string const& when) {
     c.crash(2);
 }
 
-/// Also while the file is closed after a failure.
+/// Like c.settle(), but retries while the file is closed after a failure.
 bool settles(cluster& c) {
     for (int k = 0; k < 20; ++k) {
         try {
@@ -89,7 +89,7 @@ bool settles(cluster& c) {
     return false;
 }
 
-/// False: the disk was not changed so often.
+/// Cuts the power after `after` changes of the disk, and checks the recovery. False if there were fewer changes.
 bool comes_in_the_end(disks_of_givers const& from, std::uint64_t after, bool alone, std::uint64_t again = 0) {
     auto when = "cut after change " + std::to_string(after) + " and " + std::to_string(again);
     cluster c(3, disks_of_givers::seed, disks_of_givers::small_log, false);
@@ -149,8 +149,8 @@ TEST(heavy_first_state, comes_though_the_power_is_cut_twice) {
     EXPECT_GT(pairs, 40u);
 }
 
-// A commit whose writes fail is none; one whose sync fails may be one. The file is opened again, and what it lacks is
-// written.
+// If a write fails, the commit has not happened. If the sync fails, it may have happened. The node reopens the file and
+// writes the missing data.
 TEST(first_state, comes_though_the_disk_fails_meanwhile) {
     disks_of_givers from;
     int failed = 0;
@@ -200,7 +200,8 @@ TEST(first_state, comes_though_the_disk_fails_meanwhile) {
     EXPECT_GT(failed, 5);
 }
 
-// The giver goes in the middle, and nobody else has the state: what the node has of its own goes on, and the rows go.
+// The sender crashes during the transfer, and no other node has the state. The receiver keeps working with its own
+// data, and deletes the rows of the partial state.
 TEST(first_state, that_breaks_off_leaves_a_node_that_works) {
     disks_of_givers from;
     int broke_off = 0;
@@ -243,7 +244,7 @@ TEST(first_state, that_breaks_off_leaves_a_node_that_works) {
     EXPECT_GT(broke_off, 2);
 }
 
-// A clean stop in the middle: what the node has of its own is in its file, and nothing of the state.
+// A clean stop during the transfer. The file keeps the node's own changes, and no part of the incomplete state.
 TEST(first_state, that_is_on_its_way_when_the_node_stops_begins_anew) {
     disks_of_givers from;
     int on_its_way = 0;

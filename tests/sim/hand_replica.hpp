@@ -1,5 +1,6 @@
-// Hand replica: one space in memory with the shipped machine, objects and state transfer; its clock stands still, its
-// words are kept for whoever drives it, its pieces of a state hold one object each.
+// A replica that a test drives by hand: one space in memory, with the real protocol machine, objects and state
+// transfer. Its clock stands still. Its outgoing messages are collected for the test. Each piece of a state holds one
+// object.
 #pragma once
 #include "player.hpp"
 #include <algorithm>
@@ -17,7 +18,7 @@ namespace word = dunlin::word;
 
 using thing = clusters::player;
 
-/// Time stands still, and an alarm rings when it is told to.
+/// A clock that stands still. Its timers fire only when the test calls ring_all().
 struct hand_clock final : dunlin::clock {
     struct hand_timer final : dunlin::timer {
         hand_clock& of;
@@ -40,7 +41,7 @@ struct hand_clock final : dunlin::clock {
     }
 };
 
-/// Draws the least always: the first peer is asked.
+/// A random source that always returns zero, so the first peer is always chosen.
 struct no_chance final : dunlin::chance {
     void fill(std::span<std::uint8_t> bytes) override { std::fill(bytes.begin(), bytes.end(), std::uint8_t(0)); }
 };
@@ -53,8 +54,8 @@ struct member {
     std::shared_ptr<dunlin::space_body> body;
     dunlin::object_type* type = nullptr;
     std::vector<std::pair<dunlin::peer_number, dunlin::space_message>> said;
-    std::optional<dunlin::watch<thing>> changes; // of x
-    bool told = false;                           // since it was last set to false
+    std::optional<dunlin::watch<thing>> changes; // watches the object x
+    bool told = false;                           // the watch has fired since this was last reset
 
     member(sim::executor on, std::uint8_t number, std::size_t log_bytes = std::size_t(1) << 20) {
         writer.node[0] = std::uint8_t(number + 1), writer.run = 1, writer.nonce = 7;
@@ -67,7 +68,7 @@ struct member {
         type = &body->type_of(dunlin::struct_of<thing>());
     }
     dunlin::ref<thing> at(std::string const& key) { return {body, body->local(*type, key)}; }
-    /// Heads with all they say, and every object with its tombstone: what equal vectors must have in common.
+    /// Encodes the full heads and every object with its tombstone. Nodes with equal vectors must return the same bytes.
     std::string state() {
         dunlin::encoder out;
         body->known().write(out);

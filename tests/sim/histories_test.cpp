@@ -1,5 +1,5 @@
-// Maelstrom's workloads in short, and the checks of their histories: each must be seen to fail. `./run histories` runs
-// them at length.
+// Short runs of Maelstrom's workloads, and tests that each checker of their histories can fail. `./run histories` runs
+// the workloads for longer.
 #include "../histories/workload.hpp"
 #include <gtest/gtest.h>
 #include <iostream>
@@ -8,7 +8,7 @@ using namespace histories;
 
 namespace {
 
-/// Events a millisecond apart; an add of a value, a read of a set or of a sum, by a client.
+/// Builds a history with events one millisecond apart. In each event, a client adds a value or reads a set or a sum.
 struct told {
     history h;
     event& put(type what, std::string f, std::size_t client) {
@@ -63,7 +63,7 @@ TEST(checked_set, that_shows_an_element_late_is_valid_and_its_staleness_told) {
     auto v = check_set(told().add(1).read({}, 1).read({}, 1).read({1}, 1).h);
     EXPECT_TRUE(v.valid) << v.text;
     EXPECT_NE(v.text.find("staleness 0/50/95/99/100 %: 3/3/3/3/3 ms"), std::string::npos)
-        << v.text; // answered at 1, still absent from the read begun at 4
+        << v.text; // the add was answered at 1 ms, but the read that began at 4 ms lacks it
 }
 TEST(checked_set, that_lost_an_element_is_found) {
     EXPECT_FALSE(check_set(told().add(1).add(2).read({1, 2}).read({2}).h).valid) << "it was there and went";
@@ -73,7 +73,7 @@ TEST(checked_set, that_was_read_by_another_before_its_add_was_answered_counts_fr
     told t;
     t.put(type::invoke, "add", 0).value = 1;
     t.read({1}, 1);
-    t.read({}, 2); // begun after somebody had seen it
+    t.read({}, 2); // begins after another client has seen the element
     EXPECT_FALSE(check_set(t.h).valid);
 }
 TEST(checked_set, that_has_an_element_twice_or_from_nowhere_is_found) {

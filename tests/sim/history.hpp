@@ -1,13 +1,13 @@
-// A random history of a cluster, drawn by its seed: first whatever may go wrong goes wrong, and every promise that is
-// about safety is looked at after each step; then it heals, and all must be one within a bound.
+// A random history of a cluster, determined by its seed. First, faults are injected, and all safety promises are
+// checked after each step. Then the faults end, and the nodes must converge within a time limit.
 //
-//   menu.hpp      what goes wrong, how often            things.hpp     what is written
-//   promises.hpp  what must hold all the same           trouble.cpp    how it is made to go wrong
+//   menu.hpp      which faults, how often               things.hpp     the random changes
+//   promises.hpp  the promises that must hold           trouble.cpp    injects the faults
 //
-// Two phases  --steps of faults, each some hundred milliseconds to some seconds; then all faults end, whoever is down
-// starts (or all start anew), nobody writes, and within settle_limit all nodes have one vector, one digest, and every
-// change that was confirmed; then they are silent.
-// Threads  one.  Errors  run() gives the first promise that was broken, with seed and step.
+// Phases   1. --steps steps with faults, each from some hundred milliseconds to some seconds long.
+//          2. All faults end, stopped nodes start (or all restart), and nobody writes. Within settle_limit, all nodes
+//          must have the same vector, the same digest and every confirmed change. Then they must be idle.
+// Threads  one.  Errors  run() returns the first broken promise, with seed and step.
 #pragma once
 #include "menu.hpp"
 #include "promises.hpp"
@@ -16,7 +16,7 @@ namespace clusters {
 
 struct history {
     static constexpr std::chrono::seconds settle_limit{120};
-    static constexpr char everybody[] = "all"; // a name that leads to all nodes, or to some
+    static constexpr char everybody[] = "all"; // a host name that resolves to all nodes, or to some
 
     std::uint64_t seed;
     menu what;
@@ -25,13 +25,13 @@ struct history {
     promises promised;
     int steps_done = 0;
     nanoseconds healed_in{};
-    long lost = 0, refused = 0;        // changes that a crash took; errors that a user saw
-    std::size_t told_and_not_kept = 0; // cells that were known in the end
-    int given_up = 0;                  // files that rot left with what nobody else had
+    long lost = 0, refused = 0;        // changes lost in crashes; errors that a user saw
+    std::size_t told_and_not_kept = 0; // ephemeral values known at the end
+    int given_up = 0;                  // files given up because bit rot destroyed data that no peer had
     std::uint64_t idle_bytes_per_s = 0;
 
     history(std::uint64_t s, scenario const* only = nullptr, std::size_t nodes = 0);
-    /// Empty, or what went wrong.
+    /// Returns a description of the first failure, or an empty string.
     std::string run(int steps);
 
 private:
@@ -39,7 +39,7 @@ private:
         run_record* record = nullptr;
         std::size_t runs = 0;
         nanoseconds held_until{};
-        std::size_t alarms_before = 0; // of runs that have ended
+        std::size_t alarms_before = 0; // the number of alarms of earlier runs
     };
     std::vector<life> lives_; // by host
     std::vector<std::size_t> twins_;
@@ -73,7 +73,7 @@ private:
     std::optional<dunlin::receipt> write(dunlin::node& n, run_record& mine, books& b, written& w);
     void tolerate(boost::system::error_code ec);
 
-    // trouble.cpp: what goes wrong
+    // trouble.cpp: the faults
     void step();
     void partition();
     void name_all();
@@ -94,7 +94,7 @@ private:
     void copy_trouble();
     void end_twins();
 
-    // checks.cpp: what must hold
+    // checks.cpp: the checks
     void compare();
     std::string digest_soon(std::size_t i);
     std::string told_by(std::size_t i);

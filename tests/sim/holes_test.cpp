@@ -1,5 +1,5 @@
-// Files that have lost what they held: log rows that cannot be read, a WAL that rot cut short, objects that a joined
-// state removed. Found by histories with rot: seeds 65, 73, 77, 214, 232 and 314 of their time.
+// Files that have lost data: unreadable log rows, a WAL that bit rot cut short, and objects that a joined state
+// removed. Histories with bit rot found these cases (seeds 65, 73, 77, 214, 232 and 314 of an earlier simulator).
 #include "holes_fixture.hpp"
 
 namespace holes_tests {
@@ -24,8 +24,8 @@ TEST(holes, in_the_log_are_filled_by_a_peers_state) {
     ASSERT_SETTLES(c);
 }
 
-// The rows of the state are all that there is until the file says that it was joined; so they outlast a file that fails
-// just then.
+// Until the file records the join, the rows of the received state are the only copy of the data. So they must survive a
+// failure of the file at that moment.
 TEST(holes, in_the_log_are_filled_though_the_file_fails_meanwhile) {
     std::uint64_t nth = 1;
     for (bool fired = true; fired; ++nth) {
@@ -42,7 +42,7 @@ TEST(holes, in_the_log_are_filled_though_the_file_fails_meanwhile) {
         c.heal();
         c.advance(900ms);
         fired = c.disk(1).counts.fired > before;
-        c.partition({1}, {0, 2}); // then it lacks what only another state can bring
+        c.partition({1}, {0, 2}); // so node 1 falls behind and needs a second state
         for (int k = 0; k < 40; ++k)
             change(c, 0, "filler", [&](player& p) { p.name = std::string(1500, char('a' + k % 26)); }, true);
         c.heal();
@@ -60,7 +60,7 @@ TEST(holes, in_the_log_are_filled_though_the_file_fails_meanwhile) {
     EXPECT_GT(nth, 20u);
 }
 
-// A row may be read wrongly once, and well at the next start: then the node has more than a peer's state brings.
+// A row may be misread once, and read correctly at the next start. Then the node has more data than a peer's state.
 TEST(holes, that_are_gone_again_do_not_let_an_older_state_in) {
     cluster c(3, seed(48));
     auto add_one = [&](int keys) {
@@ -69,7 +69,7 @@ TEST(holes, that_are_gone_again_do_not_let_an_older_state_in) {
     add_one(5);
     ASSERT_SETTLES(c);
     c.kill(1);
-    change_file(c, 1, "CREATE TABLE known AS SELECT max(id) AS id FROM log"); // node 0 has no more than this
+    change_file(c, 1, "CREATE TABLE known AS SELECT max(id) AS id FROM log"); // node 0 gets no later rows
     c.restart(1);
     c.partition({0}, {1, 2});
     add_one(12);
@@ -106,7 +106,7 @@ TEST(holes, that_are_gone_again_do_not_let_an_older_state_in) {
     for (std::size_t i = 0; i < 3; ++i) EXPECT_EQ(scores_at(i), whole) << "node " << i;
 }
 
-// What lies in quarantine is listed beside the row that the object got since then.
+// The listing has both the quarantined row of an object and the new row that the object has got since then.
 TEST(holes, that_were_mended_do_not_take_an_object_away_when_a_state_comes) {
     cluster c(3, seed(49), [](std::size_t, dunlin::options& o) { o.log_budget(32 << 10); });
     for (int k = 0; k < 5; ++k) change(c, 0, "p" + std::to_string(k), [](player& p) { p.score += 7; }, true);
@@ -136,7 +136,7 @@ TEST(holes, in_the_log_of_a_node_that_is_alone_are_told_and_left) {
     change(c, 0, "p11", [](player& p) { p.score += 1; }, true);
     c.kill(0);
     c.restart(0);
-    c.advance(5s); // it looks again whether there is nobody else
+    c.advance(5s); // the node checks again that it has no peers
     EXPECT_EQ(score(c, 0, "p11"), 13);
 }
 
@@ -150,7 +150,7 @@ TEST(holes, in_the_log_of_a_node_without_links_are_left) {
     EXPECT_EQ(score(c, 0, "p11"), 12);
 }
 
-// What stands above the hole connects to nothing: its node does not answer from there.
+// The entries after the hole lack their predecessors, so the node does not use them to answer a pull.
 TEST(holes, in_what_no_peer_has_do_not_end_pulling) {
     cluster c(2, seed(50));
     change(c, 0, "shared", [](player& p) { p.score += 1; }, true);
@@ -199,7 +199,7 @@ TEST(holes, in_the_last_row_are_not_found_again) {
     EXPECT_EQ(found(), before);
 }
 
-// Nothing says whose the row was: the roster has holes, too.
+// The space of the damaged row is unknown, so the roster counts as damaged too.
 TEST(holes, of_no_name_are_left_by_a_node_that_is_alone) {
     cluster c(1, seed(47));
     write_rows(c, 0);
@@ -229,7 +229,8 @@ TEST(holes, that_were_filled_are_not_found_again) {
     EXPECT_EQ(score(c, 1, "p4"), 5) << "it has all, and needs nobody";
 }
 
-// Objects whose type has lost its name would be read as absent, and what is absent and seen was removed.
+// If a type lost its name, its objects would be read as absent. An object that was seen and is absent counts as
+// removed.
 TEST(holes, in_the_names_of_a_file_delete_nothing) {
     cluster c(3, seed(49));
     write_rows(c, 1);
@@ -244,7 +245,7 @@ TEST(holes, in_the_names_of_a_file_delete_nothing) {
             EXPECT_EQ(score(c, i, "p" + std::to_string(k)), k + 1) << "p" << k << " at node " << i;
 }
 
-// A name that was only read wrongly is there when it is looked at again.
+// A name that was only misread is correct when the node reads it again.
 TEST(holes, in_names_that_were_read_wrongly_move_no_file) {
     cluster c(2, seed(52));
     for (int k = 0; k < 3; ++k) change(c, 1, "p" + std::to_string(k), fill_player, true);
@@ -254,14 +255,14 @@ TEST(holes, in_names_that_were_read_wrongly_move_no_file) {
         c.disk(1).flip_read(1 + k % 20);
         try {
             c.restart(1);
-        } catch (boost::system::system_error const&) {} // its owner starts it again
+        } catch (boost::system::system_error const&) {} // the next round starts the node again
         c.advance(20ms);
         c.disk(1).clear_faults();
         ASSERT_FALSE(told(c, 1, "was moved to")) << "restart " << k;
     }
 }
 
-// What a peer's state removed stands in log rows above the checkpoint row: it is not to come back from them.
+// Log rows above the checkpoint row still contain data that a peer's state removed. A replay must not bring it back.
 TEST(holes, that_a_joined_state_left_are_not_filled_from_the_log) {
     cluster c(2, seed(43), [](std::size_t i, dunlin::options& o) {
         if (i == 0) o.log_budget(64 << 10);
@@ -271,7 +272,7 @@ TEST(holes, that_a_joined_state_left_are_not_filled_from_the_log) {
             p.score += 1;
             p.friends.insert("x");
         });
-    change(c, 0, "carol", [](player& p) { p.friends.insert("x"); }); // of whom nothing will be left, and no row
+    change(c, 0, "carol", [](player& p) { p.friends.insert("x"); }); // nothing of carol will remain, not even a row
     ASSERT_SETTLES(c);
     c.advance(2s);
     c.crash(1);
@@ -292,12 +293,12 @@ TEST(holes, that_a_joined_state_left_are_not_filled_from_the_log) {
     }
 }
 
-// What is left of such a file is older than what its node has said of itself. Whoever counted on from there would take
-// back what others know.
+// The damaged file is older than the changes that the node has already sent. If the node continued from the file, it
+// would undo changes that its peers know.
 TEST(holes, at_the_end_of_the_file_are_not_taken_for_what_was_saved) {
     cluster c(3, seed(45), little_memory);
     change(c, 1, "alice", [](player& p) { p.score += 1; }, true);
-    c.advance(5s); // checked in
+    c.advance(5s); // SQLite checkpoints the WAL
     change(c, 1, "alice", [](player& p) { p.score += 10; }, true);
     crowd_out(c);
     ASSERT_SETTLES(c);
@@ -317,11 +318,11 @@ TEST(holes, at_the_end_of_the_file_are_not_taken_for_what_was_saved) {
     EXPECT_EQ(score(c, 1, "alice"), 11);
 }
 
-// A WAL is read up to the first frame that is damaged. Memory knows how many frames were confirmed.
+// SQLite reads a WAL only up to the first damaged frame. The running node remembers how many frames were confirmed.
 TEST(holes, at_the_end_of_the_file_end_the_saving_until_a_restart) {
     cluster c(3, seed(44));
     change(c, 1, "early", [](player& p) { p.score += 1; }, true);
-    c.advance(5s); // checked in
+    c.advance(5s); // SQLite checkpoints the WAL
     for (int k = 0; k < 12; ++k) change(c, 1, "p" + std::to_string(k), [](player& p) { p.score += 1; }, true);
     c.disk(1).flip_at_rest("node.db-wal", (32 + 24 + 2000) * 8);
     c.disk(1).add({dunlin::sim::on_sync, 1});
@@ -334,23 +335,22 @@ TEST(holes, at_the_end_of_the_file_end_the_saving_until_a_restart) {
     for (int k = 0; k < 12; ++k) EXPECT_EQ(score(c, 1, "p" + std::to_string(k)), 1) << "p" << k;
 }
 
-// A file that failed is opened again, and its WAL checked in; then another write fails, whichever, or the WAL cannot be
-// cut off. If a bit of that old WAL rots now, the part before it is not to be played back over the pages it was copied
-// to.
+// A failed file is reopened, and its WAL is checkpointed. Then any one write fails, or the truncation of the WAL fails.
+// Now a bit of the old WAL flips. SQLite must not replay the frames before that bit over the checkpointed pages.
 TEST(holes, in_a_wal_that_was_checked_in_when_the_file_was_opened_again_take_nothing_back) {
-    constexpr std::uint64_t at_byte = 32 + 8 * (24 + 4096) + 2000; // in its ninth frame
+    constexpr std::uint64_t at_byte = 32 + 8 * (24 + 4096) + 2000; // in the ninth frame of the WAL
     int again = 0;
     for (unsigned nth = 0; nth < 60; ++nth) {
         cluster c(3, seed(46), little_memory);
         change(c, 1, "alice", [](player& p) { p.score += 1; }, true);
-        c.advance(5s); // checked in
+        c.advance(5s); // SQLite checkpoints the WAL
         for (int k = 0; k < 12; ++k)
             change(c, 1, k % 2 ? "alice" : "q" + std::to_string(k), [](player& p) { p.score += 1; }, true);
         crowd_out(c);
         ASSERT_SETTLES(c);
         c.disk(1).add({dunlin::sim::on_sync, 1});
         change(c, 1, "last", [](player& p) { p.score += 1; });
-        c.advance(500ms); // it is opened again after a second
+        c.advance(500ms); // the file is reopened after a second
         auto fired = c.disk(1).counts.fired;
         c.disk(1).add(nth ? dunlin::sim::disk_fault(dunlin::sim::on_write, nth)
                           : dunlin::sim::disk_fault(dunlin::sim::on_truncate, 1));

@@ -1,5 +1,5 @@
-// Entries for objects that are not in memory arrive faster than the disk takes them: memory stays bounded, and what
-// asks for all objects ends all the same.
+// Entries for cold objects arrive faster than the disk can store them. Memory stays bounded, and operations that read
+// all objects still finish.
 #include "cluster_fixture.hpp"
 #include <dunlin/lib/space/space_body.hpp>
 #include <set>
@@ -10,7 +10,7 @@ namespace {
 using dunlin::node;
 constexpr int players = 200;
 
-/// Node 0 has room and writes; the others have little memory and slow disks.
+/// Node 0 has enough memory and writes. The other nodes have little memory and slow disks.
 struct inflow {
     cluster c;
     inflow(std::uint64_t s, std::size_t nodes, std::size_t memory, std::size_t log)
@@ -28,7 +28,7 @@ struct inflow {
     }
     dunlin::space_body& space(std::size_t i) { return *c.node(i).space("main").body(); }
 
-    /// `rounds` times a change of every player, one entry each, `pause` after ten of them.
+    /// Changes every player `rounds` times, with one entry per change. Sleeps for `pause` after every ten changes.
     void begin_writing(int rounds, std::chrono::nanoseconds pause) {
         c.spawn(0, [this, rounds, pause](node& n) -> awaitable<void> {
             for (int k = 0; k < rounds * players; ++k) {
@@ -95,8 +95,8 @@ TEST(inflow, does_not_keep_a_state_from_being_given) {
     EXPECT_GT(sum(2) + 2000, sum(1)) << "it has come up to its giver, who goes on";
 }
 
-// Objects that have no row yet, since the disk has taken none: a page of them has what was asked for, all pages have
-// all.
+// The objects have no rows yet, because the disk is slow. Each page must keep to the requested size, and all pages
+// together must list every object.
 TEST(listing, of_what_has_no_row_yet_comes_in_pages) {
     cluster c(1, seed(304));
     change(c, 0, "first", [](player& p) { p.name = "n"; });

@@ -1,12 +1,12 @@
-// A state on its way to a node with a file, its power cut at every single change of its disk, and a write elsewhere
-// before it comes back: the result is what entries alone make. The images of the disks are made once.
+// A node with a file receives a state, and its power is cut at every single change of its disk. Another node writes
+// before it restarts. The result must equal the state that entries alone produce. The disk images are made once.
 #include "cluster_fixture.hpp"
 
 using namespace clusters;
 
 namespace {
 
-/// Node 0 gives, its log being cut; node 1 has every entry; node 2 was away, and knows half.
+/// Disk images. Node 0 has cut its log, so it sends the state. Node 1 has every entry. Node 2 was away and knows half.
 struct images {
     std::vector<dunlin::sim::image> disks;
     static constexpr std::uint64_t seed = 77;
@@ -55,13 +55,13 @@ struct images {
     }
 };
 
-/// Node 2 runs until its disk dies after so many changes; or, false, until it has what it wants.
+/// Runs node 2 until its disk dies after `after` changes. False if the disk is still alive after a second.
 bool runs_until_cut(cluster& c, std::uint64_t after) {
     c.disk(2).cut_power_after(after);
     try {
         c.restart(2);
         for (int k = 0; k < 50 && !c.disk(2).dead(); ++k) c.advance(20ms);
-    } catch (boost::system::system_error const&) {} // it died before the node had started
+    } catch (boost::system::system_error const&) {} // the disk died before the node had started
     return c.disk(2).dead();
 }
 
@@ -73,7 +73,7 @@ void come_to_the_same(cluster& c, std::string const& how) {
     EXPECT_TRUE(c.node(2).space("main").body()->staging_is_empty()) << how;
 }
 
-/// False: the disk was not changed so often. `again`: it is cut a second time.
+/// Returns false if the disk had fewer than `after` changes. If `again` is not 0, the power is cut a second time.
 bool interrupted(images const& from, std::uint64_t after, int meanwhile, bool power, std::uint64_t again = 0) {
     cluster c(3, images::seed, images::small_log, false);
     for (std::size_t i = 0; i < 3; ++i) c.disk(i).load(from.disks[i]);
@@ -108,7 +108,7 @@ bool interrupted(images const& from, std::uint64_t after, int meanwhile, bool po
     if (meanwhile == 2) {
         c.heal();
         c.partition({0}, {1, 2});
-    } // it goes on from node 1, by entries
+    } // node 2 continues with entries from node 1
     if (again && runs_until_cut(c, again) && !c.running(2)) c.disk(2).lose_power();
     if (again && c.running(2)) c.crash(2);
     c.restart(2);
@@ -116,7 +116,7 @@ bool interrupted(images const& from, std::uint64_t after, int meanwhile, bool po
     return true;
 }
 
-/// The `at`-th write or sync fails; when the file is open again, the power is cut `after` some changes more.
+/// Fails write or sync number `at`. When the file is open again, cuts the power after `after` more changes.
 bool failed_and_cut(images const& from, std::uint64_t at, std::uint64_t after) {
     cluster c(3, images::seed, images::small_log, false);
     for (std::size_t i = 0; i < 3; ++i) c.disk(i).load(from.disks[i]);

@@ -1,5 +1,5 @@
-// A state that is joined while the power or the file goes: rows that are ahead of the vector meet no entry, nothing
-// that was staged halfway is taken for whole, and what cannot be finished is not answered for.
+// The power or the file fails while a state is joined. No entry may be applied to rows that are ahead of the vector. A
+// half-received state must not count as complete. If the join cannot be finished, the objects are unknown.
 #include "damage.hpp"
 #include <boost/asio/as_tuple.hpp>
 #include <dunlin/lib/space/space_body.hpp>
@@ -29,7 +29,7 @@ void outgrow_the_log(cluster& c, std::size_t i, int count = 300) {
     c.advance(5s);
 }
 
-/// Starts node 2, cuts its power after so many writes, and leaves it there. False: all was done before.
+/// Starts node 2, cuts its power after `writes` writes, and leaves it down. False if it needed fewer writes.
 bool cut_off_after(cluster& c, int writes) {
     c.disk(2).cut_power_after(std::uint64_t(writes));
     try {
@@ -46,12 +46,12 @@ bool cut_off_after(cluster& c, int writes) {
 std::string number_of(std::string const& space) {
     return "(SELECT k & 4294967295 FROM name WHERE k >> 32 = 1 AND bytes = CAST('" + space + "' AS BLOB))";
 }
-/// What the file of node 2 says.
+/// Whether the file of node 2 records that a join has begun.
 bool join_has_begun(cluster& c) {
     return change_file(c, 2, "UPDATE space SET at = at WHERE length(vector) > 0 AND n = " + number_of("main")) == 1;
 }
 
-/// Node 2 knows a little of ten counters; node 0 gives it the rest as state, node 1 has it as entries.
+/// Node 2 knows the first changes of ten counters. Node 0 sends it the rest as a state. Node 1 has the rest as entries.
 struct counters {
     cluster c;
     counters()
@@ -85,7 +85,7 @@ TEST(join, that_was_cut_off_is_finished_before_any_entry_meets_its_rows) {
         if (!cut_off_after(c, cut)) break;
         ++tried;
         c.heal();
-        c.partition({0}, {1, 2}); // from now on from node 1, by entries
+        c.partition({0}, {1, 2}); // from now on node 2 gets entries from node 1
         c.restart(2);
         for (int t = 0; t < 60 && c.vector(1) != c.vector(2); ++t) c.advance(3s);
         ASSERT_EQ(c.vector(1), c.vector(2)) << "cut after write " << cut;
@@ -96,7 +96,7 @@ TEST(join, that_was_cut_off_is_finished_before_any_entry_meets_its_rows) {
     EXPECT_GT(tried, 10);
 }
 
-// A file that never had an object takes its first state in another way: first_state_test.cpp.
+// A file that never had an object gets its first state in another way; see first_state_test.cpp.
 TEST(join, of_a_node_that_knew_next_to_nothing_and_was_cut_off_is_finished_alone) {
     int finished = 0;
     for (int cut = 40; cut < 400; cut += 4) {
@@ -125,7 +125,7 @@ TEST(join, of_a_node_that_knew_next_to_nothing_and_was_cut_off_is_finished_alone
         if (!join_has_begun(c)) continue;
         ++finished;
         c.heal();
-        c.partition({0}, {1}, {2}); // it knows of no player but what was staged
+        c.partition({0}, {1}, {2}); // node 2 knows players only from the state that it received
         c.restart(2);
         c.advance(10s);
         auto here = c.vector(2);
@@ -139,13 +139,13 @@ TEST(join, of_a_node_that_knew_next_to_nothing_and_was_cut_off_is_finished_alone
 
 TEST(join, has_what_was_in_memory_in_the_file_before_the_vector_that_says_so) {
     int tried = 0;
-    for (std::uint64_t n = 1; n < 200; n += 2) { // a commit whose writes fail is none; one whose sync fails may be one
+    for (std::uint64_t n = 1; n < 200; n += 2) { // a failed write means no commit; after a failed sync it is uncertain
         counters f;
         auto& c = f.c;
         c.heal();
         c.partition({0}, {1}, {2});
         c.restart(2);
-        c.spawn(2, [&c](node& m) -> awaitable<void> { // in memory until the end, so that no row is joined for them
+        c.spawn(2, [&c](node& m) -> awaitable<void> { // keeps the players in memory, so the join skips their rows
             std::vector<dunlin::ref<player>> held;
             for (int k = 0; k < 10; ++k) {
                 dunlin::ref<player> p = co_await m.open<player>(key_of(k), 0s);
@@ -169,7 +169,7 @@ TEST(join, has_what_was_in_memory_in_the_file_before_the_vector_that_says_so) {
         c.crash(2);
         c.restart(2);
         c.advance(5s);
-        if (c.vector(2) != c.vector(0)) continue; // the vector had not got there: it will be asked for
+        if (c.vector(2) != c.vector(0)) continue; // the new vector was not saved, so node 2 will ask again
         for (int k = 0; k < 10; ++k) ASSERT_EQ(score(c, 2, key_of(k)), score(c, 0, key_of(k))) << "fault " << n;
     }
     EXPECT_GT(tried, 3);
@@ -209,7 +209,7 @@ TEST(join, whose_staged_rows_rot_meanwhile_leaves_objects_unknown_until_a_state_
     EXPECT_EQ(broken, 1) << "no cut fell into a join";
 }
 
-// At one of sixty moments the fault falls into the join, while the file is opened again.
+// Tries sixty timings, so that in some the join becomes possible while the failed file is being reopened.
 TEST(heavy_join, that_becomes_possible_while_the_file_is_read_again_does_not_end_the_reading) {
     int tried = 0;
     for (int n = 0; n < 60; ++n) {
@@ -253,7 +253,7 @@ TEST(heavy_join, that_becomes_possible_while_the_file_is_read_again_does_not_end
         });
         c.advance(40s);
         auto is_open = [](std::string const& a) { return a.find("open again: what it lacked") != a.npos; };
-        if (std::none_of(c.alarms(1).begin(), c.alarms(1).end(), is_open)) continue; // the fault fell elsewhere
+        if (std::none_of(c.alarms(1).begin(), c.alarms(1).end(), is_open)) continue; // the fault hit something else
         ++tried;
         auto ec = c.run(1, [](node& m) -> awaitable<boost::system::error_code> {
             dunlin::ref<player> p = co_await m.open<player>("mine");

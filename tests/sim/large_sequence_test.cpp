@@ -22,14 +22,14 @@ template <class F> void with_tome(cluster& c, F f) {
     });
 }
 
-/// Letters that take more than half of their size when they are packed.
+/// Random letters that do not compress to half of their size.
 std::string noise(std::mt19937& next, std::size_t size) {
     std::string all(size, ' ');
     for (auto& letter : all) letter = char('0' + next() % 64);
     return all;
 }
 
-/// Calls `add_a_megabyte` ten times. Then ten calls of `add_one` together write less than the object has.
+/// Calls `add_a_megabyte` ten times. Then checks that ten calls of `add_one` write fewer bytes than the object's size.
 template <class F, class G> void expect_small_writes(F add_a_megabyte, G add_one, std::size_t size_at_the_end) {
     cluster c(1, seed(66), [](std::size_t, dunlin::options& o) { o.log_budget(64 << 10).memory(256 << 20); });
     auto change_and_fill_the_log = [&] {

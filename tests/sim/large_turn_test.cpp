@@ -1,5 +1,5 @@
-// Large turns and large objects: a turn above the bound of an entry goes out as several, an atomic is refused and
-// undone; a large object is not written whole for each small change.
+// Large turns and large objects. A turn that is too large for one entry is sent as several entries. An atomic of that
+// size is refused and undone. A small change of a large object does not rewrite the whole object.
 #include "cluster_fixture.hpp"
 
 using namespace clusters;
@@ -75,7 +75,7 @@ TEST(large_turn, of_an_atomic_is_refused_and_undone) {
         n.atomic([&] {
             p->score += 1;
             q->score += 1;
-        }); // and the next goes on as ever
+        }); // the next atomic works as usual
     });
     ASSERT_SETTLES(c);
     EXPECT_EQ(score(c, 1, "a"), 2);
@@ -109,7 +109,7 @@ TEST(large_turn, of_an_atomic_of_described_values_is_refused_and_undone) {
 }
 
 TEST(large_object, is_saved_by_its_changes_and_not_as_a_whole) {
-    for (std::size_t memory : {std::size_t(64) << 20, std::size_t(64) << 10}) { // resident, or coming and going
+    for (std::size_t memory : {std::size_t(64) << 20, std::size_t(64) << 10}) { // resident, or often evicted
         cluster c(2, seed(53), [=](std::size_t, dunlin::options& o) { o.log_budget(64 << 10).memory(memory); });
         change(
             c, 0, "large",
@@ -136,8 +136,8 @@ TEST(large_object, is_saved_by_its_changes_and_not_as_a_whole) {
         }
         c.advance(5s);
         auto mib = double(c.disk(0).counts.written_bytes - before) / (1 << 20);
-        // About 0.8 MB of entries in pages of 4 KiB, twice; with little memory also the row at each of 2,000
-        // departures. Whole states would be 25 MiB more at 25 checkpoints, and 2,000 MiB at the departures.
+        // About 0.8 MB of entries are written twice, in pages of 4 KiB. With little memory, the row is also written at
+        // each of 2,000 evictions. Whole states would add 25 MiB for 25 checkpoints, and 2,000 MiB for the evictions.
         EXPECT_LT(mib, memory > (1 << 20) ? 20 : 60) << "memory " << memory;
         ASSERT_SETTLES(c);
         c.partition({0}, {1});

@@ -1,10 +1,10 @@
-// Nodes that stop while they, and others, go on writing: what was accepted is in the file, and the peers have it too.
+// Nodes stop while they and their peers keep writing. Every accepted change must reach the file and the peers.
 #include "cluster_fixture.hpp"
 
 namespace last_words {
 using namespace clusters;
 
-/// Writes until it is refused.
+/// Writes until a write is refused.
 awaitable<void> write_on(cluster& c, dunlin::node& n, std::string key, long& accepted, std::size_t bytes) {
     dunlin::ref<player> p = co_await n.open<player>(key);
     try {
@@ -17,7 +17,7 @@ awaitable<void> write_on(cluster& c, dunlin::node& n, std::string key, long& acc
     } catch (boost::system::system_error const& e) { EXPECT_EQ(e.code(), dunlin::node_errc::stopped); }
 }
 
-/// Stops node 0 while it writes; the others keep what it wrote, though it never comes back.
+/// Stops node 0 while it writes. Checks that node 1 has all its changes before it restarts, and that its file has them.
 void stop_while_writing(cluster& c, std::size_t bytes, bool others_write) {
     c.run(0, [](dunlin::node& n) -> awaitable<void> { co_await n.seal().saved(); });
     ASSERT_SETTLES(c);
@@ -54,7 +54,7 @@ TEST(last_words, reach_peers_over_slow_links_too) {
     }
 }
 
-// One turn that is larger than what a link takes at once: the rest is fetched before the node goes.
+// One turn is too large to be sent over a link at once. The peer fetches the rest before the node finishes stopping.
 TEST(last_words, that_are_long_are_fetched_in_time) {
     cluster c(2, seed(7300));
     change(c, 0, "first", [](player& p) { p.score += 1; }, true);

@@ -1,4 +1,4 @@
-// An earlier program between two later ones, which have kinds that it has not.
+// An older program runs between two newer ones. The newer programs use field kinds that the older one does not know.
 #include "../crdt/later.hpp"
 #include "cluster_fixture.hpp"
 #include <boost/json/object.hpp>
@@ -37,7 +37,7 @@ void fill(cluster& c, std::string key) {
         }
     });
 }
-/// All that a later program reads of an order.
+/// All fields of an order as the newer program reads them.
 std::string read(cluster& c, std::size_t i, std::string key) {
     return use<later::order>(c, i, std::move(key), [](dunlin::ref<later::order>& ref) {
         if (!ref.exists()) return std::string("none");
@@ -80,7 +80,7 @@ TEST(later_kinds, pass_through_an_earlier_program_its_restart_and_its_cut_log) {
     c.crash(old);
     c.restart(old);
 
-    c.restart(second); // which has only the earlier program to ask, and is given a state
+    c.restart(second); // this node can ask only the older program, and gets a state
     ASSERT_SETTLES(c);
     auto expect_all = [&](std::size_t i) {
         EXPECT_EQ(read(c, i, "kept"), as_filled);
@@ -90,7 +90,7 @@ TEST(later_kinds, pass_through_an_earlier_program_its_restart_and_its_cut_log) {
     expect_all(second);
     c.stop(second);
     c.stop(old);
-    c.restart(old); // upgraded: alone with the file of the earlier program
+    c.restart(old); // upgraded: the newer program runs alone on the file of the older one
     expect_all(old);
     c.restart(first);
     c.restart(second);

@@ -1,5 +1,5 @@
-// What a program does with its node in a history: it opens, changes, trades, waits, erases, lists and watches, and
-// takes errors as users do: it tries again later.
+// The program that runs on each node in a history. It opens, changes, trades, waits, erases, lists and watches. After
+// an error it tries again later, as a user would.
 #include "history.hpp"
 
 namespace clusters {
@@ -7,7 +7,7 @@ namespace clusters {
 using dunlin::ref;
 using std::chrono::milliseconds;
 
-/// A new run of node i lives: it writes and waits, and watches.
+/// Starts the coroutines of a new run of node i: one writes and waits, the other watches.
 void history::live(std::size_t i) {
     if (lives_.size() < c.size()) lives_.resize(c.size());
     auto& l = lives_[i];
@@ -20,7 +20,7 @@ void history::live(std::size_t i) {
     c.spawn(i, [this, i, &mine](dunlin::node& n) { return unless_dead(i, watches(n, mine)); });
 }
 
-/// What an error may be while disks fail; anything else is a broken promise.
+/// Accepts the errors that the faults of this history can explain. Any other error is a broken promise.
 void history::tolerate(boost::system::error_code ec) {
     using dunlin::node_errc, dunlin::store_errc;
     ++refused;
@@ -34,7 +34,7 @@ void history::tolerate(boost::system::error_code ec) {
         if (ec == make_error_code(may) && (what.disks || what.rot || what.deaths)) return;
     if (what.rot && ec == make_error_code(store_errc::damaged_file)) return;
     if (what.rot && what.disks && ec == make_error_code(store_errc::unwritable))
-        return; // it is moved aside by copying here
+        return; // the simulator moves a file aside by copying it, which can fail
     promised.fail("an error that nothing explains: " + ec.message());
 }
 
@@ -77,7 +77,7 @@ awaitable<void> history::writes(dunlin::node& n, std::size_t i, run_record& mine
     bool pinned = chance.happens(what.open_pinned);
     ref<books> b;
     for (;;) {
-        if (!writing_) { // the time after healing: nobody writes
+        if (!writing_) { // after healing, nobody writes
             co_await c.time().sleep(milliseconds(100));
             continue;
         }
@@ -95,7 +95,7 @@ awaitable<void> history::writes(dunlin::node& n, std::size_t i, run_record& mine
     }
 }
 
-/// One turn over the books and, sometimes, the wait for it.
+/// Changes the books in one turn, and sometimes waits until the turn is saved.
 awaitable<void> history::turn(dunlin::node& n, std::size_t i, run_record& mine, ref<books> b) {
     promised.observe(mine, *b);
     written w;
@@ -106,7 +106,7 @@ awaitable<void> history::turn(dunlin::node& n, std::size_t i, run_record& mine, 
     if (!waits) co_return;
     auto patience = std::chrono::seconds(1 + chance.below(20));
     try {
-        // What the victim alone has on disk may be lost with it.
+        // Changes that are only on the victim's disk may be lost, so the victim waits for a second copy.
         if (!is_safe(i) || chance.happens(what.copies_p))
             co_await r->copies(2, patience);
         else
@@ -119,7 +119,7 @@ awaitable<void> history::turn(dunlin::node& n, std::size_t i, run_record& mine, 
 
 std::optional<dunlin::receipt> history::write(dunlin::node& n, run_record& mine, books& b, written& w) {
     try {
-        b.made[mine.key] += 1; // the turn begins here, or not at all
+        b.made[mine.key] += 1; // the first change of the turn: if it is refused, nothing has changed
     } catch (boost::system::system_error const& e) {
         tolerate(e.code());
         return std::nullopt;
@@ -179,7 +179,7 @@ awaitable<void> history::play(dunlin::node& n, std::size_t i) {
         co_await play_with<two::thing>(n, key);
     if (!chance.happens(0.02)) co_return;
     try {
-        if (build_of(i) == 1) co_await n.all<one::session>().order_by(&one::session::uses).read(); // kept from now on
+        if (build_of(i) == 1) co_await n.all<one::session>().order_by(&one::session::uses).read(); // creates the index
         auto page = co_await n.list<books>(dunlin::page_cursor(), 10);
         if (page.first.size() > 1) promised.fail("a listing has objects that nobody made");
     } catch (boost::system::system_error const& e) { tolerate(e.code()); }

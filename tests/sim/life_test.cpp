@@ -1,5 +1,5 @@
-// The life of a node and of its file beside each other: destroyed at every step of what it does, and a file that is
-// read while others go on. In virtual time.
+// The lifetimes of a node and its file, in virtual time. The node is destroyed at every step of an operation. The file
+// is read while other work continues.
 #include "cluster_fixture.hpp"
 #include <boost/asio/post.hpp>
 #include <dunlin/lib/node/node_body.hpp>
@@ -15,7 +15,7 @@ struct visitor {
 };
 DUNLIN_OBJECT(visitor, visits)
 
-/// Steps of the store, and its answers, when the test says so: as late as those of a thread may be.
+/// Runs store steps and delivers their answers only when the test says so. They can be as late as those of a thread.
 struct hand_runner final : dunlin::store_runner {
     step work;
     std::vector<std::function<void()>> due;
@@ -25,7 +25,7 @@ struct hand_runner final : dunlin::store_runner {
     void deliver(std::function<void()> completion) override { due.push_back(std::move(completion)); }
 };
 
-/// One node at a time, on one disk, in a world of its own.
+/// A simulated world with one disk, on which one node runs at a time.
 struct lone {
     sim::world world{seed(1)};
     sim::network network{world};
@@ -42,7 +42,7 @@ struct lone {
     ~lone() { end(); }
     void end() {
         node.reset();
-        world.run_until_idle(); // a space of another executor keeps the file until it hears of that
+        world.run_until_idle(); // a space on another executor holds the file until it learns that the node is gone
     }
     void make(dunlin::options const& o, bool by_hand = false) {
         dunlin::surroundings outside{{clock, chance, network.attach("n")}, disk.vfs_name(), {}, {}, key};
@@ -76,15 +76,15 @@ struct lone {
             }
         }
     }
-    /// One step of the store, and its answers on their way.
+    /// Runs one step of the store, and posts its answers.
     void read_on() {
         hand->work();
         for (auto& d : std::exchange(hand->due, {})) asio::post(run.get_executor(), std::move(d));
     }
 };
 
-/// What `begin(node, done)` begins, at a node that is destroyed after no step, after one, after two: until it ended
-/// well before that.
+/// Starts an operation with `begin(node, done)`, and destroys the node after 0 steps, then after 1, 2 and so on. Stops
+/// when the operation has finished in time 50 times.
 template <class Begin> void destroyed_at_every_step(dunlin::options const& o, bool started, Begin begin) {
     for (int k = 0, ended = 0; ended < 50 && k < 3000; ++k) {
         lone l;
@@ -153,7 +153,7 @@ TEST(life, of_a_file_may_be_longer_than_that_of_its_node) {
     while (l.hand->due.empty()) l.hand->work(); // the file fails
     EXPECT_EQ(l.disk.counts.fired, 1u);
     auto due = std::exchange(l.hand->due, {});
-    l.node.reset(); // the other executor has not heard of that yet, and its space has the file
+    l.node.reset(); // the other executor does not know this yet, and its space still holds the file
     for (auto& d : due) d();
     l.world.run_until_idle();
 }
@@ -175,18 +175,18 @@ TEST(life, of_a_space_begins_when_its_file_is_open_and_not_while_that_is_read) {
             }
         }
     });
-    l.end(); // as in a crash: it is all in the log
+    l.end(); // like a crash: the changes are only in the log
 
     l.make(on_file(), true);
     bool started = false;
     l.call([&](dunlin::node& n) { n.start([&](auto ec) { started = !ec; }); });
     l.world.run_until_idle();
-    while (l.hand->due.empty()) l.hand->work(); // the file is read, on a thread of its own if it has one
+    while (l.hand->due.empty()) l.hand->work(); // the store reads the file, as its own thread would
     auto main = l.node->space("main").body();
     EXPECT_EQ(l.node->body()->spaces().size(), 1u) << "nobody but the node's executor makes spaces";
     EXPECT_EQ(main->known().size(), 0u) << "nor tells them anything";
     EXPECT_FALSE(main->find_type("visitor"));
-    // Requests that come now.
+    // These requests arrive before the node has finished starting.
     auto shop = l.node->space("shop", l.run.make_executor());
     auto late = l.node->space("late");
     EXPECT_FALSE(started);

@@ -1,4 +1,4 @@
-// The shipped link over the simulated network: the handshake's deadline and the goodbye in virtual time.
+// The real link code over the simulated network, in virtual time: the handshake deadline and the orderly close.
 #include "two_hosts.hpp"
 #include <dunlin/lib/sim/node_clock.hpp>
 #include <dunlin/net/link/link.hpp>
@@ -65,7 +65,7 @@ TEST(link, messages_arrive_whole_and_in_order_over_any_network_or_none_does) {
         auto why = two.meet();
         two.world.run_until([&] { return bool(two.answerer); }, 10s);
         if (!two.caller || !two.answerer) {
-            EXPECT_TRUE(why) << "seed " << seed; // clogged beyond the deadline
+            EXPECT_TRUE(why) << "seed " << seed; // the handshake was delayed beyond its deadline
             EXPECT_LE(two.world.now(), 21s) << "seed " << seed;
             continue;
         }

@@ -1,4 +1,4 @@
-// Elements of lists in a cluster: those that expire, names that nodes announce in them, and their ephemerals.
+// Elements of lists in a cluster: elements that expire, elements with presence, and elements with ephemeral values.
 #include "enemy.hpp"
 #include <dunlin/crdt/list.hpp>
 
@@ -39,7 +39,7 @@ template <class F> void change_ferry(cluster& c, std::size_t i, F f) {
         co_await r.saved();
     });
 }
-/// Each seat, with its weight if it has one, and `!` if its time is over.
+/// Lists each seat, with its weight if it has one, and `!` if it has expired.
 std::string seats(cluster& c, std::size_t i) {
     return with(c, i, [](ferry const& x) {
         std::string all;
@@ -60,7 +60,7 @@ void fill(cluster& c) {
     });
     (void)c.settle(2min);
 }
-/// True if something of the ticket is left, also if nobody shows it any more.
+/// True if node 0 still has live data of the ticket, even if the ticket has expired.
 bool has_ticket(cluster& c) {
     return c.run(0, [](dunlin::node& n) -> awaitable<bool> {
         auto body = n.space("main").body();
@@ -74,7 +74,7 @@ bool has_ticket(cluster& c) {
         co_return found;
     });
 }
-/// Ephemerals of the ferries that have a value.
+/// The number of ephemeral fields that have a value at node i.
 std::size_t known(cluster& c, std::size_t i) {
     std::size_t n = 0;
     main_of(c, i).ephemeral_values().each([&](auto&, auto& v) { n += v.held; });
@@ -108,7 +108,7 @@ TEST(list_elements, that_expire_while_all_nodes_are_down_are_erased_when_they_ar
     c.advance(10min);
     for (std::size_t i : {0, 1}) c.restart(i);
     for (std::size_t i : {0, 1}) c.run(i, [](dunlin::node& n) -> awaitable<void> { co_await n.open<ferry>("two"); });
-    c.advance(5min); // nobody opens the first ferry: its row says when it has to be looked at
+    c.advance(5min); // nobody opens the first ferry, but its row records when to check it
     ASSERT_SETTLES(c);
     EXPECT_EQ(everywhere(c, "b c "), "b c ");
 }

@@ -1,4 +1,4 @@
-// Durations as long as a program can write them: they are for ever, and not nothing.
+// The longest durations that a program can write. They must mean "for ever", not "no time".
 #include "cluster_fixture.hpp"
 #include <boost/asio/as_tuple.hpp>
 
@@ -130,7 +130,7 @@ TEST(long_times, of_a_spend_wait_for_its_rights) {
     c.advance(2min);
 }
 
-// Nobody is removed for a silence that is longer than all time.
+// With the longest possible remove_after, no member is ever removed.
 TEST(long_times, of_silence_remove_nobody) {
     cluster c(3, seed(7940), [](std::size_t, dunlin::options& o) { o.remove_after(std::chrono::hours::max()); });
     change(c, 0, "a", [](player& p) { p.score += 1; }, true);

@@ -1,4 +1,4 @@
-// Many watches on one object: each is told everything, whoever comes, goes or stops the node meanwhile.
+// Many watches on one object. Each gets every change, even if watches are added or removed or the node stops meanwhile.
 #include "cluster_fixture.hpp"
 #include <dunlin/lib/watch/watch_group.hpp>
 
@@ -9,12 +9,12 @@ using player_watch = dunlin::watch<player>;
 using player_change = std::optional<dunlin::change<player>>;
 using boost::system::error_code;
 
-/// Watches of one object, asked with handlers, so that a handler can do what it likes to any of them.
+/// Watches of one object that use callbacks, so that a callback can do anything to any of the watches.
 struct crowd {
     dunlin::ref<player> of;
     std::vector<std::unique_ptr<player_watch>> all;
     int told = 0, ended = 0, cancelled = 0;
-    std::function<void(std::size_t)> also; // in the handler of that one
+    std::function<void(std::size_t)> also; // called in the callback of each watch, with its index
 
     void ask(std::size_t k) {
         all[k]->next([this, k](error_code ec, player_change c) {
@@ -30,7 +30,7 @@ struct crowd {
     }
 };
 
-/// A hundred that have heard the present state, and wait for a change.
+/// Creates a hundred watches that have received the present state and wait for a change.
 awaitable<void> gather(cluster& c, dunlin::node& n, crowd& who) {
     who.of = co_await n.open<player>("p");
     for (int k = 0; k < 100; ++k) who.add();
@@ -51,7 +51,7 @@ TEST(many_watches, are_told_each_change_once_whether_they_ask_early_or_late) {
         EXPECT_EQ(who.told, 0) << "nobody is told inside of what the user does";
         co_await c.time().sleep(1ms);
         EXPECT_EQ(who.told, 100);
-        for (int k = 0; k < 300; ++k) { // more than are kept for who does not ask
+        for (int k = 0; k < 300; ++k) { // more changes than are kept for a watch that does not call next()
             who.of->score += 1;
             if (k == 200) who.of->name = "N";
             n.seal();
@@ -78,7 +78,7 @@ TEST(many_watches, may_be_added_and_removed_by_whom_they_tell) {
     c.run(0, [&c](dunlin::node& n) -> awaitable<void> {
         crowd who;
         co_await gather(c, n, who);
-        who.also = [&](std::size_t k) { // each takes the next one away, and itself, and brings a new one
+        who.also = [&](std::size_t k) { // each callback destroys the next watch and its own, and adds a new one
             if (k >= 100) return;
             who.all[k + 1 < 100 ? k + 1 : 0].reset();
             who.all[k].reset();

@@ -1,5 +1,5 @@
-// Markers of erased letters and elements go while everybody types: nodes that have forgotten them, and nodes that have
-// not, still agree.
+// The markers of erased letters and elements are freed while all nodes type. Nodes that have freed them still agree
+// with nodes that have not.
 #include "cluster_fixture.hpp"
 #include "papers.hpp"
 
@@ -39,7 +39,7 @@ struct desks : cluster {
     }
 };
 
-/// Everybody types and erases at one place, without a break.
+/// All nodes type and erase at the same position, without a break.
 struct typing : desks {
     bool resting = false;
 
@@ -62,7 +62,7 @@ struct typing : desks {
     }
 };
 
-/// Each time it has missed one closing. `change`: a random change of the desk.
+/// Restores an old copy of node 1's file 20 times. Each copy has missed one closing. `change` makes a random change.
 template <class F> void put_old_copies_back(std::uint64_t seed, F change) {
     desks c(3, seed);
     c.wire().set_faults({}); // so all nodes know a closing long before the next one
@@ -142,7 +142,7 @@ TEST(markers, of_a_node_that_is_alone_go_after_many_changes) {
     EXPECT_LT(c.bytes(0), 50'000u);
 }
 
-// It does not know what all others have written and erased since then, and types there.
+// The old copy does not know what the others have written and erased since then, and types at those positions.
 TEST(markers, stay_for_an_old_copy_of_a_file_that_has_missed_one_closing) {
     put_old_copies_back(seed(823), [](papers& p, dunlin::sim::generator& c) { change_text(p.note, c); });
 }

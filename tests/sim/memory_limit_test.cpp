@@ -1,4 +1,4 @@
-// The limit of memory: what leaves, how much at a time, and what a node says that it uses.
+// The memory limit: which objects are evicted, how many at a time, and how much memory a node reports.
 #include "cluster_fixture.hpp"
 #include <dunlin/lib/sim/disk.hpp>
 
@@ -11,8 +11,8 @@ void little_room(std::size_t, dunlin::options& o) { o.memory(limit); }
 std::size_t in_memory(cluster& c) { return c.node(0).space("main").body()->resident(); }
 } // namespace
 
-// Every object made while the disk was busy had all the others evicted too, and the queue of the store was full of
-// states.
+// Guards against a bug: each object created while the disk was busy caused all other objects to be evicted, and their
+// states filled the queue of the store.
 TEST(memory, over_its_limit_lets_only_as_many_objects_leave_as_are_too_many) {
     cluster c(1, seed(71), little_room);
     change(c, 0, "first", [](player& p) { p.score += 1; }, true);

@@ -1,11 +1,14 @@
-// What may go wrong in a history, how often and how badly: drawn by its seed from wide ranges, or named by a scenario.
+// The faults of a history, with their frequency and severity. The seed draws them from wide ranges, or a scenario names
+// them.
 //
-//   a history takes each kind of trouble with probability 1/2, so that some have one alone and some have all together
+// A history includes each kind of fault with probability 1/2. So some histories have only one kind, and some have all.
 //
-// Ranges   loss 0 to 30 %, clogs 0 to 2 % of segments, delay 0 to 30 ms and an exponential part; partitions whole, one
-// way, of one node or of random halves; clocks 24 h wrong either way, frozen, drifting; disks whose sync takes up to
-// 1 s; up to a tenth of writes, syncs and reads failing. TCP under an encrypted link cannot repeat or reorder a
-// message: those, 0 to 50 %, are tried on the protocol machine (tests/net/gossip_world.hpp).
+// Ranges   network: loss 0 to 30 %, clogs (stalls) 0 to 2 % of segments, delay 0 to 30 ms plus an exponential part
+//          partitions: in both directions or one, around one node or between random halves
+//          clocks: 24 h ahead or behind, frozen, drifting
+//          disks: a sync takes up to 1 s; up to a tenth of writes, syncs and reads fail
+//          An encrypted link over TCP cannot repeat or reorder messages. These two faults (0 to 50 %) are tested on
+//          the protocol machine instead (tests/net/gossip_world.hpp).
 // Source   TigerBeetle's VOPR: the ranges, and two phases, safety and then liveness.
 #pragma once
 #include <dunlin/lib/sim/network.hpp>
@@ -17,16 +20,17 @@ struct menu {
          builds = false, small = false, closings = false;
 
     std::size_t nodes = 3;
-    // weights of what a step does; the rest of 100 is to let time pass
+    // The weights of the actions of a step, out of 100. With the remaining weight, a step only lets time pass.
     int weight_partition = 0, weight_heal = 8, weight_faults = 0, weight_death = 0, weight_restart = 12,
         weight_pause = 0, weight_disk = 0, weight_rot = 0, weight_clock = 0, weight_copy = 0, weight_mass = 0;
-    bool by_name = false; // all join one name, which leads to other nodes now and then
-    double stops = 0;     // of the deaths
+    bool by_name = false; // all nodes join one host name, whose addresses change now and then
+    double stops = 0;     // the share of deaths that are orderly stops
     double one_way = 0.3, writes_ms = 60, open_pinned = 0.5, copies_p = 0.3;
     std::size_t memory = std::size_t(256) << 20, log_budget = std::size_t(256) << 20;
     double sync_ms = 0, failing = 0;
     std::size_t keys = 40;
-    /// The node whose disk rots and whose file is put back to an old copy: what only it has may be lost.
+    /// The node that suffers bit rot and whose file is replaced by old copies. Data that only this node has may be
+    /// lost.
     static constexpr std::size_t victim = 0;
     bool has_victim() const { return rot || copies; }
 };
@@ -61,7 +65,7 @@ inline scenario const* find_scenario(std::string_view name) {
     return nullptr;
 }
 
-/// By the seed alone: `only` and `nodes` (0: drawn) narrow it.
+/// Draws the menu from the seed. `only` selects a scenario, and `nodes` sets the number of nodes (0: random).
 inline menu draw_menu(std::uint64_t seed, scenario const* only, std::size_t nodes) {
     dunlin::sim::generator c(seed, "menu");
     menu m;

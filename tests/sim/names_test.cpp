@@ -1,12 +1,12 @@
-// Names that lead to several addresses, and later to others: as a headless service in Kubernetes or a service in
-// Compose.
+// Host names that resolve to several addresses, which change later. Examples are a headless service in Kubernetes and a
+// service in Compose.
 #include "cluster_fixture.hpp"
 
 using namespace clusters;
 
 namespace {
 
-/// All nodes have the same setting: they join "all:1", which leads to what the test says.
+/// All nodes join "all:1". The test decides which addresses this name resolves to.
 struct named : cluster {
     explicit named(std::size_t nodes, std::uint64_t s)
         : cluster(nodes, s, [](std::size_t, dunlin::options& o) { o.join("all:1"); }, false) {}
@@ -94,7 +94,7 @@ TEST(names, that_lead_each_pair_to_itself_at_first_join_both_pairs_later) {
     EXPECT_TRUE(c.meshed_within(40s)) << c.describe();
 }
 
-// The service address of Kubernetes or Swarm: whoever connects gets one of the nodes.
+// Like a service address in Kubernetes or Swarm: each connection goes to one of the nodes.
 TEST(names, that_lead_to_one_node_at_a_time_join_all_of_them) {
     named c(4, seed(8));
     c.wire().set_front("all", {"n1", "n0"});
@@ -117,7 +117,7 @@ std::size_t alarms_of_links(named& c, std::size_t i) {
     return std::size_t(std::count_if(all.begin(), all.end(), [](auto& a) { return a.starts_with("link "); }));
 }
 
-// The name server was late, which was told; what comes later is another fault.
+// The name is unknown at first, which raises an alarm. A later outage is a different fault and needs its own alarm.
 TEST(names, that_were_unknown_at_first_hide_no_outage) {
     named c(2, seed(9));
     c.restart(0);
@@ -158,7 +158,8 @@ TEST(names, that_follow_a_node_to_another_address_find_it_there) {
     EXPECT_TRUE(c.has_links(1, 1)) << c.describe();
 }
 
-// Only its peers see at which address such a node is reached: the roster has that, also after it has started again.
+// A node that listens on 0.0.0.0 does not know its address; only its peers see it. The roster keeps that address, also
+// after the node restarts.
 TEST(names, of_nodes_that_listen_everywhere_are_where_their_peers_see_them) {
     cluster c(3, seed(912), [](std::size_t i, dunlin::options& o) {
         o.listen("0.0.0.0:1");

@@ -210,7 +210,7 @@ awaitable<void> client(sim::world& w, dunlin::transport& t, sim::process& p, sim
     }
 }
 
-/// Five hosts call each other through everything at once; what arrives is right, and all of it ends.
+/// Five hosts call each other under all kinds of faults. All data that arrives must be correct, and the run must end.
 std::uint64_t chaos(std::uint64_t seed, int& answered) {
     sim::world w(seed);
     sim::network net(w);

@@ -11,7 +11,7 @@ TEST(network, bytes_arrive_in_order_and_whole_whatever_the_path_does) {
         f.reset = 0;
         two.net.set_faults(f);
         two.join();
-        if (!two.b) continue; // the handshake was clogged for too long
+        if (!two.b) continue; // the handshake was stalled for too long
         auto const data = noise(100'000, seed);
         two.p1.spawn(write_pieces(*two.a, data, chance));
         EXPECT_EQ(two.on2(read_n(*two.b, data.size())), data) << "seed " << seed;
@@ -118,7 +118,7 @@ TEST(network, a_closed_stream_delivers_what_was_written_and_then_the_end) {
     EXPECT_EQ(got, data);
     EXPECT_EQ(how, asio::error::eof);
     EXPECT_EQ(two.try1(write_all(*two.a, data)), asio::error::bad_descriptor);
-    two.on2(write_all(*two.b, noise(10))); // nobody is there any more: the answer is a reset
+    two.on2(write_all(*two.b, noise(10))); // the other end is closed, so it answers with a reset
     two.world.run_for(1s);
     EXPECT_EQ(two.try2(write_all(*two.b, noise(10))), asio::error::connection_reset);
     EXPECT_EQ(two.net.connections(), 0u);

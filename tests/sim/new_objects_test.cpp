@@ -1,4 +1,4 @@
-// Objects that never were: they are opened without the disk, which may be busy with a commit.
+// An object that never existed is opened without reading the disk, which may be busy with a commit.
 #include "cluster_fixture.hpp"
 
 using namespace clusters;
@@ -16,7 +16,7 @@ TEST(new_objects, do_not_wait_for_the_disk) {
     for (int k = 0; k < 20; ++k) change(c, 0, "p" + std::to_string(k), [](player& p) { p.score += 1; }, true);
     c.stop(0);
     c.restart(0);
-    c.advance(1s); // it learns what there is
+    c.advance(1s); // the node learns which objects exist
     c.disk(0).timing.sync = 500ms;
     change(c, 0, "filler", [](player& p) { p.score += 1; });
     c.advance(1ms);

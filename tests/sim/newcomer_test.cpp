@@ -1,5 +1,5 @@
-// Newcomers, and nodes that were away for long: they get the state where it is much less than the log, and nothing that
-// entries would have brought is missing.
+// New nodes, and nodes that were away for a long time. They get the state if it is much smaller than the log. The
+// result must contain everything that the entries would have brought.
 #include "cluster_fixture.hpp"
 
 using namespace clusters;
@@ -7,7 +7,7 @@ using namespace clusters;
 namespace {
 using dunlin::node;
 
-/// So many entries about so few players.
+/// Makes `entries` entries at node i, spread over `players` players.
 void write_much(cluster& c, std::size_t i, int entries = 8000, int players = 10) {
     c.run(i, [=](node& n) -> awaitable<void> {
         std::vector<dunlin::ref<player>> all;
@@ -25,7 +25,7 @@ void write_much(cluster& c, std::size_t i, int entries = 8000, int players = 10)
     });
 }
 
-/// Two nodes that have changed ten players 8,000 times, and one that has not started yet.
+/// Two nodes that have 8,000 changes of ten players, and a third node that has not started yet.
 struct old_space {
     cluster c;
     explicit old_space(std::uint64_t s, cluster::adjuster const& adjust = {}) : c(3, seed(s), adjust, false) {
@@ -99,7 +99,7 @@ TEST(newcomer, hears_of_every_object_that_a_state_brings) {
     }
 }
 
-// The roster has to tell that it is a member: that takes as long where it gets entries.
+// The newcomer counts as a copy only when the roster lists it as a member. That takes equally long with entries.
 TEST(newcomer, counts_as_a_copy_as_soon_with_a_state_as_with_entries) {
     std::chrono::nanoseconds took[2];
     for (int as_state = 0; as_state < 2; ++as_state) {
@@ -153,7 +153,8 @@ TEST(newcomer, brings_what_it_wrote_before_the_state_came) {
     }
 }
 
-// Its log begins with the state that it got. Who lacks a few entries gets them from a log that has them.
+// The log of the newcomer begins at the state that it received. A node that lacks only a few entries gets them from
+// another node, whose log still has them.
 TEST(newcomer, makes_nobody_take_a_state_who_lacks_little) {
     for (std::uint64_t s = 330; s < 342; ++s) {
         old_space f(s);
@@ -170,7 +171,7 @@ TEST(newcomer, makes_nobody_take_a_state_who_lacks_little) {
     }
 }
 
-// As above, but that it was there before and has changes of its own.
+// Like a newcomer, but this node was a member before and has changes of its own.
 TEST(newcomer, who_was_away_for_long_gets_the_state_and_gives_what_it_has) {
     cluster c(3, seed(345));
     for (int k = 0; k < 20; ++k)

@@ -5,7 +5,7 @@
 using namespace clusters;
 
 namespace {
-/// What a change gives there; empty if it works.
+/// The error message of `change` at node i; empty if it works.
 std::string refusal(cluster& c, std::size_t i, void (*change)(papers&)) {
     return c.run(i, [change](dunlin::node& n) -> awaitable<std::string> {
         dunlin::ref<papers> p = co_await n.open<papers>("desk");
@@ -65,7 +65,7 @@ std::string draft_after(cluster& c, std::size_t i, void (*change)(dunlin::ref<dr
 }
 } // namespace
 
-// An erase changes all fields. So if one of them is a text, all of them stay.
+// An erase changes all fields. So if one field is a text, the erase is refused and all fields stay.
 TEST(older_member, leaves_nothing_half_erased) {
     cluster c(2, seed(832));
     auto const whole = draft_after(c, 0, [](dunlin::ref<draft>& d) {
@@ -85,7 +85,7 @@ TEST(older_member, leaves_nothing_half_erased) {
 }
 
 TEST(older_member, does_not_keep_other_objects_from_their_end) {
-    cluster c(1, seed(833)); // no other node could erase it
+    cluster c(1, seed(833)); // so no other node can erase the objects
     draft_after(c, 0, [](dunlin::ref<draft>& d) {
         d->body = "Body";
         d->until(10s);
@@ -93,7 +93,7 @@ TEST(older_member, does_not_keep_other_objects_from_their_end) {
     c.run(0, [](dunlin::node& n) -> awaitable<void> {
         dunlin::ref<ticket> t = co_await n.open<ticket>("t");
         t->owner = "Ann";
-        t->until(2h); // after the others
+        t->until(2h); // later than the other deadlines
         dunlin::ref<book> b = co_await n.open<book>("b");
         b->sections["one"]->body = "Body";
         b->sections["one"]->until(11s);
@@ -104,7 +104,7 @@ TEST(older_member, does_not_keep_other_objects_from_their_end) {
     old.call(0);
     c.advance(1s);
     auto const before = entries(c, 0);
-    c.advance(5h); // one member may be missing: see expiry_sweeper::free_at
+    c.advance(5h); // the sweeper waits for a missing member; see expiry_sweeper::free_at
     EXPECT_EQ(entries(c, 0), before + 1) << "not exactly the ticket is erased";
 }
 
@@ -124,7 +124,7 @@ TEST(older_member, prevents_changes_of_texts_and_lists_and_is_named) {
         EXPECT_EQ(refusal(c, 0, [](papers& p) { p.chapters.clear(); }).find("older_member"), 12u);
     }
     c.advance(5s);
-    all_changes_give(c, 1, "dunlin.node.older_member: enemy"); // it may come back
+    all_changes_give(c, 1, "dunlin.node.older_member: enemy"); // the old node may come back
     change(c, 1, "alice", [](player& p) { p.score += 1; });
     ASSERT_SETTLES(c);
     c.run(0, [id](dunlin::node& n) -> awaitable<void> { co_await n.remove(id); });

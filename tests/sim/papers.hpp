@@ -12,7 +12,7 @@ struct chapter {
     dunlin::counter votes;
     dunlin::text body;
     dunlin::expiry due;
-    dunlin::ephemeral<std::int64_t> reader; // on which line
+    dunlin::ephemeral<std::int64_t> reader; // the line that is being read
 };
 DUNLIN_OBJECT(chapter, title, votes, body, due, reader)
 
@@ -24,7 +24,7 @@ struct papers {
 };
 DUNLIN_OBJECT(papers, note, notes, stops, chapters)
 
-/// People type a few letters at a time, mostly where they were last, and erase more than they keep.
+/// Edits like a person: types a few letters at a time, half of the time at the end, and erases most of them again.
 inline void change_text(dunlin::text& t, dunlin::sim::generator& c) {
     auto size = t.size();
     if (size > 30 || (size && c.happens(0.4))) {

@@ -1,4 +1,5 @@
-// Presence in a cluster: what a node has announced is gone with it, everywhere, and costs a lease a node.
+// Presence in a cluster. When a node is gone, the names that it announced disappear on all nodes. The cost is one lease
+// per node.
 #include "cluster_fixture.hpp"
 
 namespace {
@@ -32,7 +33,7 @@ std::string who(cluster& c, std::size_t i, std::string room = "r") {
         co_return text;
     });
 }
-/// For so long, now and then, all nodes see the same.
+/// Checks `times` times, at intervals of `apart`, that every node shows `all`.
 void expect_always(cluster& c, std::string const& all, int times, nanoseconds apart) {
     for (int k = 0; k < times; ++k, c.advance(apart))
         for (std::size_t i = 0; i < c.size(); ++i) ASSERT_EQ(who(c, i), all) << "n" << i << ", look " << k;
@@ -87,8 +88,8 @@ TEST(presence, is_gone_when_the_node_fails_and_nothing_is_left_of_it) {
     for (std::size_t i : {0, 1, 2, 3}) EXPECT_EQ(held(c, i), 2u) << "taken away by the next run";
 }
 
-// Nobody would announce again what a member has announced that is only away: it is hidden, and its next run takes it
-// away.
+// If a member is only away, nobody would announce its names again. So the other nodes only hide them, and the member's
+// next run erases them.
 TEST(presence, of_a_member_waits_for_it_and_of_a_node_without_a_file_goes) {
     cluster c(4, seed(553), [](std::size_t i, dunlin::options& o) {
         if (i == 3) o.data({});
@@ -110,7 +111,7 @@ TEST(presence, of_a_member_waits_for_it_and_of_a_node_without_a_file_goes) {
         EXPECT_EQ(held(c, i), 2u);
     }
     c.restart(1);
-    EXPECT_EQ(who(c, 1, "another"), ""); // its program comes to know the type
+    EXPECT_EQ(who(c, 1, "another"), ""); // so that the program of node 1 knows the type
     c.advance(5min);
     ASSERT_SETTLES(c);
     for (std::size_t i : {0, 1, 2}) EXPECT_EQ(held(c, i), 1u);
@@ -159,7 +160,7 @@ TEST(presence, in_an_atomic_that_is_undone_leaves_nothing) {
     EXPECT_LE(entries(c, 0), before + 1);
 }
 
-// More names than one entry has room for: no part of it is taken for what nobody stands for.
+// The names do not fit into one entry. No part of them may be mistaken for names that have no lease.
 TEST(presence, of_a_large_turn) {
     cluster c(2, seed(563));
     c.run(1, [](dunlin::node& n) -> awaitable<void> {
@@ -220,7 +221,8 @@ TEST(presence, costs_one_change_in_20_seconds_however_much_is_announced) {
     EXPECT_GE(entries(c, 1) - before, 27u);
 }
 
-// Beyond a cut nobody hears of the lease: there the node is gone; when it is back, so is what it announced.
+// During a partition the lease does not reach the other side, so the node counts as gone there. When the partition
+// heals, its names appear again.
 TEST(presence, comes_back_with_the_node_after_a_cut) {
     cluster c(3, seed(556));
     announce(c, 0, "ada", 1);
@@ -275,7 +277,7 @@ TEST(presence, is_told_to_watches_when_it_ends) {
     EXPECT_EQ(told.back(), 0u);
 }
 
-// A room that is in no memory is loaded with what was announced in it, and shows who is there.
+// A cold room is loaded with its announced names, and shows only those whose node is present.
 TEST(presence, in_what_is_not_in_memory) {
     cluster c(2, seed(559), [](std::size_t, dunlin::options& o) { o.memory(256 << 10); });
     for (int k = 0; k < 600; ++k)

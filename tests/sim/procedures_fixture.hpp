@@ -17,7 +17,7 @@ struct two_writers {
         EXPECT_SETTLES(c);
     }
 
-    /// False: not made, because the file is closed or there is no room.
+    /// Makes the next change of writer w. False if it was refused because the file is closed or there is no room.
     bool change(std::size_t w) {
         int n = made[w] + 1;
         try {
@@ -53,12 +53,13 @@ struct two_writers {
         return std::count_if(c.alarms(1).begin(), c.alarms(1).end(), [&](auto& a) { return a.find(text) != a.npos; });
     }
     bool told(std::string const& text) { return told_times(text); }
-    /// Both hold all that was made.
+    /// Checks that both nodes have all changes.
     void expect_all(std::string const& when) {
         EXPECT_SETTLES(c) << when;
         for (std::size_t i = 0; i < 2; ++i) EXPECT_EQ(compare(c, i, made), "") << when << ", n" << i;
     }
-    /// Node 1 alone holds whole changes, at least those that were confirmed.
+    /// Cuts the power of node 1 and restarts it alone. It must have only whole changes, and at least the confirmed
+    /// ones.
     void expect_confirmed_alone(std::string const& when) {
         c.partition({0}, {1});
         c.crash(1);
@@ -73,7 +74,7 @@ struct two_writers {
     }
 };
 
-/// A digest reads everything, and may be what finds the damage.
+/// Waits for convergence and tolerates store errors. A digest reads all objects, so it may be the first to find damage.
 inline bool settles_once_read(cluster& c) {
     for (int k = 0; k < 80; ++k) {
         try {
@@ -87,8 +88,8 @@ inline bool settles_once_read(cluster& c) {
 struct fault_kind {
     char const* name;
     disk_fault fault;
-    char const* says; // in an alarm, if it struck the file
-    int most;         // the last n-th call that is tried
+    char const* says; // text of the expected alarm, if the fault hits the file
+    int most;         // the fault is tried at calls up to this number
 };
 
 inline std::vector<fault_kind> all_faults() {
@@ -143,12 +144,12 @@ struct log_of_file {
     }
     std::uint64_t above() const { return last - checkpoint_row; }
 };
-/// Nothing is checkpointed: all rows stand above the checkpoint row.
+/// Settings with which no checkpoint happens, so all log rows stay above the checkpoint row.
 inline void rows_above(std::size_t, dunlin::options& o) { o.memory(8 << 20).log_budget(256 << 20); }
-/// The log is not cut, and soon checkpointed.
+/// Settings with which the log is never cut, but checkpoints happen soon.
 inline void long_log(std::size_t, dunlin::options& o) { o.memory(24 << 10).log_budget(1 << 20); }
 
-/// A page that holds something: turns it into noise, in the file of node 1.
+/// Overwrites one page in a file of node 1 with noise.
 inline void spoil_page(cluster& c, std::string const& path, std::size_t page) {
     auto files = c.disk(1).contents();
     auto& file = files.files.at(path);

@@ -1,5 +1,5 @@
-// What a node does when its disk fails or its file is damaged, with a peer beside it: nothing that was confirmed is
-// gone, nothing is deleted elsewhere by a loss here, and it says what happened.
+// A node with one peer has a failing disk or a damaged file. No confirmed change may be lost, a local loss must not
+// delete data on the peer, and the node must report what happened.
 #include "procedures_fixture.hpp"
 
 namespace procedures_tests {
@@ -18,7 +18,7 @@ TEST(procedures, of_calls_that_fail_lose_nothing) {
     EXPECT_GT(struck, 5);
 }
 
-// SQLite shortens a file only while it makes it: later its WAL keeps its size and the database its free pages.
+// SQLite truncates a file only while creating it. Later the WAL keeps its size, and the database keeps its free pages.
 TEST(procedures, of_a_truncate_that_fails_refuse_to_start_and_start_when_it_works) {
     cluster c(2, seed(71), narrow, false);
     c.restart(0);
@@ -98,8 +98,8 @@ TEST(procedures, of_log_rows_above_the_checkpoint_row_take_their_entries_from_pe
     }
 }
 
-// Entries that nobody else has are gone with their row, and so is what came after them from the same writer: no node
-// has a part of it.
+// If no other node has the entries of a damaged row, they are lost. So are all later entries of the same writer. No
+// node may keep a part of them.
 TEST(procedures, of_log_rows_above_the_checkpoint_row_that_nobody_else_has_leave_equal_nodes) {
     for (int which = 1; which < 14; ++which) {
         two_writers t(75 + std::uint64_t(which), rows_above);
@@ -140,7 +140,7 @@ TEST(procedures, of_a_damaged_page_move_the_file_aside_and_begin_empty) {
         long refused_by = 0;
         try {
             t.c.restart(1);
-        } catch (boost::system::system_error const& e) { // it was read too late for this start
+        } catch (boost::system::system_error const& e) { // the damage was found too late for this start
             EXPECT_NE(std::string(e.what()).find("was moved to"), std::string::npos) << when << ": " << e.what();
             t.c.kill(1);
             t.c.restart(1);
@@ -148,7 +148,7 @@ TEST(procedures, of_a_damaged_page_move_the_file_aside_and_begin_empty) {
         }
         EXPECT_EQ(t.c.digest(0), before) << when << ": the damage of one node is nobody's deletion";
         for (int k = 0; k < 30 && t.told("was moved to") && !t.told("begins empty and its peers"); ++k) t.c.advance(1s);
-        try { // what is damaged may be found only when it is read
+        try { // the node may find the damage only when it reads the page
             static_cast<void>(t.c.digest(1));
         } catch (boost::system::system_error const&) {}
         t.c.advance(10s);
@@ -197,7 +197,7 @@ TEST(procedures, of_a_damaged_page_leave_the_file_of_a_node_that_joins_nobody_wh
     for (auto& [name, bytes] : c.disk(0).contents().files) EXPECT_EQ(name.find("damaged"), name.npos) << name;
 }
 
-// A WAL that rots loses its tail without a word. What was lost comes back from the peer; what is written meanwhile has
+// A damaged WAL silently loses its tail. The lost changes come back from the peer. Changes made in the meantime get the
 // dots of a new run.
 TEST(procedures, of_a_damaged_wal_take_the_tail_from_peers_and_use_no_dot_twice) {
     int lost = 0;
@@ -225,8 +225,8 @@ TEST(procedures, of_a_damaged_wal_take_the_tail_from_peers_and_use_no_dot_twice)
     EXPECT_GT(lost, 5) << "no flip took anything";
 }
 
-// A random bit of a node's file at rest, with a peer: whatever it hit, nothing wrong is shown by any node, and both end
-// with everything.
+// Flips a random bit in the file of a stopped node that has a peer. Whatever the bit hits, no node may show wrong data,
+// and both nodes must have all changes in the end.
 TEST(heavy_rot, of_one_bit_anywhere_is_never_believed_and_deletes_nothing) {
     sim::generator chance(seed(79), "rot");
     two_writers base(79);
@@ -253,7 +253,7 @@ TEST(heavy_rot, of_one_bit_anywhere_is_never_believed_and_deletes_nothing) {
         auto const before = c.digest(0);
         try {
             c.restart(1);
-        } catch (boost::system::system_error const& e) { // what is no database of ours any more is not touched
+        } catch (boost::system::system_error const& e) { // the node does not touch a file that it does not recognise
             EXPECT_EQ(e.code().category().name(), std::string("dunlin.store"));
             ++refused;
             c.kill(1);

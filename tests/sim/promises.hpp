@@ -1,13 +1,13 @@
-// What a history knows from outside, and what it may therefore demand of every node at every moment.
+// The promises that a history checks on every node at every moment, and the records that it keeps for these checks.
 //
 //   read your writes     a run finds every change it made
-//   atomic               left + right is 0, whoever looks, whenever
-//   cause before effect  `seen` of a run is what it saw of `clock`: who has the one has the other
-//   no resurrection      a line that a run saw go does not come back to it; nor does an overwritten value
-//   no loss by itself    a line that a run saw goes only if somebody erased it
-//   saved is saved       in the end: at least what was confirmed, at most what was attempted
-//   one dot, one content two heads of a writer at one number have one hash, on all nodes, for ever
-//   only forward         vectors of a run grow, and so does what its log has dropped; on disk is only what is applied
+//   atomic               left + right is 0 for every reader at every moment
+//   cause before effect  `seen` is the value of `clock` that a run saw, so no node shows `seen` above `clock`
+//   no resurrection      a run never sees a removed line or an overwritten value again
+//   no loss by itself    a line that a run saw disappears only if somebody erased it
+//   saved is saved       at the end, nodes have at least the confirmed changes and at most the attempted ones
+//   one dot, one content two heads of a writer with the same number have the same hash, on all nodes, for ever
+//   only forward         a run's vectors and its count of dropped entries only grow; only applied entries are on disk
 //
 // State  a record for each run of each node and for each line.  Errors  collected as text; the first one counts.
 #pragma once
@@ -26,7 +26,7 @@ struct run_record {
     std::string last;
     std::map<std::string, long> made;
     std::map<std::string, std::map<std::string, std::uint64_t>> vectors, floors; // by space
-    // what a watch was told last
+    // the state of the run's watch, and the sum that it saw last
     bool watching = false;
     long told = 0;
 };
@@ -36,7 +36,7 @@ struct line_record {
 };
 
 class promises {
-    std::map<std::pair<std::string, std::uint64_t>, std::uint64_t> heads_; // of a writer and number: its hash
+    std::map<std::pair<std::string, std::uint64_t>, std::uint64_t> heads_; // (writer, number) -> hash
     std::string failure_;
 
 public:
@@ -64,12 +64,12 @@ public:
         run.overwritten.insert(std::exchange(run.last, last));
     }
 
-    /// What stands in the heads of a node at this moment.
+    /// Checks the current heads of all spaces of a node.
     void look(std::string const& who, run_record& run, dunlin::node& n) {
         for (auto& [name, space] : n.body()->spaces()) look_at(who + " " + name, run, name, *space);
     }
 
-    /// In the end, when nothing more can come.
+    /// Checks the books at the end, when no more changes can arrive.
     void settled(std::string const& who, books& b) {
         for (auto& [key, run] : runs) {
             auto found = b.made.find(key);

@@ -1,4 +1,5 @@
-// Objects in the order of a field that lie in rows: exact wherever they lie, and no more is loaded than has to be.
+// Ordered queries over cold objects. The result is exact wherever the objects are stored, and the node loads no more
+// objects than necessary.
 #include "damage.hpp"
 #include "query_fixture.hpp"
 #include <boost/asio/use_awaitable.hpp>
@@ -10,7 +11,7 @@ template <class T> bool is_cold(cluster& c, std::size_t i, std::string const& ke
     auto body = c.node(i).space("main").body();
     return !body->find(body->type_of(dunlin::struct_of<T>()), key);
 }
-/// Turns a bit of these bytes wherever they stand in the files of a node that runs.
+/// Flips one bit in each occurrence of `bytes` in the files of a running node.
 int flip_at_rest(cluster& c, std::size_t i, std::string const& bytes) {
     int flipped = 0;
     auto all = c.disk(i).contents();
@@ -55,7 +56,7 @@ TEST(query, follows_what_peers_change_of_objects_that_are_not_in_memory) {
     for (int k = 0; k < 300; k += 11) set(c, 0, key_of(k), 1000 - k);
     for (int k = 5; k < 300; k += 50) drop(c, 0, key_of(k));
     set(c, 0, "new", 77);
-    c.run(0, [](dunlin::node& n) -> awaitable<void> { // it begins to exist by a field that is no part of the order
+    c.run(0, [](dunlin::node& n) -> awaitable<void> { // creates an object by writing a field that is not indexed
         dunlin::ref<runner> r = co_await n.open<runner>("named");
         r->name = "only";
         n.seal();
@@ -86,7 +87,7 @@ TEST(query, does_not_load_what_cannot_have_moved) {
     fill(c, 0, 300);
     ASSERT_SETTLES(c);
     by_index(c, 1);
-    for (int k = 0; k < 300; ++k) // of the least recently used some are cold
+    for (int k = 0; k < 300; ++k) // some of the least recently used objects are cold
         c.run(0, [=](dunlin::node& n) -> awaitable<void> {
             dunlin::ref<runner> r = co_await n.open<runner>(key_of(k));
             r->team = "red";
@@ -235,7 +236,7 @@ TEST(query, that_needs_too_much_memory_says_so_and_the_node_goes_on) {
     EXPECT_EQ(listed<runner>(c, 0).size(), 400u);
 }
 
-// What is cold is known later than what is in memory: nobody sees the difference.
+// The index learns of changes of cold objects later than of objects in memory. No reader may notice this delay.
 TEST(query, shows_an_atomic_whole_or_not_at_all) {
     cluster c(2, seed(616), [](std::size_t i, dunlin::options& o) {
         if (i == 1) little(i, o);
@@ -294,7 +295,7 @@ TEST(query, shows_an_atomic_whole_or_not_at_all) {
     EXPECT_EQ(by_index(c, 1), by_hand(c, 0));
 }
 
-// They lie in rows, and nobody else looks at these in time.
+// The expiring objects are cold, and nothing else looks at them in time.
 TEST(query, tells_a_watch_of_what_is_over_though_no_entry_says_so) {
     cluster c(1, seed(620), little);
     for (int k = 0; k < 30; ++k)

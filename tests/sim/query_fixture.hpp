@@ -1,4 +1,4 @@
-// Queries: the objects whose order the tests of indexes ask for, and the words in which they ask.
+// The object types and helper functions for the tests of indexes and queries.
 #pragma once
 #include "cluster_fixture.hpp"
 #include <algorithm>
@@ -48,7 +48,7 @@ template <class Rows> std::string text(Rows const& rows) {
     for (auto& [key, value] : rows) out << key << ':' << value << ' ';
     return out.str();
 }
-/// By looking at each object.
+/// The ranking by score, computed by opening each object.
 inline std::string by_hand(cluster& c, std::size_t i, std::size_t most = 100) {
     auto keys = listed<runner>(c, i);
     std::vector<std::pair<long, std::string>> all;
@@ -74,7 +74,7 @@ inline std::string by_index(cluster& c, std::size_t i, bool exact = true) {
     });
 }
 inline std::size_t resident(cluster& c, std::size_t i) { return c.node(i).space("main").body()->resident(); }
-/// For an index of 300 objects, and about a hundred of them.
+/// Enough memory for an index of 300 objects, and for about a hundred of the objects.
 inline void little(std::size_t, dunlin::options& o) { o.memory(160 << 10); }
 inline void fill(cluster& c, std::size_t i, int many, bool saved = false) {
     for (int k = 0; k < many; ++k)
@@ -87,7 +87,7 @@ inline void fill(cluster& c, std::size_t i, int many, bool saved = false) {
         });
 }
 
-/// What a watch at node i is told of the rows that a node is asked for.
+/// Watches the query `rows_of(node)` at node i, and appends each result to `told`.
 template <class Rows> void follow(cluster& c, std::size_t i, std::vector<std::string>& told, Rows rows_of) {
     c.spawn(i, [&told, rows_of](dunlin::node& n) -> awaitable<void> {
         auto changes = rows_of(n).watch();
@@ -100,7 +100,7 @@ template <class Rows> void follow(cluster& c, std::size_t i, std::vector<std::st
     });
     c.advance(0s);
 }
-/// On the first three.
+/// Watches the three highest scores.
 inline void follow(cluster& c, std::size_t i, std::vector<std::string>& told) {
     follow(c, i, told, [](dunlin::node& n) { return top(n).limit(3); });
 }

@@ -1,4 +1,4 @@
-// Objects in the order of a field: exact, whoever changes them.
+// Queries that order objects by a field. The result is exact, whichever node changes the objects.
 #include "query_fixture.hpp"
 #include <boost/asio/bind_cancellation_slot.hpp>
 
@@ -107,7 +107,7 @@ TEST(query, tells_a_watch_the_rows_that_it_asked_for_and_then_only_others) {
     follow(c, 1, told);
     c.advance(1s);
     EXPECT_EQ(told, std::vector<std::string>{"p5:50 p4:40 p3:30 "});
-    set(c, 0, "p1", 5); // not among them
+    set(c, 0, "p1", 5); // p1 stays outside the top three
     c.advance(1s);
     EXPECT_EQ(told.size(), 1u);
     set(c, 0, "p1", 100);
@@ -118,7 +118,7 @@ TEST(query, tells_a_watch_the_rows_that_it_asked_for_and_then_only_others) {
     c.advance(1s);
     EXPECT_EQ(told.back(), "p1:115 p4:40 p3:30 ");
     auto before = told.size();
-    c.run(1, [](dunlin::node& n) -> awaitable<void> { // what a turn does and undoes is nothing
+    c.run(1, [](dunlin::node& n) -> awaitable<void> { // a turn that undoes its own change is not reported
         dunlin::ref<runner> r = co_await n.open<runner>("p4");
         r->score += 7;
         r->score -= 7;
@@ -128,11 +128,11 @@ TEST(query, tells_a_watch_the_rows_that_it_asked_for_and_then_only_others) {
     EXPECT_EQ(told.size(), before);
     c.stop(1);
     c.advance(1s);
-    if (told.back() == "end") told.pop_back(); // a coroutine of a node that has ended may have ended with it
+    if (told.back() == "end") told.pop_back(); // the coroutine may have ended with the node, before it wrote "end"
     EXPECT_EQ(told.size(), before);
 }
 
-// None of their own values is another one.
+// The watched rows shift because other objects move. Their own values do not change.
 TEST(query, tells_a_watch_of_rows_that_others_have_pushed) {
     cluster c(2, seed(622));
     for (int k = 1; k <= 7; ++k) set(c, 0, key_of(k), 10 * k);
@@ -142,13 +142,13 @@ TEST(query, tells_a_watch_of_rows_that_others_have_pushed) {
     follow(c, 1, up, [](dunlin::node& n) { return n.all<runner>().order_by(&runner::score).skip(2).limit(2); });
     c.advance(1s);
     std::vector<std::string> down_wanted{"p5:50 p4:40 "}, up_wanted{"p3:30 p4:40 "};
-    set(c, 0, "p1", 100); // from behind them to before them
+    set(c, 0, "p1", 100); // p1 moves from below the watched rows to above them
     c.advance(1s);
     down_wanted.push_back("p6:60 p5:50 ");
     up_wanted.push_back("p4:40 p5:50 ");
     EXPECT_EQ(down, down_wanted);
     EXPECT_EQ(up, up_wanted);
-    drop(c, 0, "p7"); // it was the second
+    drop(c, 0, "p7"); // p7 had the second highest score
     c.advance(1s);
     down_wanted.push_back("p5:50 p4:40 ");
     EXPECT_EQ(down, down_wanted);
@@ -170,7 +170,7 @@ TEST(query, tells_a_watch_of_rows_that_leave_its_bounds) {
     follow(c, 1, high, [](dunlin::node& n) { return top(n).at_most(55).limit(2); });
     follow(c, 1, later, [=](dunlin::node& n) { return up(n).at_least(25).skip(2).limit(2); });
     c.advance(1s);
-    set(c, 0, "p3", -7); // they pass nobody
+    set(c, 0, "p3", -7); // the rows leave the bounds without changing the order
     c.advance(1s);
     EXPECT_EQ(low.back(), "p4:40 p5:50 ");
     EXPECT_EQ(later.back(), "p6:60 p7:70 ");
@@ -267,7 +267,7 @@ TEST(query, shows_nothing_that_is_over) {
     start("put off", 1, 60s);
     c.advance(11s);
     for (std::size_t i : {0, 1}) EXPECT_EQ(visits(i), "long:2 put off:4 ");
-    start("short", 9, 40s); // begins anew
+    start("short", 9, 40s); // the expired object starts empty
     c.advance(1s);
     for (std::size_t i : {0, 1}) EXPECT_EQ(visits(i), "long:2 put off:4 short:9 ");
     c.advance(10min);
@@ -277,7 +277,7 @@ TEST(query, shows_nothing_that_is_over) {
 TEST(query, ends_a_wait_that_is_given_up_whatever_moves_meanwhile) {
     cluster c(1, seed(617));
     for (int k = 0; k < 20; ++k) set(c, 0, key_of(k), 100 * k);
-    c.spawn(0, [&c](dunlin::node& n) -> awaitable<void> { // the last ones, of which nobody is told
+    c.spawn(0, [&c](dunlin::node& n) -> awaitable<void> { // keeps changing the last row, which is not watched
         dunlin::ref<runner> r = co_await n.open<runner>("p0");
         for (;;) {
             r->score += 1;
@@ -310,7 +310,7 @@ TEST(query, ends_a_wait_that_is_given_up_whatever_moves_meanwhile) {
     });
 }
 
-// The rows are on their way already: they go to who asks next.
+// The wait is cancelled when its result is already on the way. The next call of next() gets that result.
 TEST(query, ends_a_wait_that_is_given_up_when_it_is_answered) {
     cluster c(1, seed(623));
     set(c, 0, "a", 1);
@@ -371,7 +371,7 @@ std::string rooms(cluster& c, std::size_t i) {
 }
 } // namespace
 
-// Objects that are there only because of what is in their maps, and only so long.
+// These objects exist only because of elements in their maps, and only until these elements expire.
 TEST(query, shows_nothing_of_which_all_elements_are_over) {
     cluster c(2, seed(619));
     auto guest = [&](std::string key, std::string name, std::chrono::seconds stays) {

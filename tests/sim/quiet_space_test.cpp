@@ -1,4 +1,4 @@
-// Two spaces of one file: what one does to the log is no loss for the other, which is quiet.
+// Two spaces share one file. When the busy space causes the log to be cut, the quiet space must lose nothing.
 #include "damage.hpp"
 #include <boost/asio/as_tuple.hpp>
 #include <dunlin/lib/space/space_body.hpp>
@@ -12,7 +12,7 @@ using dunlin::sim::disk_fault;
 void add(cluster& c, std::size_t i, std::string const& key, long n) {
     change(c, i, key, [n](player& p) { p.score += n; }, true);
 }
-/// Changes in the space `busy` of node i, each waited for; more than its log holds.
+/// Makes `count` changes in the space `busy` of node i, and waits for each save. Used to overflow the log.
 void write_elsewhere(cluster& c, std::size_t i, int count) {
     c.run(i, [count](node& n) -> awaitable<void> {
         auto busy = n.space("busy");
@@ -20,7 +20,7 @@ void write_elsewhere(cluster& c, std::size_t i, int count) {
             dunlin::ref<player> p = co_await busy.open<player>("b" + std::to_string(k % 20), 0s);
             p->name = std::string(1000, char('a' + k % 26));
             auto r = busy.seal();
-            (void)co_await r.saved(boost::asio::as_tuple(boost::asio::deferred)); // one of them is to fail
+            (void)co_await r.saved(boost::asio::as_tuple(boost::asio::deferred)); // one save is expected to fail
         }
     });
 }

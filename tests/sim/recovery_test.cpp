@@ -1,11 +1,9 @@
-// What a node makes of its file when it comes back: after a state from a peer, and after damage.
+// How a node recovers from its file at a restart: after it got a state from a peer, and after damage.
 #include "damage.hpp"
 
 using namespace clusters;
 
-// The row of an object may hold more than the log rows before it: a peer's state said that an element is gone. Its
-// insertion stands in a log row that is replayed at start; the row says that it holds it.
-// A row has lost its name: the objects cannot be listed until a peer has sent all of them.
+// A row has lost its name. So the objects cannot be listed until a peer has sent all of them.
 TEST(recovery, lists_objects_again_after_a_row_without_a_name) {
     cluster c(2, seed(834), little_memory);
     stop_with_alice(c);
@@ -18,6 +16,8 @@ TEST(recovery, lists_objects_again_after_a_row_without_a_name) {
     EXPECT_EQ(listed(c, 1), listed(c, 0));
 }
 
+// The row of an object may be newer than the log rows before it, because a peer's state removed an element. The log row
+// that inserted the element is replayed at the start. The object's row records that it already includes that log row.
 TEST(recovery, does_not_bring_back_what_a_state_took) {
     cluster c(2, seed(31), [](std::size_t i, dunlin::options& o) {
         if (i == 0) o.log_budget(64 << 10);
@@ -49,8 +49,8 @@ TEST(recovery, does_not_bring_back_what_a_state_took) {
     EXPECT_EQ(score(c, 1, "alice"), 1);
 }
 
-// Alone, and with a hole in its log where the element was taken out: its insertion stands in a row that is replayed,
-// and the row of the object holds both.
+// The node is alone, and the log row that removed an element is damaged. The log row that inserted the element is
+// replayed. The row of the object already includes both changes.
 TEST(recovery, does_not_add_again_what_a_row_holds) {
     cluster c(1, seed(37), [](std::size_t, dunlin::options& o) { o.memory(8 << 10).log_budget(4 << 20); });
     for (int k = 0; k < 40; ++k) change(c, 0, "m" + std::to_string(k), fill_player, true);
@@ -63,7 +63,7 @@ TEST(recovery, does_not_add_again_what_a_row_holds) {
         },
         true);
     change(c, 0, "alice", [](player& p) { p.friends.erase("gone"); }, true);
-    for (int k = 0; k < 40; ++k) score(c, 0, "m" + std::to_string(k)); // she leaves, and her row is written
+    for (int k = 0; k < 40; ++k) score(c, 0, "m" + std::to_string(k)); // alice is evicted, and her row is written
     c.advance(100ms);
     c.kill(0);
     auto damage = "UPDATE log SET bytes = zeroblob(length(bytes)) WHERE id = "
@@ -75,8 +75,8 @@ TEST(recovery, does_not_add_again_what_a_row_holds) {
     EXPECT_FALSE(look(c, 0, "alice", [](player& p) { return p.friends.contains("gone"); }));
 }
 
-// A change that is not on the disk yet leaves memory with its object only when it is. The disk is never idle, and loads
-// and writes take turns: of a write and a load that come during a commit the load is served first.
+// An object with an unsaved change may leave memory only after the change is on disk. In this test the disk is never
+// idle, and loads and writes take turns. If a write and a load arrive during a commit, the load is served first.
 TEST(recovery, shows_what_leaves_memory_before_it_is_on_the_disk) {
     int left = 0;
     for (std::uint64_t n = 0; n < 20; ++n) {
@@ -90,7 +90,7 @@ TEST(recovery, shows_what_leaves_memory_before_it_is_on_the_disk) {
         c.disk(0).timing.sync = 2ms;
         bool over = false;
         c.spawn(0, [&](dunlin::node& m) -> awaitable<void> {
-            std::vector<dunlin::ref<player>> kept; // most of what memory may hold
+            std::vector<dunlin::ref<player>> kept; // fills most of the memory limit
             for (int k = 0; k < 12; ++k) {
                 dunlin::ref<player> one = co_await m.open<player>("m" + std::to_string(k));
                 kept.push_back(std::move(one));
@@ -106,7 +106,7 @@ TEST(recovery, shows_what_leaves_memory_before_it_is_on_the_disk) {
         for (int k = 1; k <= 5; ++k) {
             change(c, 0, "alice", [](player& p) { p.score += 1; });
             change(c, 0, "big",
-                   [](player& p) { p.name = std::string(12'000, 'b'); }); // she leaves after a commit, not after a load
+                   [](player& p) { p.name = std::string(12'000, 'b'); }); // evicts alice after a commit, not a load
             for (int t = 0; t < 100'000 && in_memory(); ++t) c.advance(10us);
             left += !in_memory();
             ASSERT_EQ(score(c, 0, "alice"), 7 + k) << "seed + " << n;
@@ -118,7 +118,8 @@ TEST(recovery, shows_what_leaves_memory_before_it_is_on_the_disk) {
     EXPECT_EQ(left, 100);
 }
 
-// A damaged row is unknown, not absent: it is not shown as empty, deletes nothing anywhere, and comes back from a peer.
+// An object with a damaged row is unknown, not absent. It is not shown as empty, no node deletes it, and a peer sends
+// it again.
 TEST(recovery, takes_a_damaged_row_for_unknown_and_fetches_it) {
     cluster c(2, seed(32), little_memory);
     change(c, 1, "bob", fill_player);
@@ -163,7 +164,8 @@ TEST(recovery, says_saved_only_when_the_disk_has_it) {
     c.restart(0);
     EXPECT_EQ(look(c, 0, "alice", [](player& p) { return p.name.value().size(); }), 100'000u);
 }
-// The checkpoint row is the file's, and a checkpoint is a space's: what another space has only in the log stays.
+// The checkpoint row belongs to the file, but a checkpoint covers one space. Changes that another space has only in the
+// log must survive.
 TEST(recovery, keeps_every_space_when_one_is_checkpointed) {
     cluster c(1, seed(34), [](std::size_t, dunlin::options& o) { o.log_budget(64 << 10); });
     c.run(0, [](dunlin::node& n) -> awaitable<void> {
@@ -185,7 +187,7 @@ TEST(recovery, keeps_every_space_when_one_is_checkpointed) {
     EXPECT_EQ(there, 7);
 }
 
-// A node that only listens checkpoints and cuts its log too: nothing it hears is in memory there.
+// A node that only receives changes also checkpoints and cuts its log, although none of the objects is in its memory.
 TEST(recovery, cuts_the_log_of_a_node_that_only_listens) {
     cluster c(2, seed(35), [](std::size_t, dunlin::options& o) { o.log_budget(64 << 10); });
     fill_log(c, 0);
@@ -199,9 +201,10 @@ TEST(recovery, cuts_the_log_of_a_node_that_only_listens) {
     EXPECT_EQ(c.digest(1), before);
 }
 
-// A commit that failed held a state, and the one entry in it that no row above the checkpoint row has. The object
-// counts as not saved again: who forgets that lets it leave memory with a row that lacks what it knew. Its change comes
-// right after the commit with which the log has become long, so that both stand in the next one; that one fails.
+// A failed commit contained the state of an object, with one entry that no row above the checkpoint row has. The object
+// must count as unsaved again. Otherwise it could be evicted while its row lacks that entry. The test changes the
+// object right after the commit that makes the log long enough for a checkpoint. So the change and the state are both
+// in the next commit, which fails.
 TEST(recovery, writes_again_the_states_that_a_failed_commit_held) {
     std::size_t failed = 0;
     for (int when = 28; when < 34; ++when)
@@ -222,10 +225,10 @@ TEST(recovery, writes_again_the_states_that_a_failed_commit_held) {
                         other->name = "one commit is under way,";
                         node.seal();
                         alice->score += 1;
-                        ++made; // and she is sealed when the checkpoint is about to begin
+                        ++made; // this change is sealed just before the checkpoint begins
                     }
                 } catch (boost::system::system_error const&) {} // the file is closed
-                co_await c.time().sleep(5s);                    // alice stays while it is opened again
+                co_await c.time().sleep(5s);                    // holds alice in memory while the file is reopened
             });
             c.advance(20s);
             auto& said = c.alarms(0);

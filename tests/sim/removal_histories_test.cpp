@@ -1,5 +1,5 @@
-// Random years of a cluster whose members are cut off, crash, are removed and come back as new nodes. A node that
-// spends what it may never finds that others did too: the balance is never below zero, whoever looks.
+// Random histories in which members are cut off, crash, are removed and come back as new nodes. Two nodes must never
+// spend the same rights, so no node ever shows a negative balance.
 #include "cluster_fixture.hpp"
 #include <boost/asio/as_tuple.hpp>
 #include <dunlin/crdt/bounded_counter.hpp>
@@ -19,8 +19,8 @@ struct history {
     static constexpr std::size_t nodes = 5;
     cluster c;
     dunlin::sim::generator chance;
-    std::optional<std::size_t> cut;                // from all others
-    std::map<dunlin::node_id, std::int64_t> spent; // and saved
+    std::optional<std::size_t> cut;                // the node that is cut off from all others
+    std::map<dunlin::node_id, std::int64_t> spent; // by node: the spends that were saved
     std::set<dunlin::node_id> removed;
     std::map<std::size_t, dunlin::node_id> ids;
     int removals = 0, refused = 0;
@@ -35,7 +35,7 @@ struct history {
         return n;
     }
 
-    /// The balance there, or nothing where the node was removed.
+    /// Deposits and spends at node i. Returns the balance there, or nothing if the node was removed.
     std::optional<std::int64_t> use(std::size_t i, std::int64_t deposit, std::int64_t spend) {
         auto counts = &spent[ids[i]];
         return c.run(i, [=](dunlin::node& n) -> awaitable<std::optional<std::int64_t>> {
@@ -75,7 +75,7 @@ struct history {
         ec ? ++refused : (removed.insert(ids[gone]), ++removals);
     }
 
-    /// Whoever was told that it was removed is started again, as its supervisor would.
+    /// Restarts node i if it has learned that it was removed, as its supervisor would.
     void renew(std::size_t i) {
         if (!c.running(i) || use(i, 0, 0)) return;
         c.stop(i);

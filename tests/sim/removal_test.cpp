@@ -1,4 +1,4 @@
-// Members that never return: what the others can do without them, and what becomes of who returns after all.
+// Removing members that never return: what the others can do without them, and what happens if one returns after all.
 #include "cluster_fixture.hpp"
 #include <boost/asio/as_tuple.hpp>
 #include <dunlin/crdt/bounded_counter.hpp>
@@ -24,7 +24,7 @@ void deposit(cluster& c, std::size_t i, std::int64_t n) {
         co_await r.saved();
     });
 }
-/// The error, or success. What is not there at all is an argument out of domain.
+/// Spends `n` at node i and returns the error code. If the balance is too low, the code is argument_out_of_domain.
 error_code spend(cluster& c, std::size_t i, std::int64_t n, nanoseconds deadline = 10s) {
     return c.run(i, [n, deadline](dunlin::node& node) -> awaitable<error_code> {
         auto [failed, t] = co_await node.open<till>("t", boost::asio::as_tuple(boost::asio::deferred));
@@ -54,7 +54,7 @@ bool has_alarm(cluster& c, std::size_t i, std::string const& part) {
     return std::any_of(all.begin(), all.end(), [&](auto& a) { return a.find(part) != a.npos; });
 }
 
-/// Rights are where they can be spent, and all records of removals are complete.
+/// Checks that node i has no removal in progress, so the rights of removed nodes can be spent again.
 void expect_ended(cluster& c, std::size_t i) {
     EXPECT_NE(c.node(i).status().find("\"being_removed\":[]"), std::string::npos) << c.node(i).status();
 }
@@ -78,7 +78,7 @@ TEST(removal, lets_who_is_left_spend_all) {
     EXPECT_EQ(value(c, 0), 0);
 }
 
-// Else a cluster whose pods are replaced all day would grow for ever.
+// Otherwise the data of a cluster whose pods are replaced all day would grow for ever.
 TEST(removal, leaves_only_the_record_of_a_node) {
     cluster c(3, seed(914));
     c.advance(5s);
@@ -124,7 +124,7 @@ TEST(removal, names_what_is_wrong_with_a_member) {
     expect(away, "was removed before");
 }
 
-// What it has spent since counts for nobody: others may have spent the same by then.
+// No node counts what a node spends after its removal, because others may have spent the same rights by then.
 TEST(removal, takes_nothing_that_a_removed_node_does_later) {
     cluster c(5, seed(902));
     deposit(c, 4, 1000);
@@ -132,7 +132,7 @@ TEST(removal, takes_nothing_that_a_removed_node_does_later) {
     ASSERT_SETTLES(c);
     auto away = id_of(c, 4);
     c.partition({0, 1, 2, 3}, {4});
-    c.advance(2min); // its links end
+    c.advance(2min); // until the links of node 4 time out
     EXPECT_EQ(remove(c, 0, away), error_code());
     c.advance(5s);
     EXPECT_EQ(spend(c, 1, 1000, 20s), error_code()) << "its pocket and its reserve";
@@ -169,7 +169,8 @@ TEST(removal, of_who_returns_makes_it_a_new_node) {
     expect_ended(c, 0);
 }
 
-// One member still hears the removed node, and has what it does: that counts, and nothing is released before.
+// One member is still linked to the removed node and receives its spends. These spends count. No rights are released
+// before that member has answered.
 TEST(removal, counts_what_a_member_had_heard) {
     cluster c(5, seed(904));
     deposit(c, 4, 1000);
@@ -191,7 +192,7 @@ TEST(removal, counts_what_a_member_had_heard) {
     EXPECT_EQ(spend(c, 1, 900, 20s), error_code());
 }
 
-// The heir has not completed the removal when it goes itself.
+// The heir crashes and is removed itself before it has completed the first removal.
 TEST(removal, of_an_heir_passes_all_on) {
     cluster c(5, seed(905));
     for (std::size_t i = 0; i < 5; ++i) deposit(c, i, 100);
@@ -200,7 +201,7 @@ TEST(removal, of_an_heir_passes_all_on) {
     std::vector<std::string> ids;
     for (std::size_t i = 0; i < 5; ++i) ids.push_back(id_of(c, i));
     c.crash(4);
-    c.hold(3); // it does not answer
+    c.hold(3); // node 3 does not answer
     c.advance(2min);
     EXPECT_EQ(remove(c, 0, ids[4]), error_code());
     c.advance(2s);
@@ -214,7 +215,7 @@ TEST(removal, of_an_heir_passes_all_on) {
     expect_ended(c, 2);
 }
 
-// A program of an older release adds whoever is linked to it.
+// A program of an older release adds every linked node to the roster, even a removed one.
 TEST(removal, wins_over_who_adds_the_node_again) {
     cluster c(3, seed(906));
     deposit(c, 0, 100);
@@ -243,7 +244,7 @@ TEST(removal, comes_by_itself_after_a_long_silence) {
     ASSERT_SETTLES(c);
     auto away = id_of(c, 4);
     c.crash(4);
-    for (int k = 0; k < 5; ++k) { // they restart more often than an hour passes
+    for (int k = 0; k < 5; ++k) { // the other nodes restart several times within the hour
         c.advance(10min);
         c.stop(std::size_t(k) % 4);
         c.restart(std::size_t(k) % 4);
@@ -269,7 +270,7 @@ TEST(removal, by_silence_does_not_come_of_a_clock_that_is_set) {
     ASSERT_SETTLES(c);
 }
 
-// It was this node that was silent.
+// The paused node was the silent one, so it must not remove its peer.
 TEST(removal, by_silence_does_not_come_of_a_pause) {
     for (bool sleeps : {true, false})
         for (std::size_t paused : {0, 1}) {
@@ -300,7 +301,7 @@ TEST(removal, by_silence_is_left_to_the_larger_side_of_a_cut) {
     EXPECT_NE(smaller.find(id_of(c, 2)), std::string::npos) << smaller;
 }
 
-// Nobody is the first to be in the roster where each node has others to join.
+// If every node is configured to join others, no node starts as the first member of the roster.
 TEST(removal, is_possible_where_every_node_joins_others) {
     cluster c(3, seed(909), [](std::size_t i, dunlin::options& o) {
         for (std::size_t k = 0; k < 3; ++k)

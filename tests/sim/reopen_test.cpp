@@ -1,5 +1,5 @@
-// A disk that fails in the middle of a commit: the node goes on in memory, opens its file again, and writes what the
-// file lacks; with its old dots, so that nothing is made twice and nothing that was saved is lost.
+// The disk fails in the middle of a commit. The node continues in memory, reopens its file, and writes the missing
+// entries. They keep their dots, so no change is made twice and no saved change is lost.
 #include "cluster_fixture.hpp"
 
 using namespace clusters;
@@ -7,13 +7,13 @@ using dunlin::sim::disk_fault;
 
 namespace {
 
-/// One change that waits to be saved: was it?
+/// Makes one change at node 0 and waits for the save. Returns whether the change was saved.
 bool save_one(cluster& c, std::string key) {
     return c.run(0, [key = std::move(key)](dunlin::node& n) -> awaitable<bool> {
         dunlin::ref<player> p;
         try {
             p = co_await n.open<player>(key);
-        } catch (boost::system::system_error const& e) { // it lies in the file only
+        } catch (boost::system::system_error const& e) { // the object is only in the file
             EXPECT_EQ(e.code().category().name(), std::string("dunlin.store"));
             co_return false;
         }
@@ -65,7 +65,7 @@ TEST(reopen, loses_nothing_wherever_the_disk_fails_once) {
             int saved = 0;
             for (int k = 0; k < 60; ++k) {
                 saved += save_one(c, "p" + std::to_string(k % 20));
-                // Of objects that are not in memory at node 0, also while its file is closed.
+                // Node 1 changes objects that are cold at node 0, also while the file of node 0 is closed.
                 change(c, 1, "q" + std::to_string(k % 10), [&](player& p) {
                     p.score += 1;
                     p.friends.insert("f" + std::to_string(k));
@@ -155,7 +155,7 @@ TEST(reopen, refuses_changes_above_the_bound_of_what_is_not_saved) {
 }
 
 TEST(reopen, is_waited_for_by_a_stop_so_that_its_tail_is_written) {
-    std::vector<std::chrono::milliseconds> moments; // after the file has failed: it is opened again a second later
+    std::vector<std::chrono::milliseconds> moments; // times after the failure; the file is reopened at 1 s
     for (auto m : {0, 200, 500, 999}) moments.push_back(std::chrono::milliseconds(m));
     for (int m = 1000; m < 1200; m += 10) moments.push_back(std::chrono::milliseconds(m));
     for (auto moment : moments) {
@@ -188,8 +188,8 @@ TEST(reopen, is_not_waited_for_by_a_stop_if_the_disk_stays_away) {
     EXPECT_LT(c.time().now() - begun, 1s);
 }
 
-// What a failed sync dropped is still read, as the kernel shows it: opened again, the file writes it once more before
-// anything that follows it counts as saved.
+// The kernel still returns the pages that a failed sync dropped, although they are not on disk. So after reopening, the
+// node writes them again before any later change counts as saved.
 TEST(reopen, loses_no_dropped_pages_if_the_power_goes_soon) {
     cluster c(1, seed(49));
     for (int k = 0; k < 3; ++k) change(c, 0, "a", [](player& p) { p.score += 1; }, true);
@@ -209,7 +209,7 @@ TEST(reopen, loses_no_dropped_pages_if_the_power_goes_soon) {
     EXPECT_EQ(score(c, 0, "c"), 1);
 }
 
-// A start that goes on without the schema would answer for fields that it does not know.
+// The start must fail. A node that continued without the schema would give answers about fields that it does not know.
 TEST(reopen, is_no_start_if_the_disk_fails_before_all_was_read) {
     int failed = 0, started = 0;
     for (auto calls : {std::uint8_t(dunlin::sim::on_read), std::uint8_t(dunlin::sim::on_write | dunlin::sim::on_sync)})
@@ -230,7 +230,7 @@ TEST(reopen, is_no_start_if_the_disk_fails_before_all_was_read) {
                 c.restart(0);
             }
             c.disk(0).clear_faults();
-            c.advance(3s); // it may have failed just after the start
+            c.advance(3s); // the disk may have failed just after the start
             ASSERT_SETTLES(c);
             for (int k = 0; k < 5; ++k) EXPECT_EQ(all(c, 0, "p" + std::to_string(k)), "1 1 f1,") << "call " << n;
             EXPECT_EQ(c.digest(0), c.digest(1)) << "call " << n;
@@ -239,7 +239,7 @@ TEST(reopen, is_no_start_if_the_disk_fails_before_all_was_read) {
     EXPECT_GT(started, 5);
 }
 
-// Whatever page is damaged, and whenever that is found: after a few starts the node has everything again.
+// Any page may be damaged, and the node may find that at any time. After a few starts, it must have all data again.
 TEST(reopen, begins_empty_in_the_end_if_a_page_is_damaged) {
     int again = 0;
     for (std::uint64_t page = 1; page < 12; ++page) {

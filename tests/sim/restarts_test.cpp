@@ -5,7 +5,7 @@ using namespace clusters;
 
 namespace {
 
-/// What a query says of the file of a node that does not run.
+/// The result of an SQL query on the file of a stopped node.
 std::int64_t ask_file(cluster& c, std::size_t i, std::string const& sql) {
     sqlite3* db = nullptr;
     sqlite3_stmt* query = nullptr;
@@ -24,7 +24,7 @@ constexpr char const* longest_row = "SELECT max(length(bytes)) FROM log";
 
 void add_one(player& p) { p.score += 1; }
 
-/// So many runs of node i, each with one change.
+/// Restarts node i `runs` times, with one change in each run.
 void run_often(cluster& c, std::size_t i, int runs) {
     for (int k = 0; k < runs; ++k) {
         change(c, i, "alice", add_one, true);
@@ -67,10 +67,10 @@ TEST(restarts, of_several_nodes_name_only_what_is_new) {
     ASSERT_SETTLES(c);
     for (std::size_t i = 0; i < 3; ++i) EXPECT_EQ(score(c, i, "alice"), 60) << i;
     c.stop(0);
-    EXPECT_LT(ask_file(c, 0, bytes_of_heads), 2 * 60 * 150); // of two spaces
+    EXPECT_LT(ask_file(c, 0, bytes_of_heads), 2 * 60 * 150); // for two spaces
 }
 
-// The first entry of a run depends on the latest heads alone. What it takes away may be of a run long before them.
+// The first entry of a run depends only on the latest heads. But the run may remove values that much older runs wrote.
 TEST(restarts, may_take_away_what_any_earlier_run_has_written) {
     cluster c(2, seed(703));
     for (int k = 0; k < 8; ++k) {
@@ -142,7 +142,7 @@ std::int64_t left_bytes(cluster& c, std::size_t i) {
     return ask_file(c, i, "SELECT ifnull(sum(length(bytes)), 0) FROM log WHERE id > " + std::to_string(checkpoint_row));
 }
 
-// Too many objects to write all of them at a start, and in each run too few changes for a checkpoint.
+// There are too many objects to write them all at a start, and each run has too few changes for a checkpoint.
 TEST(restarts, by_crashes_do_not_let_the_log_of_many_objects_grow) {
     cluster c(1, seed(706));
     std::int64_t of_one_run = 0, left = 0;
@@ -161,8 +161,8 @@ TEST(restarts, by_crashes_do_not_let_the_log_of_many_objects_grow) {
 
 namespace {
 
-/// As d2e9398 left its file when the heads had become too long for it: they are those of an earlier time, though the
-/// checkpoint row has risen since.
+/// Puts back the heads that keep_heads() saved, so they are older than the checkpoint row. The first release (d2e9398)
+/// left its file like this when the heads had become too long for it.
 void lose_heads(cluster& c, std::size_t i, std::string const& cut = "") {
     EXPECT_GT(change_file(c, i, "REPLACE INTO space SELECT * FROM kept; DROP TABLE kept;" + cut), 0);
 }
@@ -207,7 +207,7 @@ TEST(restarts, mend_heads_that_an_earlier_release_did_not_save) {
         EXPECT_EQ(c.alarms(0)[k].find("newest heads"), std::string::npos) << "mended once and for all";
 }
 
-// The log was cut meanwhile: objects hold what its first rows had, and the rest says of whom that was.
+// The log was cut in the meantime. The objects include the dropped rows, and the remaining rows name their writers.
 TEST(restarts, mend_heads_of_which_the_log_has_only_the_end) {
     cluster c(2, seed(707));
     run_often(c, 0, 2);

@@ -1,4 +1,4 @@
-// A request that is tried again at another node does nothing, and is forgotten after its time on all nodes.
+// A request that is retried at another node has no second effect. All nodes forget its id after the set time.
 #include "cluster_fixture.hpp"
 
 namespace {

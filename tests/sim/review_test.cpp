@@ -1,4 +1,4 @@
-// The failing scenarios of the adversarial review, as what must hold. "review 1.N" names the point.
+// Regression tests for the failures that an adversarial review found. "review 1.N" is the number of the finding.
 #include "damage.hpp"
 
 using namespace clusters;
@@ -15,7 +15,7 @@ boost::system::error_code digesting(cluster& c, std::size_t i) {
         co_return boost::system::error_code();
     });
 }
-/// Pushes what is in the log of node i out of it.
+/// Writes until the log of node i has dropped its present entries.
 void cut_log(cluster& c, std::size_t i) {
     auto before = cut_entries(c, i);
     fill_log(c, i);
@@ -25,7 +25,7 @@ void cut_log(cluster& c, std::size_t i) {
 constexpr auto unknown = node_errc::object_unknown;
 } // namespace
 
-// review 1.1: one bit in any column of an object's row is nobody's deletion, whoever speaks to whom first.
+// review 1.1: a flipped bit in any column of an object's row deletes nothing on any node, whichever node sends first.
 TEST(review, a_flipped_bit_in_an_objects_row_deletes_nothing_and_comes_back) {
     for (std::string column : {"state", "key", "sum"})
         for (bool changed_meanwhile : {false, true}) {
@@ -42,7 +42,7 @@ TEST(review, a_flipped_bit_in_an_objects_row_deletes_nothing_and_comes_back) {
             EXPECT_FALSE(opening(c, 1, "bob")) << "nothing else stops";
             change(c, 1, "bob", [](player& p) { p.score += 1; });
             if (changed_meanwhile) change(c, 2, "alice", [](player& p) { p.score += 100; });
-            // The others hear of what this node has since written, while it knows nothing of alice.
+            // The others receive the new changes of node 1 while alice is still unknown there.
             c.heal();
             c.advance(30s);
             ASSERT_SETTLES(c);
@@ -52,14 +52,14 @@ TEST(review, a_flipped_bit_in_an_objects_row_deletes_nothing_and_comes_back) {
                 EXPECT_TRUE(look(c, i, "alice", [](player& p) { return p.friends.contains("x"); }));
             }
             EXPECT_EQ(json(c, 1, "alice") == before, !changed_meanwhile);
-            c.crash(1); // and is whole on disk again
+            c.crash(1); // the row of alice must be repaired on disk too
             c.restart(1);
             EXPECT_EQ(score(c, 1, "alice"), changed_meanwhile ? 107 : 7);
             ASSERT_SETTLES(c);
         }
 }
 
-// review 1.1: who goes on writing meanwhile, here and there, waits no longer for what was damaged.
+// review 1.1: continuous writes on both nodes do not delay the repair of a damaged object.
 TEST(review, an_unknown_object_comes_back_while_everybody_goes_on_writing) {
     cluster c(2, seed(72), little_memory);
     change(c, 0, "alice", fill_player);
@@ -85,7 +85,8 @@ TEST(review, an_unknown_object_comes_back_while_everybody_goes_on_writing) {
     EXPECT_EQ(score(c, 1, "alice"), 7);
 }
 
-// review 1.1: a damaged node gives no state: a newcomer that reaches it alone waits, and takes nothing for empty.
+// review 1.1: a damaged node sends no state. A newcomer that reaches only this node waits, and does not treat any
+// object as empty.
 TEST(review, who_does_not_know_an_object_gives_no_state_without_it) {
     cluster c(
         3, seed(73),
@@ -118,7 +119,7 @@ TEST(review, who_does_not_know_an_object_gives_no_state_without_it) {
     for (std::size_t i : {0, 1, 2}) EXPECT_EQ(score(c, i, "alice"), 7);
 }
 
-// review 1.1: a state that passes its checksum and cannot be read is as unknown as one that does not.
+// review 1.1: a row with a valid checksum that cannot be decoded makes the object unknown, like a bad checksum does.
 TEST(review, a_row_that_cannot_be_decoded_is_unknown_and_comes_back) {
     cluster c(2, seed(74), little_memory);
     stop_with_alice(c);
@@ -133,7 +134,7 @@ TEST(review, a_row_that_cannot_be_decoded_is_unknown_and_comes_back) {
     for (std::size_t i : {0, 1}) EXPECT_EQ(score(c, i, "alice"), 7);
 }
 
-// review 1.1: an object that was damaged here and erased there is gone, not unknown for ever.
+// review 1.1: an object that is damaged on one node and erased on another ends up erased, not unknown for ever.
 TEST(review, an_unknown_object_that_the_others_have_erased_is_gone) {
     cluster c(2, seed(75), little_memory);
     stop_with_alice(c);
@@ -148,7 +149,7 @@ TEST(review, an_unknown_object_that_the_others_have_erased_is_gone) {
     for (std::size_t i : {0, 1}) EXPECT_FALSE(exists(c, i, "alice"));
 }
 
-// review 1.1: a damaged row of the log takes its entries from nobody; they come back.
+// review 1.1: no peer loses the entries of a damaged log row, and the damaged node gets them back.
 TEST(review, a_damaged_row_of_the_log_comes_back_as_entries) {
     cluster c(2, seed(76));
     for (int k = 0; k < 30; ++k) {
@@ -179,7 +180,7 @@ TEST(review, a_damaged_row_of_the_log_comes_back_as_entries) {
     ASSERT_SETTLES(c);
 }
 
-// review 1.2: while a state is on its way, a third node delivers what the state has already seen removed.
+// review 1.2: while a state is being sent, a third node delivers an insertion that the state has already removed.
 TEST(review, an_entry_that_overtakes_a_state_does_not_bring_back_what_the_state_removed) {
     for (std::uint64_t s = 80; s < 86; ++s) {
         SCOPED_TRACE(s);
@@ -200,7 +201,7 @@ TEST(review, an_entry_that_overtakes_a_state_does_not_bring_back_what_the_state_
             p.bag.erase("x");
         });
         cut_log(c, 0);
-        // Node 1 hears of node 0 slowly, by state, and of node 2 at once, by its log.
+        // Node 1 gets the state of node 0 slowly, and the entries of node 2 at once.
         dunlin::sim::faults slow;
         slow.bandwidth_bytes_per_s = 20'000;
         c.heal();
@@ -219,7 +220,7 @@ TEST(review, an_entry_that_overtakes_a_state_does_not_bring_back_what_the_state_
     }
 }
 
-// review 1.4: a counter under an erased key: by entries and by states the same number, and that is 1.
+// review 1.4: a counter under an erased key has the same value, 1, whether a node gets entries or a state.
 TEST(review, a_counter_under_an_erased_key_is_the_same_by_entries_and_by_state) {
     cluster c(4, seed(87), [](std::size_t i, dunlin::options& o) {
         if (i != 3) o.log_budget(64 << 10);
@@ -238,14 +239,15 @@ TEST(review, a_counter_under_an_erased_key_is_the_same_by_entries_and_by_state) 
     cut_log(c, 1);
     ASSERT_SETTLES(c);
     c.crash(3);
-    c.restart(2); // by state, from 0 or 1
+    c.restart(2); // gets a state from node 0 or 1
     c.restart(3);
     ASSERT_SETTLES(c);
     for (std::size_t i : {0, 1, 2, 3})
         EXPECT_EQ(look(c, i, "alice", [](player& p) -> long { return p.bag["sword"]; }), 1) << i;
 }
 
-// review 1.8: what is absorbed after a turn began is not what the turn has seen: a clear removes what it saw, no more.
+// review 1.8: a turn has not seen the entries that are absorbed after it began. So a clear removes only the elements
+// that it saw.
 TEST(review, a_clear_removes_what_it_saw_and_nothing_that_came_later) {
     for (std::uint64_t s = 90; s < 100; ++s) {
         cluster c(2, seed(s));
@@ -277,7 +279,7 @@ TEST(review, a_clear_removes_what_it_saw_and_nothing_that_came_later) {
     }
 }
 
-// review 1.9: an atomic touches one space; two is a programmer's error that names both.
+// review 1.9: an atomic may change only one space. Changing two is a programming error, whose message names both.
 TEST(review, an_atomic_over_two_spaces_is_refused_by_the_names_of_both) {
     cluster c(1, seed(101));
     auto work = [](node& n) -> awaitable<void> {
@@ -297,8 +299,8 @@ TEST(review, an_atomic_over_two_spaces_is_refused_by_the_names_of_both) {
     c.run(0, work);
 }
 
-// review 1.10: a restored backup is an old file and a new run: no dot gets a second content, and what was lost comes
-// back.
+// review 1.10: a node with a restored backup starts a new run. So no dot gets a second content, and the lost changes
+// come back from peers.
 TEST(review, a_restored_backup_takes_back_from_others_what_it_had_written) {
     cluster c(3, seed(102));
     change(
@@ -340,8 +342,8 @@ TEST(review, a_restored_backup_takes_back_from_others_what_it_had_written) {
     }
 }
 
-// review 1.14: more pinned than the memory setting holds: open fails and says so, and nothing else does.
-// The schema and the list of runs are always in memory. In a history with 12 KiB they alone were too much.
+// review 1.14: if pinned objects exceed the memory setting, only open fails, with a named error. The schema and the
+// list of runs are always in memory and must not cause that error. In a history with 12 KiB, they alone were too large.
 TEST(review, what_a_space_itself_keeps_in_memory_is_no_memory_full_of_pins) {
     cluster c(1, seed(338), [](std::size_t, dunlin::options& o) { o.memory(100); });
     for (int k = 0; k < 5; ++k) change(c, 0, "p" + std::to_string(k), [](player& p) { p.score += 1; }, true);
@@ -364,14 +366,15 @@ TEST(review, a_memory_full_of_pins_is_a_named_error) {
         EXPECT_EQ(ec, dunlin::make_error_code(node_errc::memory_full));
         EXPECT_GT(pins.size(), 20u);
         EXPECT_LT(pins.size(), 200u);
-        pins[0]->score += 1; // who holds one goes on
+        pins[0]->score += 1; // an existing ref still works
         pins.clear();
         dunlin::ref<player> more = co_await n.open<player>("one more");
         EXPECT_FALSE(more.exists());
     });
 }
 
-// review 1.15: a clock a hundred years ahead wins only against what is concurrent: who has seen its value beats it.
+// review 1.15: a clock that is a hundred years ahead wins only against concurrent writes. A write replaces every value
+// that its writer had seen.
 TEST(review, a_clock_far_ahead_freezes_no_register) {
     cluster c(3, seed(104));
     c.clock(1).skew(std::chrono::hours(24 * 365 * 100));

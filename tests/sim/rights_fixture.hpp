@@ -33,7 +33,7 @@ inline awaitable<answer> spending(dunlin::node& node, std::int64_t n, nanosecond
 inline answer spend(cluster& c, std::size_t i, std::int64_t n, nanoseconds deadline = 10s, std::string key = "p") {
     return c.run(i, [=](dunlin::node& node) { return spending(node, n, deadline, key); });
 }
-/// What f says of the purse at that node.
+/// Calls `f` with the purse at node i, and returns the result.
 template <class F> auto asked(cluster& c, std::size_t i, F f) {
     using said = std::invoke_result_t<F, dunlin::ref<purse>&>;
     return c.run(i, [f](dunlin::node& node) -> awaitable<said> {

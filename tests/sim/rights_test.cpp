@@ -1,5 +1,5 @@
-// Bounded counters in a cluster: what is spent never exceeds what was deposited, whatever falls over, and those who
-// want to spend can.
+// Bounded counters in a cluster. Whatever fails, the nodes never spend more than was deposited. A node that wants to
+// spend gets the rights.
 #include "rights_fixture.hpp"
 
 namespace rights_tests {
@@ -100,7 +100,7 @@ TEST(rights, without_most_of_the_others_only_the_pocket_is_spent) {
     EXPECT_EQ(spend(c, 0, 500, 60s), answer::spent);
 }
 
-// An old copy knows of rights that were spent since.
+// An old copy of the file still lists rights that have been spent since.
 TEST(rights, an_old_copy_of_the_file_spends_nothing_twice) {
     cluster c(3, seed(409));
     deposit(c, 0, 1000);
@@ -139,7 +139,8 @@ TEST(rights, two_processes_from_one_copy_share_what_there_is) {
     EXPECT_EQ(value(c, 1), 1000 - spent);
 }
 
-// Both ask at one moment, linked to different members: of two moves out of one reserve at most one counts.
+// Both processes ask at the same moment, linked to different members. At most one of their two moves out of the same
+// reserve counts.
 TEST(rights, of_two_processes_from_one_copy_one_moves_at_a_time) {
     for (auto s = seed(430), n = s + 12; s < n; ++s) {
         cluster c(5, s);
@@ -188,7 +189,7 @@ TEST(rights, an_object_whose_rights_are_elsewhere_is_not_erased) {
     for (std::size_t i : {0, 1}) EXPECT_FALSE(asked(c, i, [](auto& p) { return p.exists(); }));
 }
 
-// A giver that does not have the object in memory hears the wish all the same.
+// A node that has rights receives a request for them even if the object is not in its memory.
 TEST(rights, are_given_by_who_has_the_object_on_disk_only) {
     cluster c(3, seed(412));
     deposit(c, 0, 1000);
@@ -235,8 +236,8 @@ TEST(rights, a_rolling_restart_with_one_member_down_lets_nine_of_ten_spend) {
     std::cout << "[   SPENDS ] " << good << " of " << tried << '\n';
 }
 
-// Nobody else has a disk, and this one fails: what was spent and not saved here comes back from those who heard of it.
-// The move that it was spent from has to be on disk before.
+// Only node 0 has a disk, and the disk fails. Its unsaved spends come back from the peers that received them. So the
+// move of rights into the pocket must be on disk before the node spends them.
 TEST(rights, are_on_disk_before_they_are_spent) {
     cluster c(3, seed(450), [](std::size_t i, dunlin::options& o) {
         if (i) o.data("");
@@ -269,7 +270,7 @@ TEST(rights, move_again_after_all_nodes_were_stopped_at_once) {
     EXPECT_EQ(spend(c, 2, 100), answer::spent) << c.describe();
 }
 
-// A wish ends with who wished, and never takes what it cannot have meant.
+// A request for rights ends with the node that made it, and does not take later deposits.
 TEST(rights, of_a_wish_that_nobody_waits_for_stay_where_they_are) {
     cluster c(3, seed(452));
     deposit(c, 0, 100);
@@ -282,7 +283,7 @@ TEST(rights, of_a_wish_that_nobody_waits_for_stay_where_they_are) {
     EXPECT_EQ(spend(c, 0, 4900), answer::spent) << "later deposits are not given to who is gone";
 }
 
-// What was given away is not missed: rights do not go to and fro.
+// A node does not ask back for the rights that it gave away, so rights do not move back and forth.
 TEST(rights, come_to_rest_after_all_of_them_were_asked_for) {
     cluster c(3, seed(453));
     deposit(c, 0, 1000);
@@ -344,7 +345,8 @@ TEST(rights, of_a_move_that_was_not_confirmed_are_there_after_a_stop) {
     EXPECT_EQ(spend(c, 0, 1000), answer::spent);
 }
 
-// Seed 34 of the histories: two who had missed more than there was gave the rest to each other without end.
+// Found by seed 34 of the histories: two nodes had each failed to spend more than was available. They then gave the
+// remaining rights to each other without end.
 TEST(rights, that_two_have_missed_come_to_rest) {
     cluster c(3, seed(457));
     deposit(c, 0, 20);

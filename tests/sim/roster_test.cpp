@@ -5,7 +5,7 @@
 
 using namespace clusters;
 
-// Only nodes that are in the roster get data, so all of it has to be read, however long it is.
+// Only nodes that are in the roster get data. So a node must read the whole roster, however long it is.
 TEST(roster, of_thousands_of_nodes_leaves_none_without_data) {
     constexpr std::size_t nodes = 8;
     cluster c(nodes, seed(815), {}, false);

@@ -1,4 +1,4 @@
-// Two builds of one service in one cluster: fields that came, went, were renamed, or mean something else.
+// Two builds of one service in one cluster, with fields that were added, removed, renamed or given another type.
 #include "cluster_fixture.hpp"
 #include <boost/json/object.hpp>
 #include <boost/json/parse.hpp>
@@ -27,18 +27,18 @@ DUNLIN_OBJECT_AS("schema.ticket", ticket, uses, ends)
 } // namespace old_build
 
 namespace new_build {
-struct slot { // label went, weight came
+struct slot { // label was removed, weight was added
     dunlin::counter uses;
     dunlin::latest<std::int64_t> weight;
 };
 DUNLIN_OBJECT_AS("schema.slot", slot, uses, weight)
-struct basket {                                         // tags went, note came, score is called points,
-    dunlin::map<std::string, dunlin::latest<long>> bag; // and bag means something else
+struct basket {                                         // no tags, new note, score is renamed to points,
+    dunlin::map<std::string, dunlin::latest<long>> bag; // and bag has another type
     dunlin::counter points;
     dunlin::latest<std::string> note;
     dunlin::map<std::string, slot> slots;
 };
-struct ticket { // note came
+struct ticket { // note was added
     dunlin::counter uses;
     dunlin::latest<std::string> note;
     dunlin::expiry ends;
@@ -85,14 +85,14 @@ void edit_new(cluster& c, std::size_t i, int n) {
         b.slots["s"]->weight = n;
     });
 }
-/// What a node said of kinds, since it began.
+/// All alarms of node i about fields with conflicting kinds.
 std::vector<std::string> told(cluster& c, std::size_t i) {
     std::vector<std::string> all;
     for (auto& a : c.alarms(i))
         if (a.find("another kind") != a.npos) all.push_back(a);
     return all;
 }
-/// What the space's schema says at a node, as tools are told it.
+/// The schema of node i, as tools receive it.
 boost::json::object schema(cluster& c, std::size_t i) {
     std::string answer;
     c.node(i).body()->schema([&](std::string text) { answer = std::move(text); });
@@ -103,12 +103,12 @@ std::string id(cluster& c, std::size_t i) { return dunlin::to_hex(dunlin::view_o
 constexpr char all_of_it[] =
     R"({"bag":{"pen":3},"score":7,"tags":["t3"],"slots":{"s":{"uses":7,"label":"l3","weight":4}},"bag:MsRi":{"pen":4},"note":"n4"})";
 
-/// Objects compare whatever the order of their members.
+/// Compares the basket at node i with all_of_it. The order of the JSON members does not matter.
 void expect_all_of_it(cluster& c, std::size_t i, bool knows_old) {
     auto seen =
         boost::json::parse(knows_old ? text<old_build::basket>(c, i) : text<new_build::basket>(c, i)).as_object();
     auto want = boost::json::parse(all_of_it).as_object();
-    if (!knows_old) { // to who has it, its own kind is the field, and the other is shown with its kind
+    if (!knows_old) { // a node shows its own kind under the plain name, and the other as name:kind
         want["bag:MsC"] = want["bag"];
         want["bag"] = want["bag:MsRi"];
         want.erase("bag:MsRi");
@@ -138,7 +138,7 @@ TEST(kinds, of_one_name_are_kept_apart_and_told_with_both_nodes) {
     for (std::size_t i : {0, 1, 2}) EXPECT_EQ(told(c, i).size(), 1u) << "once is enough";
 }
 
-// What a program does not have is no part of its copies, and takes nothing else away from them.
+// A snapshot omits the fields that the program does not declare, and keeps all other data.
 TEST(schema, of_another_build_leaves_snapshots_whole) {
     cluster c(2, seed(81));
     edit<old_build::basket>(c, 0, [](old_build::basket& b) {
@@ -179,7 +179,7 @@ TEST(kinds, of_a_space_are_told_to_tools) {
     EXPECT_TRUE(all.contains("dunlin"));
 }
 
-// Both orders of upgrade; who is away meanwhile comes back to a log that was cut, and gets a state.
+// Tests both orders of upgrade. With `cut`, the log is cut while one node is away, so that node gets a state.
 TEST(kinds, survive_an_upgrade_in_either_order_with_a_cut_log) {
     for (bool old_first : {true, false})
         for (bool cut : {false, true}) {
@@ -215,7 +215,7 @@ TEST(kinds, survive_an_upgrade_in_either_order_with_a_cut_log) {
         }
 }
 
-// What is over is empty to who uses it, which is a change only if something is written.
+// An expired object reads as empty inside an atomic. That makes an entry only if the atomic also writes.
 TEST(kinds, are_not_said_by_an_atomic_that_only_looks) {
     cluster c(2, seed(704));
     c.run(0, [](dunlin::node& n) -> awaitable<void> {

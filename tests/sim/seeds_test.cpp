@@ -1,4 +1,4 @@
-// Five hundred random histories. One again: DUNLIN_SEED=17 with --gtest_filter='heavy_seeds.*'.
+// Five hundred random histories. To repeat one, set DUNLIN_SEED=17 and use --gtest_filter='heavy_seeds.*'.
 #include "history.hpp"
 
 using namespace clusters;
@@ -44,7 +44,7 @@ TEST(heavy_seeds, run_equally_when_they_are_equal) {
     std::set<std::uint64_t> different;
     for (auto s : {110, 17, 5}) {
         auto first = run(std::uint64_t(s));
-        std::vector<std::unique_ptr<char[]>> elsewhere; // other addresses
+        std::vector<std::unique_ptr<char[]>> elsewhere; // so that the second run gets other heap addresses
         for (std::size_t n = 1; n < 5000; ++n) elsewhere.push_back(std::make_unique<char[]>(n));
         EXPECT_EQ(run(std::uint64_t(s)), first) << "seed " << s;
         different.insert(first);

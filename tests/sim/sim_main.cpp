@@ -17,7 +17,7 @@ cause, something that was removed again, a dot with two contents, equal vectors 
 does not converge and fall silent after healing. Scenarios:
 )";
 
-constexpr std::uint64_t failures_max = 20; // then it stops
+constexpr std::uint64_t failures_max = 20; // the program stops after this many failed seeds
 
 struct request {
     std::uint64_t first = 1, last = 20;

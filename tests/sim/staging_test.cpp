@@ -1,4 +1,5 @@
-// A space as state: staged on the taker's disk, joined once; what is interrupted is as if it had not begun.
+// Sending a space as a state. The receiver stores the state on its disk and then joins it once. An interrupted transfer
+// has no effect.
 #include "cluster_fixture.hpp"
 #include <dunlin/lib/node/node_body.hpp>
 
@@ -6,7 +7,8 @@ using namespace clusters;
 
 namespace {
 
-/// Node 0 writes `turns` times while node 1 is away, until its log is cut: then only its state can bring 1 up to date.
+/// Node 0 writes `turns` times while node 1 is away, until its log is cut. Then only a state can bring node 1 up to
+/// date.
 void outgrow_the_log(cluster& c, int turns) {
     for (int k = 0; k < turns; ++k)
         change(
@@ -28,8 +30,8 @@ void outgrow_the_log(cluster& c, int turns) {
 
 void small_log(std::size_t, dunlin::options& o) { o.log_budget(64 << 10).memory(48 << 10); }
 
-/// Node 1 hears of node 2 by entries, and of node 0 by its state; it lists its objects at `when`, if that is not 0.
-/// When it had the state.
+/// Node 1 gets entries from node 2 and a state from node 0. If `when` is not 0, node 1 reads all its objects at that
+/// time. Returns the time at which node 1 had the state.
 std::chrono::nanoseconds take_a_state(std::chrono::nanoseconds when) {
     cluster c(3, seed(40), [](std::size_t i, dunlin::options& o) {
         if (i != 2) small_log(i, o);
@@ -37,7 +39,7 @@ std::chrono::nanoseconds take_a_state(std::chrono::nanoseconds when) {
     EXPECT_SETTLES(c);
     c.partition({0}, {1, 2});
     outgrow_the_log(c, 300);
-    c.disk(1).timing.sync = 2ms; // a page is read when the commit before it has ended
+    c.disk(1).timing.sync = 2ms; // a page is read only after the previous commit has ended
     c.heal();
     c.wire().block("n0", "n2");
     c.wire().block("n2", "n0");
@@ -143,7 +145,7 @@ TEST(staging, goes_on_while_the_giver_writes) {
         ASSERT_SETTLES(c);
         c.crash(1);
         outgrow_the_log(c, 300);
-        c.disk(1).timing.sync = 5ms; // the transfer takes its time
+        c.disk(1).timing.sync = 5ms; // makes the transfer slow
         c.restart(1);
         for (int k = 0; k < 100; ++k) {
             change(c, 0, "p" + std::to_string(k % 60), [&](player& p) {
@@ -165,8 +167,8 @@ TEST(staging, goes_on_while_the_giver_writes) {
     }
 }
 
-// Deltas that wait for cold objects stay where the join finds them: whoever lists meanwhile may not push them to rows
-// that have been read and are about to be written.
+// Pending deltas of cold objects must stay where the join finds them. A concurrent listing must not write them to rows
+// that the join has read and is about to overwrite.
 TEST(staging, loses_nothing_to_listings_meanwhile) {
     auto done = take_a_state(0ns);
     for (auto before = 0us; before < 10ms && !HasFailure(); before += 200us) take_a_state(done - before);

@@ -1,4 +1,5 @@
-// A state on its way: objects wherever they are at the giver, whatever the taker has, and writes meanwhile.
+// State transfers, for objects in every storage location of the sender, for different receivers, and with concurrent
+// writes.
 #include "cluster_fixture.hpp"
 
 using namespace clusters;
@@ -28,7 +29,7 @@ void play(player& p, int k) {
         p.online.disable();
 }
 
-/// A = node 0 gives, B = node 1 takes, C = node 2 has everything by entries and is what both are compared with.
+/// A (node 0) sends the state, and B (node 1) receives it. C (node 2) gets all entries, and is the reference for both.
 struct giving {
     cluster c;
     std::vector<std::string> keys;
@@ -70,9 +71,10 @@ struct giving {
         EXPECT_GT(cut_entries(c, 0), before + 100) << "the log was to be cut";
     }
 
-    /// Some in memory only, some in rows, some only in the log, some with deltas that wait.
+    /// Arranges that some objects of A are only in memory, some in rows, some only in the log, and some have pending
+    /// deltas.
     void they_are_everywhere() {
-        if (file) { // from the log at start
+        if (file) { // A replays this object from its log at the start
             change(c, 0, "replayed", [](player& p) { play(p, 7); }, true);
             c.kill(0);
             c.restart(0);
@@ -93,7 +95,7 @@ struct giving {
     }
 
     void b_takes_it_and_writes_meanwhile() {
-        EXPECT_SETTLES(c); // A and C
+        EXPECT_SETTLES(c); // only A and C are running
         c.wire().block("n1", "n2");
         c.wire().block("n2", "n1");
         dunlin::sim::faults slow;
@@ -113,7 +115,7 @@ struct giving {
                 n.seal();
             });
             c.advance(150ms);
-            change(c, 0, name_of(k), [&](player& p) { play(p, 1000 + k); }); // and A goes on
+            change(c, 0, name_of(k), [&](player& p) { play(p, 1000 + k); }); // A keeps writing too
         }
         c.wire().set_faults(dunlin::sim::faults());
     }
@@ -142,7 +144,7 @@ struct giving {
         ASSERT_EQ(c.vector(1), c.vector(0)) << c.describe();
         EXPECT_GT(cut_entries(c, 1), 100u) << "it came as state";
         for (int k = 0; k < 600 && c.vector(2) != c.vector(0); ++k) c.advance(100ms);
-        // C gets from B by its log what B has just written, while A is away.
+        // While A is away, B sends its latest changes to C as entries from its log.
         change(c, 1, "made by B", [](player& p) { p.score += 1; });
         c.advance(1us);
         c.crash(0);
@@ -164,7 +166,7 @@ struct giving {
         for (std::size_t i : {0, 1}) {
             c.crash(i);
             c.restart(i);
-        } // what they hold is on disk
+        } // all their data must have been on disk
         ASSERT_SETTLES(c);
         all_are_equal();
     }
@@ -178,7 +180,8 @@ TEST(state, gives_every_object_wherever_it_is_without_room_on_either_side) {
 }
 TEST(state, gives_every_object_without_a_file) { giving(114, 64 << 20, 64 << 20, false).run(); }
 
-// The vector says that nothing is missing: so a crash may not cost what it covers, or nobody would ever repair it.
+// A crash must not lose data that the vector covers. The vector says that nothing is missing, so no peer would ever
+// send that data again.
 TEST(state, loses_nothing_by_a_crash_when_all_is_saved) {
     for (std::uint64_t s = 120; s < 132; ++s) {
         SCOPED_TRACE(s);
@@ -221,8 +224,8 @@ TEST(state, loses_nothing_by_a_crash_when_all_is_saved) {
     }
 }
 
-// Before a program has used a type, its objects are known by the schema alone; then they get their struct, and are as
-// much to be saved as before.
+// Before a program has used a type, the node knows its objects only from the schema. When the objects then get their
+// struct, those that were unsaved must still be saved.
 TEST(state, of_objects_that_were_loaded_before_their_type_was_known_is_saved_all_the_same) {
     cluster c(2, seed(139), [](std::size_t i, dunlin::options& o) {
         if (i) o.memory(12 << 10);
@@ -239,12 +242,12 @@ TEST(state, of_objects_that_were_loaded_before_their_type_was_known_is_saved_all
     c.advance(2s);
     c.kill(1);
     c.restart(1);
-    EXPECT_EQ(c.digest(1), c.digest(0)); // loads what stands in the log only
+    EXPECT_EQ(c.digest(1), c.digest(0)); // loads the objects that are only in the log
     for (int k = 0; k < 40; ++k) EXPECT_EQ(objects(c, 1, {name_of(k)}), objects(c, 0, {name_of(k)}));
     EXPECT_EQ(c.digest(1), c.digest(0));
 }
 
-// An object that is opened while a row of it is queued is read after that row has been written, not before.
+// If an object is opened while a write of its row is queued, the row is read only after that write.
 TEST(state, is_whole_when_an_object_comes_back_as_its_row_is_being_written) {
     for (std::uint64_t s = 140; s < 146; ++s) {
         SCOPED_TRACE(s);

@@ -1,4 +1,4 @@
-// The figures of a node follow from what it did, and so does its readiness.
+// The statistics and the readiness of a node match what the node did.
 #include "cluster_fixture.hpp"
 #include <dunlin/lib/metrics.hpp>
 
@@ -26,7 +26,7 @@ void change_times(cluster& c, std::size_t i, int times, bool saved = false) {
     for (int k = 0; k < times; ++k) change(c, i, "alice", [](player& p) { p.score += 1; }, saved);
 }
 
-/// The nodes tell each other what they have about once a second.
+/// Settles, and then waits for the confirmations. Nodes tell each other about once a second which entries they have.
 void settle_and_confirm(cluster& c) {
     ASSERT_SETTLES(c);
     c.advance(30s);
@@ -63,7 +63,7 @@ TEST(stats, tell_how_far_a_peer_is_behind_that_was_cut_off) {
 
 TEST(stats, count_what_others_have_changed_into_the_lag_of_a_peer) {
     cluster c(3, seed(2), [](std::size_t i, dunlin::options& o) {
-        if (i == 1) o.data(""); // its changes are on no disk of its own
+        if (i == 1) o.data(""); // node 1 has no file
     });
     change_times(c, 0, 1);
     settle_and_confirm(c);

@@ -15,7 +15,7 @@ std::size_t alarms_with(cluster& c, std::string const& text) {
     return std::size_t(std::count_if(all.begin(), all.end(), [&](auto& a) { return a.find(text) != a.npos; }));
 }
 
-/// Ten objects are changed, and none of that is saved.
+/// Fills the disk, and then changes ten objects. None of these changes can be saved.
 void fill_disk(cluster& c) {
     change(c, 0, "before", [](player& p) { p.score += 1; }, true);
     c.disk(0).set_room(c.disk(0).used_bytes());
@@ -53,7 +53,7 @@ TEST(stopping_in_trouble, saves_all_if_there_is_room_again) {
     EXPECT_EQ(name_size(c, "p1"), 10'000u);
 }
 
-// The program has stopped the thread of one space before it stops the node: the others are saved all the same.
+// The program stops the thread of one space before it stops the node. The other spaces must still be saved.
 TEST(stopping_in_trouble, waits_a_while_for_a_space_whose_executor_does_not_run) {
     cluster c(1, seed(9));
     auto& stands = c.time().make_process("stands");
@@ -71,7 +71,7 @@ TEST(stopping_in_trouble, waits_a_while_for_a_space_whose_executor_does_not_run)
     EXPECT_EQ(score(c, 0, "p"), 7);
 }
 
-// A change of an expired object first removes what was in it. That is a change too, and comes too late as well.
+// A change of an expired object first removes its old contents. After the last save, that removal is refused too.
 TEST(stopping_in_trouble, changes_nothing_of_an_expired_object_after_the_last_save) {
     cluster c(1, seed(10));
     c.run(0, [&](dunlin::node& n) -> awaitable<void> {

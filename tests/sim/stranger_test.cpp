@@ -1,4 +1,5 @@
-// Strangers at the door of whole nodes: whatever they say, nodes keep their links, take new ones, and converge.
+// Hosts that are not members connect to whole nodes. Whatever they send, the nodes keep their links, accept new links,
+// and converge.
 #include "enemy.hpp"
 
 using namespace clusters;
@@ -8,13 +9,13 @@ using boost::system::error_code;
 using boost::system::system_error;
 using dunlin::stream;
 
-/// Two honest nodes, and a host without anything of theirs.
+/// Two honest nodes, and a host that has none of their keys.
 struct besieged {
     cluster c{2, seed(431)};
     dunlin::sim::process& process = c.time().make_process("stranger");
     dunlin::transport& host = c.wire().attach("stranger");
 
-    besieged() { c.advance(2s); } // they are linked
+    besieged() { c.advance(2s); } // until the nodes are linked
     ~besieged() { c.time().kill(process); }
     awaitable<void> connect(dunlin::transport& from, std::string to, std::unique_ptr<stream>& into) {
         into = co_await from.connect(process.get_executor(), to);
@@ -28,7 +29,7 @@ struct besieged {
         try {
             auto all = boost::asio::buffer(std::as_const(bytes));
             co_await s.write(all);
-        } catch (system_error const&) {} // it hung up on us
+        } catch (system_error const&) {} // the node closed the connection
     }
     static awaitable<void> hear(stream& s, std::string& all, bool& ended) {
         char space[4096];
@@ -40,7 +41,7 @@ struct besieged {
             }
         } catch (system_error const&) { ended = true; }
     }
-    /// Says this to node 1; what it answers before it hangs up. Everything within the handshake's time.
+    /// Sends `said` to node 1, and returns its answer. Checks that the node hangs up within the handshake's time limit.
     std::string answer_to(std::string const& said) {
         auto s = connected(host);
         std::string heard;
@@ -68,7 +69,7 @@ struct besieged {
     }
 };
 
-/// A stream that somebody listens to.
+/// A stream that records all bytes that are written to it.
 class tapped final : public stream {
     std::unique_ptr<stream> under_;
     std::string& said_;
@@ -109,7 +110,7 @@ TEST(stranger, that_speaks_nonsense_is_hung_up_on_and_nobody_notices) {
 
 TEST(stranger, that_repeats_what_a_member_said_gets_no_link) {
     besieged b;
-    enemy member(b.c); // is honest here, and overheard
+    enemy member(b.c); // behaves honestly here, and its bytes are recorded
     std::string said;
     std::unique_ptr<dunlin::link> made;
     error_code why;
@@ -142,7 +143,7 @@ TEST(stranger, with_another_key_or_none_gets_no_link_and_is_told_so) {
         if (has_key) terms.key = dunlin::cluster_key::make(other.chance());
         std::unique_ptr<dunlin::link> made;
         error_code why;
-        if (!has_key) { // by hand: without a key nobody dials beyond loopback
+        if (!has_key) { // sent by hand, because a node without a key dials only loopback addresses
             EXPECT_EQ(b.answer_to(std::string("dnln\x01\0\0\0\0", 9) + std::string("\0\x14\x01\x01\0", 5) +
                                   std::string(17, 'i'))
                           .size(),
@@ -159,7 +160,7 @@ TEST(stranger, with_another_key_or_none_gets_no_link_and_is_told_so) {
     b.go_on();
 }
 
-// A mirror at an address that a node dials: it hears its own words.
+// A node dials an address that echoes all bytes, so the node receives its own messages.
 TEST(stranger, that_reflects_a_nodes_words_makes_no_link) {
     cluster c(
         2, seed(432),
@@ -203,7 +204,7 @@ TEST(stranger, that_reflects_a_nodes_words_makes_no_link) {
     c.time().kill(process);
 }
 
-// Silent sockets from many hosts, opened again as soon as they are closed: whoever has the key comes in all the same.
+// Many hosts open silent sockets, and reopen them as soon as they are closed. A node with the key still gets a link.
 TEST(heavy_stranger, that_opens_sockets_without_end_keeps_no_member_out) {
     besieged b;
     constexpr int hosts = 40, sockets_of_a_host = 25;
@@ -228,7 +229,7 @@ TEST(heavy_stranger, that_opens_sockets_without_end_keeps_no_member_out) {
     for (int k = 0; k < hosts * sockets_of_a_host; ++k) b.process.spawn(hold(b, *from[std::size_t(k % hosts)], opened));
     b.c.advance(2s);
     b.go_on();
-    for (std::size_t i : {1, 0}) { // who is flooded, and who comes back to one that is
+    for (std::size_t i : {1, 0}) { // first the flooded node restarts, then its peer
         b.c.crash(i);
         b.c.restart(i);
         b.c.advance(10s);

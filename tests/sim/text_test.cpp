@@ -1,4 +1,4 @@
-// Texts in a cluster: people who type on several nodes, with cuts, restarts, watches, and states instead of entries.
+// Texts in a cluster: people type on several nodes, with partitions, restarts, watches, and states instead of entries.
 #include "../crdt/sequence_rig.hpp"
 #include "cluster_fixture.hpp"
 #include <dunlin/crdt/text.hpp>
@@ -58,7 +58,7 @@ TEST(texts, a_recorded_session_ends_as_it_did_at_every_node) {
     auto const session = sequence_rig::trace::read("sequential-friendsforever_flat.json.gz");
     if (!session) GTEST_SKIP() << "the recorded session is not in " << sequence_rig::material();
     cluster c(3, seed(66));
-    constexpr std::size_t each = 2000; // then the next node goes on, and the one that has typed is killed
+    constexpr std::size_t each = 2000; // edits per node; then that node is killed and the next one continues
     for (std::size_t from = 0, i = 0; from < session->all.size(); from += each, i = (i + 1) % c.size()) {
         c.run(i, [&](dunlin::node& n) -> awaitable<void> {
             dunlin::ref<page> p = co_await n.open<page>("p");
@@ -98,7 +98,7 @@ TEST(texts, reach_a_node_whose_entries_are_gone_as_a_state) {
     edit(c, 1, [](page& p) { p.body += "C"; });
     ASSERT_SETTLES(c);
     c.partition({0}, {1});
-    edit(c, 1, [](page& p) { p.body.insert(1, "<mine>"); }); // which the other one lacks, too
+    edit(c, 1, [](page& p) { p.body.insert(1, "<mine>"); }); // so node 0 lacks a change of node 1, too
     for (int k = 0; k < 20; ++k)
         edit(c, 0, [k](page& p) {
             p.body.insert(1, std::to_string(k % 10));
@@ -142,7 +142,7 @@ TEST(texts, tell_an_editor_what_others_have_typed) {
     cluster c(2, seed(64));
     edit(c, 0, [](page& p) { p.body = "the cat"; });
     ASSERT_SETTLES(c);
-    std::string shown; // by an editor at node 1
+    std::string shown; // the text that an editor at node 1 shows
     c.spawn(1, [&shown](dunlin::node& n) -> awaitable<void> {
         dunlin::ref<page> p = co_await n.open<page>("p");
         auto changes = p.watch();

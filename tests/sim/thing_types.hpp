@@ -1,8 +1,8 @@
-// What the histories replicate: one struct whose changes are checked word by word, and a struct of everything nested
-// in two builds of one service.
+// The structs that the histories replicate. The changes of `books` are checked exactly. `thing` nests all field types,
+// and exists in two builds of one service.
 //
-//   books    an account of what each run did: counted, listed, traded, overwritten; nobody erases it
-//   thing    every type inside every other, changed at random; `one` and `two` are builds that declare other fields
+//   books    records what each run did, in counters, a set and a register; nobody erases it
+//   thing    every type inside every other, changed at random; the builds `one` and `two` declare different fields
 //   novelty  a type that only the second build has
 #pragma once
 #include "cluster_fixture.hpp"
@@ -11,26 +11,26 @@
 namespace clusters {
 
 struct books {
-    dunlin::map<std::string, dunlin::counter> made; // by run: its changes
-    dunlin::map<std::string, dunlin::counter> seen; // by run: what it saw of `clock` when it wrote
+    dunlin::map<std::string, dunlin::counter> made; // by run: the number of its changes
+    dunlin::map<std::string, dunlin::counter> seen; // by run: the value of `clock` at its last write
     dunlin::set<std::string> lines;                 // each inserted once, and erased at most once by each node
-    dunlin::latest<std::string> last;               // never the same twice
+    dunlin::latest<std::string> last;               // never gets the same value twice
     dunlin::counter clock;
     dunlin::counter left, right; // their sum is 0 after each atomic
 };
 DUNLIN_OBJECT(books, made, seen, lines, last, clock, left, right)
 
-/// What ends by itself.
+/// A struct that expires.
 struct stay {
     dunlin::latest<std::string> label;
-    dunlin::indexed<dunlin::counter> uses; // in the other build it is not
+    dunlin::indexed<dunlin::counter> uses; // not indexed in the other build
     dunlin::set<std::string> tags;
     dunlin::expiry expires;
-    dunlin::ephemeral<std::int64_t> seat; // nor this
+    dunlin::ephemeral<std::int64_t> seat; // the other build lacks this field
 };
 DUNLIN_OBJECT(stay, label, uses, tags, expires, seat)
 
-/// The types with another policy than most.
+/// The field types whose conflict rule differs from the usual one.
 struct policies {
     dunlin::disable_wins_flag off;
     dunlin::siblings<std::string> all;
@@ -49,7 +49,7 @@ struct policies {
 DUNLIN_OBJECT(policies, off, all, low, allowed, allowed_by, off_by, perhaps, purse, done, online, stays, cursor,
               cursors)
 
-/// A lattice of the service's own, with bytes of its own.
+/// A user-defined lattice with its own encoding.
 struct marks {
     std::uint64_t bits = 0;
     void join(marks const& other) { bits |= other.bits; }
@@ -83,20 +83,20 @@ struct thing {
     item best;
     policies ways;
     papers desk;
-    dunlin::text draft;           // which the other build does not know
-    dunlin::joined<marks> marked; // which the other build does not know
+    dunlin::text draft;           // the other build lacks this field
+    dunlin::joined<marks> marked; // the other build lacks this field
     dunlin::map<std::string, dunlin::joined<marks>> marked_by;
-    dunlin::bounded_counter tickets; // which the other build does not know, and gives from all the same
+    dunlin::bounded_counter tickets; // the other build lacks this field, but still gives its rights away
     dunlin::ephemeral<std::int64_t> where;
-    dunlin::ephemeral<std::optional<std::string>> typing; // nor this
+    dunlin::ephemeral<std::optional<std::string>> typing; // the other build lacks this field
     dunlin::map<std::string, dunlin::ephemeral<std::int64_t>> pointers;
 };
 DUNLIN_OBJECT_AS("thing", thing, name, score, on, tags, bag, deep, items, shelves, flags, highs, ever, best, ways, desk,
                  draft, marked, marked_by, tickets, where, typing, pointers)
 
-using session = stay; // whole objects
+using session = stay; // `stay` as a top-level object
 
-struct last_word { // when all is over
+struct last_word { // written at the end of a history
     dunlin::ephemeral<std::int64_t> said;
 };
 DUNLIN_OBJECT(last_word, said)
@@ -128,7 +128,7 @@ struct thing {
 };
 DUNLIN_OBJECT_AS("thing", thing, items, name, score, on, tags, bag, deep, more, numbers, best, where, ways, desk)
 
-struct session { // as before it could end
+struct session { // an older version of `stay`, without a deadline
     dunlin::latest<std::string> label;
     dunlin::counter uses;
     dunlin::flag bound;

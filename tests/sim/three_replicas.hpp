@@ -1,16 +1,16 @@
-// Three replicas: spaces with the shipped machine, objects and state transfer, in memory, without a network. Whoever
-// drives them says which word arrives next; nothing happens by itself.
+// Three replicas in memory, with the real protocol machine, objects and state transfer, but without a network. The test
+// decides which message arrives next. Nothing happens by itself.
 //
 //   write(w)        writer w makes the next change of its script: one entry
 //   bring(w, x)     node x gets the next entry of writer w that it lacks; ahead(w): node 2 gets the one after that
 //   begin           node 2 asks node 0 for its state       give   node 0 answers with a piece
 //   take            node 2 takes the piece; after the last one it joins
-//   cut             their link breaks; give_up: node 2's patience ends, and the piece that is on its way may still come
-//   late            a piece that was on its way then arrives
-//   again(w, x)     node x gets the last entry that it has of writer w once more
+//   cut             their link breaks; give_up: node 2 times out, and the piece in flight may still arrive
+//   late            the piece that was in flight at give_up arrives
+//   again(w, x)     node x gets its latest entry of writer w a second time
 //   pull(y), range  node 2 pulls what it lacks from node y; the range arrives
 //
-// The words of gossip beside these are lost until settle(). Clocks stand still.
+// All other gossip messages are dropped until settle(). Clocks stand still.
 #pragma once
 #include "hand_replica.hpp"
 
@@ -51,10 +51,10 @@ inline void apply(member& m, change const& c, std::size_t turn) {
 struct scenario {
     std::string name;
     std::size_t writers[2] = {0, 1}; // which nodes write
-    std::string before;              // of writers[0], known to nodes 0 and 1 before anything else
+    std::string before;              // changes of writers[0] that nodes 0 and 1 know at the start
     std::string scripts[2];
-    bool cuts = true;   // the link may break, once, and the state be asked for again
-    bool late = false;  // and a piece may come late
+    bool cuts = true;   // the link may break once; then the state is requested again
+    bool late = false;  // a piece may arrive late
     bool ahead = false; // an entry may overtake the one before it
     bool again = false; // an entry may come twice
     bool range = false; // entries may come as the answer to a pull
@@ -82,18 +82,18 @@ struct rig {
     std::vector<std::pair<std::size_t, std::size_t>> order; // (writer, index) as they were made
     std::size_t next[2] = {0, 0};
     std::size_t cuts = 0, aheads = 0, agains = 0, pulls = 0, transfers = 0;
-    std::optional<word::range> range; // on its way to the taker
+    std::optional<word::range> range; // in flight to the taker
     std::size_t range_from = 0;
-    std::size_t ranges = 0;            // that were given
-    std::uint64_t range_heads[2] = {}; // of the giver and the taker, as it was made
+    std::size_t ranges = 0;            // the number of ranges sent
+    std::uint64_t range_heads[2] = {}; // heads of the giver and the taker when the range was made
     std::optional<word::state_pull> asked;
     std::optional<word::state_chunk> piece, stale;
     std::vector<std::uint64_t> given; // the giver's heads at each piece of the present transfer
     std::vector<std::uint64_t> stale_given;
-    std::uint64_t given_first[2] = {}; // what the state holds at least, by writer
+    std::uint64_t given_first[2] = {}; // by writer: the state has at least this many entries
     std::size_t taken = 0;
-    std::optional<std::pair<std::size_t, std::size_t>> overtook; // the entry that came ahead, (writer, index)
-    std::set<std::pair<std::size_t, std::size_t>> waits[3];      // entries that came and miss something, by node
+    std::optional<std::pair<std::size_t, std::size_t>> overtook; // the entry that arrived early: (writer, index)
+    std::set<std::pair<std::size_t, std::size_t>> waits[3];      // by node: entries that wait for earlier ones
     bool active = false, joined = false;
     std::uint64_t last_seen[3] = {};
 
@@ -113,7 +113,7 @@ struct rig {
                 if (x != plan.writers[0] && nodes[x]->number_of(writer(0).writer) < made[0].size()) hand_over(0, x);
         }
     }
-    ~rig() { // frames and handlers first
+    ~rig() { // destroys coroutine frames and handlers before the nodes
         world.kill(process);
         nodes[taker]->changes.reset();
         nodes.clear();
@@ -127,7 +127,7 @@ struct rig {
         for (auto& n : nodes) n->said.clear();
     }
 
-    // ---- what can happen
+    // ---- the actions
     std::vector<action> enabled() {
         std::vector<action> all;
         for (std::uint8_t w = 0; w < 2; ++w) {
@@ -239,7 +239,7 @@ struct rig {
         forget_words();
         return found;
     }
-    /// They tell each other their heads first.
+    /// The taker pulls from node y. The two nodes compare their heads first.
     void pull(std::size_t y) {
         ++pulls, range_from = y;
         auto say = [&](std::size_t from, std::size_t to, auto const& what) {
@@ -251,7 +251,7 @@ struct rig {
         if (!heads) return;
         say(y, taker, *heads);
         auto asks = said_to<word::pull>(y, taker);
-        if (!asks) return; // not while it waits for a state
+        if (!asks) return; // the taker does not pull while it waits for a state
         say(taker, y, *asks);
         range = said_to<word::range>(taker, y);
         if (range) ++ranges;
@@ -268,7 +268,7 @@ struct rig {
         active = true, taken = 0, given.clear();
         hear_taker();
     }
-    /// What the taker wants next; nothing when it has joined or given up.
+    /// Stores the taker's next request in `asked`. There is none if the taker has joined the state or given up.
     void hear_taker() {
         asked.reset();
         for (auto& [to, said] : nodes[taker]->said)
@@ -327,7 +327,8 @@ struct rig {
         forget_words();
     }
 
-    /// Equal for equal situations: what the nodes know, what is on its way, what was given, what may still happen.
+    /// A key that is equal for equal situations. It covers the heads of the nodes, the messages in flight, the pieces
+    /// sent, and the actions that are still possible.
     std::string situation() {
         dunlin::encoder out;
         for (auto& n : nodes) out.u64(n->body->known().digest());
@@ -346,7 +347,7 @@ struct rig {
         return out.take();
     }
 
-    /// All that is said is heard, and time goes on, until all have all. False: they do not meet.
+    /// Delivers all messages and advances time until all nodes have all entries. False if they do not converge.
     bool settle() {
         piece.reset(), asked.reset(), range.reset();
         for (int round = 0; round < 400; ++round) {

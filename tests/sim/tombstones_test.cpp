@@ -18,7 +18,7 @@ long in_bag(cluster& c, std::size_t i) {
         return sum;
     });
 }
-/// Stops the node.
+/// Stops node i, and returns the number of player rows in its file.
 int rows_of_players(cluster& c, std::size_t i) {
     c.stop(i);
     return change_file(c, i, "UPDATE object SET upto = upto WHERE CAST(key AS TEXT) GLOB 'p[0-9]*'");
@@ -66,7 +66,7 @@ TEST(tombstones, of_objects_that_are_not_in_memory_leave_the_file) {
     for (std::size_t i = 0; i < 2; ++i) EXPECT_EQ(rows_of_players(c, i), 1) << i;
 }
 
-// That member may go back to the first release.
+// Until runs are closed, a member may be downgraded to the first release, which needs the tombstones.
 TEST(tombstones, wait_for_every_member_until_runs_were_closed) {
     cluster c(2, seed(1703));
     change(c, 0, "alice", add_keys);
@@ -99,7 +99,7 @@ TEST(tombstones, are_freed_beside_a_damaged_row) {
     c.stop(0);
     ASSERT_EQ(flip(c, 0, "bob", "state"), 1);
     c.restart(0);
-    c.advance(1s); // until it has read its roster
+    c.advance(1s); // until the node has read its roster
     change(c, 0, "alice", add_keys);
     change(c, 0, "alice", erase_keys);
     c.advance(1min);

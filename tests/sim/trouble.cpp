@@ -1,4 +1,4 @@
-// How things are made to go wrong in a history, one step at a time; each leaves a note in the trace.
+// Injects the faults of a history, one step at a time. Each fault leaves a note in the trace.
 #include "history.hpp"
 
 namespace clusters {
@@ -6,7 +6,8 @@ namespace clusters {
 using std::chrono::hours, std::chrono::milliseconds, std::chrono::seconds;
 
 namespace {
-/// A flipped bit in the header makes it the file of another program, or of a later release.
+/// True for errors that damage can cause. After a bit flip in the header, the file can look like that of another
+/// program or of a later release.
 bool is_damage(boost::system::error_code ec) {
     using dunlin::store_errc;
     auto all = {store_errc::damaged_file, store_errc::not_a_database, store_errc::foreign_file, store_errc::newer_file};
@@ -45,7 +46,7 @@ void history::step() {
 
 void history::partition() {
     std::vector<std::size_t> side;
-    if (chance.happens(0.4)) // of one; else of random halves
+    if (chance.happens(0.4)) // isolates one node; otherwise splits into random halves
         side.push_back(any());
     else
         for (std::size_t i = 0; i < c.size(); ++i)
@@ -61,7 +62,7 @@ void history::partition() {
         }
 }
 
-/// As when nodes come and go behind the name of a service.
+/// Points the shared host name at a random subset of the nodes, as when nodes come and go behind a service name.
 void history::name_some() {
     std::vector<std::string> some;
     for (std::size_t i = 0; i < what.nodes; ++i)
@@ -100,7 +101,7 @@ void history::wire_faults() {
     }
 }
 
-/// While its users write: what was accepted is saved.
+/// Stops node i while its program writes. All accepted changes must be saved.
 void history::stop(std::size_t i) {
     note(i, "is stopped");
     stopping_ = true;
@@ -142,7 +143,7 @@ void history::die_all() {
     for (std::size_t i = 0; i < c.size(); ++i) start(i);
 }
 
-/// A disk that fails may keep a node from starting: then it stays down.
+/// Starts node i. If a failing disk prevents the start, the node stays down.
 void history::start(std::size_t i) {
     if (c.running(i) || std::find(twins_.begin(), twins_.end(), i) != twins_.end()) return;
     try {
@@ -158,21 +159,21 @@ void history::start(std::size_t i) {
     }
 }
 
-/// What the text of damaged_file says to do.
+/// Gives node i an empty disk. The message of damaged_file tells the operator to move the file aside.
 void history::move_file_aside(std::size_t i) {
     if (is_safe(i)) return fail(name_of(i) + " has a damaged file");
     note(i, "has its damaged file moved aside");
     c.disk(i).load({});
 }
 
-/// Since it was started.
+/// Whether node i has raised an alarm that contains `text` since its last start.
 bool history::says(std::size_t i, char const* text) {
     auto& alarms = c.alarms(i);
     return std::any_of(alarms.begin() + long(lives_[i].alarms_before), alarms.end(),
                        [&](auto& a) { return a.find(text) != a.npos; });
 }
 
-/// As its operator would: what an alarm asks for is done.
+/// Does what the alarms ask for, as an operator would.
 void history::tend() {
     for (std::size_t i = 0; i < lives_.size(); ++i) {
         if (!c.running(i) || c.held(i)) continue;
@@ -293,7 +294,7 @@ void history::clock_trouble(std::size_t i) {
     }
 }
 
-/// The victim's file: copied, put back later, or started beside it.
+/// Copies the victim's file, restores an earlier copy, or starts a second process from a copy.
 void history::copy_trouble() {
     auto v = menu::victim;
     if (!copy_ || chance.happens(0.3)) {

@@ -27,7 +27,7 @@ inline awaitable<void> connect_one(dunlin::transport& t, dunlin::any_io_executor
 
 inline awaitable<void> write_all(dunlin::stream& s, bytes data) { co_await s.write(asio::buffer(data)); }
 
-/// Writes in pieces drawn by the seed.
+/// Writes `data` in pieces of random size.
 inline awaitable<void> write_pieces(dunlin::stream& s, bytes data, sim::generator chance) {
     for (std::size_t at = 0; at < data.size();) {
         std::size_t const n = std::min<std::size_t>(1 + chance.below(3000), data.size() - at);

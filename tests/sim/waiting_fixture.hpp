@@ -14,7 +14,7 @@ using boost::system::error_code;
 using dunlin::node;
 using dunlin::node_errc;
 
-/// One coroutine at a node that waits, and how it ended.
+/// One waiting coroutine at a node, and how it ended.
 struct waiter {
     asio::cancellation_signal signal;
     int ends = 0;
@@ -35,10 +35,10 @@ using wait = std::function<awaitable<void>(node&)>;
 struct named_wait {
     std::string name;
     wait f;
-    bool saves; // stop() fulfils it: what it waits for is the disk
+    bool saves; // the call waits for the disk, so stop() completes it
 };
 
-/// Each of them takes long at node 1 of the cluster below.
+/// Each of these calls waits for a long time at node 1 of the cluster `alone` below.
 inline std::vector<named_wait> all_waits() {
     return {
         {"open",
@@ -87,7 +87,7 @@ inline std::vector<named_wait> all_waits() {
              auto changes = p.watch();
              auto present = co_await changes.next();
              auto next = co_await changes.next();
-             if (!next) throw boost::system::system_error(node_errc::stopped); // as it is said there
+             if (!next) throw boost::system::system_error(node_errc::stopped); // an empty result means a stop
          },
          false},
         {"watch.next of a type",
@@ -119,7 +119,7 @@ struct alone {
         c.restart(1);
         change(c, 1, "cold", [](player& p) { p.score += 1; });
         c.stop(1);
-        c.restart(1); // it lies in the file alone
+        c.restart(1); // now "cold" is only in the file
         c.run(1, [this](node& n) -> awaitable<void> {
             here = co_await n.open<player>("here", 0s);
             here->score += 1;
@@ -135,7 +135,7 @@ struct alone {
         });
     }
     ~alone() { here = {}; }
-    /// One of the waits above, which does not end by itself.
+    /// Starts one of the waits above, and checks that it does not end by itself.
     void begin(wait const& f) {
         one.start(c.node(1), f);
         c.advance(100ms);

@@ -1,4 +1,4 @@
-// Watches: what is told, when, to whom, and how little is kept for who does not ask.
+// Watches: which changes they report, when and to whom, and how little they keep for a watcher that does not read.
 #include "cluster_fixture.hpp"
 #include <boost/asio/bind_cancellation_slot.hpp>
 
@@ -18,7 +18,7 @@ news of(dunlin::change<player> const& c) {
             c.remote(), c.receipt().is_saved()};
 }
 
-/// A watch on the type at node i, asked again and again.
+/// Watches all players at node i, and appends each change to `all`.
 void follow(cluster& c, std::size_t i, std::vector<news>& all, object_watch::when w = object_watch::when::applied) {
     c.spawn(i, [&all, w](node& n) -> awaitable<void> {
         auto changes = n.watch<player>(w);
@@ -31,7 +31,7 @@ void follow(cluster& c, std::size_t i, std::vector<news>& all, object_watch::whe
     c.advance(0s);
 }
 
-/// What a watch holds for who has not asked, taken until it holds nothing more.
+/// Reads all changes that are queued in a watch, and appends them to `all`.
 awaitable<void> drain(cluster& c, dunlin::watch<player>& changes, std::vector<news>& all) {
     bool done = false;
     while (!done) {
@@ -239,7 +239,7 @@ TEST(watches, may_be_destroyed_by_who_is_told) {
             try {
                 auto next = co_await me->watch->next();
                 ++me->told;
-                for (auto& other : all) other->watch.reset(); // mine too
+                for (auto& other : all) other->watch.reset(); // including this coroutine's own watch
             } catch (boost::system::system_error const& e) {
                 EXPECT_EQ(e.code(), boost::asio::error::operation_aborted);
             }
@@ -292,7 +292,7 @@ TEST(watches, go_on_over_an_object_that_is_erased_and_made_again) {
         c.spawn(1, [&](node& n) -> awaitable<void> {
             auto watching = [&]() -> awaitable<dunlin::watch<player>> {
                 dunlin::ref<player> p = co_await n.open<player>("p");
-                co_return p.watch(); // the ref goes, the watch holds the object
+                co_return p.watch(); // the ref is destroyed, but the watch holds the object
             };
             auto changes = co_await watching();
             for (;;) {

@@ -18,7 +18,7 @@ namespace asio = boost::asio;
 namespace sim = dunlin::sim;
 using channel = asio::experimental::channel<void(boost::system::error_code, int)>;
 
-/// Counts objects that live: what a destroyed frame must have let go.
+/// Counts its live instances, so a test can check that a destroyed coroutine frame has released its locals.
 struct witness {
     int* alive;
     explicit witness(int& n) : alive(&n) { ++n; }
@@ -209,7 +209,7 @@ TEST(world, a_killed_process_loses_all_that_waits_and_runs_nothing_more) {
 awaitable<void> kills_itself(sim::world& w, sim::process& p, int& alive, bool& went_on) {
     witness here(alive);
     w.kill(p);
-    went_on = true; // up to the next suspension, as a thread between two system calls
+    went_on = true; // runs until the next suspension, like a thread between two system calls
     co_await w.sleep(1s);
     ADD_FAILURE() << "ran after the kill";
 }
@@ -228,7 +228,7 @@ TEST(world, a_process_that_kills_itself_ends_at_its_next_suspension) {
     EXPECT_EQ(alive, 0);
 }
 
-/// An operation that owns its timer, as a wait built on the timer seam does: a ring of references.
+/// An operation that owns its timer, like a wait built on dunlin::timer. This forms a reference cycle.
 awaitable<void> waits_on_the_seam(dunlin::clock& clock, sim::process& p, int& alive) {
     witness here(alive);
     auto timer = std::shared_ptr<dunlin::timer>(clock.make_timer(p.get_executor()));
