@@ -182,7 +182,8 @@ void one_line(std::string const& line) {
     auto parsed = json::parse(line, error);
     if (error) throw differs("not JSON: " + error.message());
     auto& h = object_in(parsed);
-    if (!h.contains("type") && h.contains("steps") && h.contains("unit")) throw not_here("text: no sequence type yet");
+    if (!h.contains("type") && h.contains("steps") && h.contains("unit"))
+        throw not_here("text: crdt_tests plays these");
     for (history::keys masked;;) {
         history one(h, masked);
         try {

@@ -65,8 +65,8 @@ void json_file(json::value const& v, report& r) {
     if (auto a = list("vectors"); first_has(a, "protocol_name")) return noise_vectors(*a, r);
     if (o && o->contains("testGroups")) return wycheproof(*o, r);
     if (auto a = list("cases"); first_has(a, "initialText"))
-        return r.skip("rich text: no sequence type yet", unsigned(a->size()));
-    if (o && (o->contains("endContent") || o->contains("txns"))) return r.skip("text: no sequence type yet");
+        return r.skip("dunlin has no rich text", unsigned(a->size()));
+    if (o && (o->contains("endContent") || o->contains("txns"))) return r.skip("text: crdt_tests plays these");
     if (o && (o->contains("scenarios") || o->contains("vectors"))) throw differs("what should be a list is none");
     r.skip("JSON of no known format");
 }
@@ -84,7 +84,7 @@ void read_file(fs::path const& file, fs::path const& name, report& r) {
     auto bytes = contents(file);
     if (lies_in(name, "hostile")) return hostile(bytes, r);
     if (bytes.find_first_not_of(" \t\r\n") == bytes.npos) return r.skip("empty");
-    if (bytes.starts_with("\x1f\x8b")) return r.skip("gzip, as only texts are: no sequence type yet");
+    if (bytes.starts_with("\x1f\x8b")) return r.skip("gzip: only texts are packed, and crdt_tests plays these");
     if (lies_in(name, "licences")) return r.skip("a licence, no case");
     auto type = file.extension();
     bool begins_as_json =

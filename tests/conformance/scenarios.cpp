@@ -166,7 +166,7 @@ std::string other_policy(std::string_view type, std::string const& steps) {
     if (has("remove context"))
         return "a removal by a client's context: an erase here removes what its replica has seen";
     if (has("type conflict")) return "one name with two kinds: both are kept here, neither wins";
-    if (has("list") || has("array") || has("text")) return "no sequence type yet";
+    if (has("list") || has("array") || has("text")) return "steps on lists and texts are not translated";
     if (has("tree")) return "no tree type yet";
     if (has("nested objects") && steps.find("assign") != steps.npos)
         return "assigning a whole object: a struct is no value here";

@@ -3,6 +3,7 @@
 #include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
 #include <dunlin/lib/space/listing.hpp>
+#include <iostream>
 
 namespace clusters {
 
@@ -42,7 +43,10 @@ std::string history::run(int steps) {
         if (promised.failure().empty()) check_told();
         if (promised.failure().empty()) check_silence();
     } catch (boost::system::system_error const& e) { // some nodes have very little memory, and refs hold all of it
-        if (e.code() != dunlin::node_errc::memory_full) promised.fail(e.what());
+        if (e.code() != dunlin::node_errc::memory_full)
+            promised.fail(e.what());
+        else
+            std::cout << "skipped the rest of history " << seed << ": memory_full at step " << steps_done << '\n';
     } catch (std::exception const& e) { promised.fail(e.what()); }
     if (promised.failure().empty()) return {};
     std::string said;

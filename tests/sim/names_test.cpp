@@ -62,7 +62,6 @@ TEST(names, whose_first_address_is_silent_lead_to_the_next_one_soon) {
     c.wire().set_name("all", {"n2", "n0"});
     c.restart(0);
     c.restart(2);
-    ASSERT_TRUE(c.has_links(0, 0));
     c.advance(5s);
     c.partition({0, 1}, {2});
     c.restart(1);

@@ -1,4 +1,4 @@
-// Regression tests for the failures that an adversarial review found. "review 1.N" is the number of the finding.
+// Regression tests for failures that were found by reviewing the design.
 #include "damage.hpp"
 
 using namespace clusters;
@@ -25,7 +25,7 @@ void cut_log(cluster& c, std::size_t i) {
 constexpr auto unknown = node_errc::object_unknown;
 } // namespace
 
-// review 1.1: a flipped bit in any column of an object's row deletes nothing on any node, whichever node sends first.
+// A flipped bit in any column of an object's row deletes nothing on any node, whichever node sends first.
 TEST(review, a_flipped_bit_in_an_objects_row_deletes_nothing_and_comes_back) {
     for (std::string column : {"state", "key", "sum"})
         for (bool changed_meanwhile : {false, true}) {
@@ -59,7 +59,7 @@ TEST(review, a_flipped_bit_in_an_objects_row_deletes_nothing_and_comes_back) {
         }
 }
 
-// review 1.1: continuous writes on both nodes do not delay the repair of a damaged object.
+// Continuous writes on both nodes do not delay the repair of a damaged object.
 TEST(review, an_unknown_object_comes_back_while_everybody_goes_on_writing) {
     cluster c(2, seed(72), little_memory);
     change(c, 0, "alice", fill_player);
@@ -85,7 +85,7 @@ TEST(review, an_unknown_object_comes_back_while_everybody_goes_on_writing) {
     EXPECT_EQ(score(c, 1, "alice"), 7);
 }
 
-// review 1.1: a damaged node sends no state. A newcomer that reaches only this node waits, and does not treat any
+// A damaged node sends no state. A newcomer that reaches only this node waits, and does not treat any
 // object as empty.
 TEST(review, who_does_not_know_an_object_gives_no_state_without_it) {
     cluster c(
@@ -119,7 +119,7 @@ TEST(review, who_does_not_know_an_object_gives_no_state_without_it) {
     for (std::size_t i : {0, 1, 2}) EXPECT_EQ(score(c, i, "alice"), 7);
 }
 
-// review 1.1: a row with a valid checksum that cannot be decoded makes the object unknown, like a bad checksum does.
+// A row with a valid checksum that cannot be decoded makes the object unknown, like a bad checksum does.
 TEST(review, a_row_that_cannot_be_decoded_is_unknown_and_comes_back) {
     cluster c(2, seed(74), little_memory);
     stop_with_alice(c);
@@ -134,7 +134,7 @@ TEST(review, a_row_that_cannot_be_decoded_is_unknown_and_comes_back) {
     for (std::size_t i : {0, 1}) EXPECT_EQ(score(c, i, "alice"), 7);
 }
 
-// review 1.1: an object that is damaged on one node and erased on another ends up erased, not unknown for ever.
+// An object that is damaged on one node and erased on another ends up erased, not unknown for ever.
 TEST(review, an_unknown_object_that_the_others_have_erased_is_gone) {
     cluster c(2, seed(75), little_memory);
     stop_with_alice(c);
@@ -149,7 +149,7 @@ TEST(review, an_unknown_object_that_the_others_have_erased_is_gone) {
     for (std::size_t i : {0, 1}) EXPECT_FALSE(exists(c, i, "alice"));
 }
 
-// review 1.1: no peer loses the entries of a damaged log row, and the damaged node gets them back.
+// No peer loses the entries of a damaged log row, and the damaged node gets them back.
 TEST(review, a_damaged_row_of_the_log_comes_back_as_entries) {
     cluster c(2, seed(76));
     for (int k = 0; k < 30; ++k) {
@@ -180,7 +180,7 @@ TEST(review, a_damaged_row_of_the_log_comes_back_as_entries) {
     ASSERT_SETTLES(c);
 }
 
-// review 1.2: while a state is being sent, a third node delivers an insertion that the state has already removed.
+// While a state is being sent, a third node delivers an insertion that the state has already removed.
 TEST(review, an_entry_that_overtakes_a_state_does_not_bring_back_what_the_state_removed) {
     for (std::uint64_t s = 80; s < 86; ++s) {
         SCOPED_TRACE(s);
@@ -220,7 +220,7 @@ TEST(review, an_entry_that_overtakes_a_state_does_not_bring_back_what_the_state_
     }
 }
 
-// review 1.4: a counter under an erased key has the same value, 1, whether a node gets entries or a state.
+// A counter under an erased key has the same value, 1, whether a node gets entries or a state.
 TEST(review, a_counter_under_an_erased_key_is_the_same_by_entries_and_by_state) {
     cluster c(4, seed(87), [](std::size_t i, dunlin::options& o) {
         if (i != 3) o.log_budget(64 << 10);
@@ -246,7 +246,7 @@ TEST(review, a_counter_under_an_erased_key_is_the_same_by_entries_and_by_state) 
         EXPECT_EQ(look(c, i, "alice", [](player& p) -> long { return p.bag["sword"]; }), 1) << i;
 }
 
-// review 1.8: a turn has not seen the entries that are absorbed after it began. So a clear removes only the elements
+// A turn has not seen the entries that are absorbed after it began. So a clear removes only the elements
 // that it saw.
 TEST(review, a_clear_removes_what_it_saw_and_nothing_that_came_later) {
     for (std::uint64_t s = 90; s < 100; ++s) {
@@ -279,7 +279,7 @@ TEST(review, a_clear_removes_what_it_saw_and_nothing_that_came_later) {
     }
 }
 
-// review 1.9: an atomic may change only one space. Changing two is a programming error, whose message names both.
+// An atomic may change only one space. Changing two is a programming error, whose message names both.
 TEST(review, an_atomic_over_two_spaces_is_refused_by_the_names_of_both) {
     cluster c(1, seed(101));
     auto work = [](node& n) -> awaitable<void> {
@@ -299,7 +299,7 @@ TEST(review, an_atomic_over_two_spaces_is_refused_by_the_names_of_both) {
     c.run(0, work);
 }
 
-// review 1.10: a node with a restored backup starts a new run. So no dot gets a second content, and the lost changes
+// A node with a restored backup starts a new run. So no dot gets a second content, and the lost changes
 // come back from peers.
 TEST(review, a_restored_backup_takes_back_from_others_what_it_had_written) {
     cluster c(3, seed(102));
@@ -342,14 +342,14 @@ TEST(review, a_restored_backup_takes_back_from_others_what_it_had_written) {
     }
 }
 
-// review 1.14: if pinned objects exceed the memory setting, only open fails, with a named error. The schema and the
-// list of runs are always in memory and must not cause that error. In a history with 12 KiB, they alone were too large.
+// The schema and the list of runs are always in memory. They must not cause memory_full, even if they exceed the limit.
 TEST(review, what_a_space_itself_keeps_in_memory_is_no_memory_full_of_pins) {
     cluster c(1, seed(338), [](std::size_t, dunlin::options& o) { o.memory(100); });
     for (int k = 0; k < 5; ++k) change(c, 0, "p" + std::to_string(k), [](player& p) { p.score += 1; }, true);
     for (int k = 0; k < 5; ++k) EXPECT_EQ(score(c, 0, "p" + std::to_string(k)), 1);
 }
 
+// If pinned objects exceed the memory setting, only open fails, with a named error.
 TEST(review, a_memory_full_of_pins_is_a_named_error) {
     cluster c(1, seed(103), [](std::size_t, dunlin::options& o) { o.memory(32 << 10); });
     c.run(0, [](node& n) -> awaitable<void> {
@@ -373,7 +373,7 @@ TEST(review, a_memory_full_of_pins_is_a_named_error) {
     });
 }
 
-// review 1.15: a clock that is a hundred years ahead wins only against concurrent writes. A write replaces every value
+// A clock that is a hundred years ahead wins only against concurrent writes. A write replaces every value
 // that its writer had seen.
 TEST(review, a_clock_far_ahead_freezes_no_register) {
     cluster c(3, seed(104));
