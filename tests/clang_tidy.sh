@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
-# clang_tidy.sh INCLUDE FILES...: the checks in .clang-tidy find nothing in the files, nor in the headers that they include.
-# INCLUDE is the folder of a build that has dunlin/ in it.
+# clang_tidy.sh INCLUDE FILES...: runs the checks of .clang-tidy on the files and on the headers that they include.
+# Any finding is a failure. INCLUDE is the include folder of a build, which contains dunlin/.
 #
-# Most of the time goes into the headers of others. So one source includes all the files, and clang reads these headers once:
+# clang spends most of its time in third-party headers. So this script generates one source that includes all the files,
+# and clang reads these headers only once. The source has three parts:
 #
-#   headers   first, what the files include
+#   headers   first, the headers that the files include
 #   inside    then the files, each in a namespace of its own, because two files may use one name for two things
-#   outside   last, the files that have a namespace already. It may be that of a header, so they must stay outside. Two of
-#             them can have a main() each, but must not use another name for two things
+#   outside   last, the files that already open a namespace. A header may use the same namespace, so these files are
+#             not wrapped. Each may have its own main(), but all other names must differ between these files
 set -euo pipefail
 top=$(cd "$(dirname "$0")/.." && pwd)
 include=$1
@@ -31,5 +32,5 @@ done
 cat "$folder"/{headers,inside,outside} >"$folder/all.cpp"
 
 clang-tidy-19 --quiet --config-file="$top/.clang-tidy" "$folder/all.cpp" -- -std=c++20 -Wall -I"$include" \
-    -I"$include/../compat" 2>&1 | # headers at their old places
+    -I"$include/../compat" 2>&1 | # compat/ has the headers under their old paths
     sed -E '/ generated\.$|^Error while processing/d'

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# prints.sh EXPECTED PROGRAM ARGUMENTS...: the program ends with status 0 and prints what the file EXPECTED holds, if there is one.
+# prints.sh EXPECTED PROGRAM ARGUMENTS...: runs the program, and checks that it exits with status 0. If the file
+# EXPECTED exists, the output of the program must be equal to that file.
 set -euo pipefail
 expected=$1
 shift

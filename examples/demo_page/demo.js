@@ -1,5 +1,5 @@
-// The inspector of one node, with buttons above it that cut links, and kill and start nodes. What each node shows of
-// the lobby comes from its own gateway.
+// The inspector of one node, with buttons above it that cut links, and kill and start nodes. The page reads each
+// node's state of the lobby from that node's gateway.
 import {el, numberText, seldom, setText, showAll} from "./inspector/dom.js"
 import {Gateway} from "./inspector/gateway.js"
 import {start} from "./inspector/main.js"
@@ -16,7 +16,7 @@ async function act(action) {
     await look()
 }
 
-/// Each node gets another text. Nodes that are cut apart do not see each other's, so these writes are concurrent.
+/// Writes different notices on node1 and node5. If a cut separates the two nodes, the writes are concurrent.
 function writeOnBothSides() {
     const time = new Date().toLocaleTimeString()
     const write = (node) => node.gateway.ask("PATCH", lobby,

@@ -1,4 +1,5 @@
-// Edits of texts by clients that state a version: random histories with delayed messages, and bad requests.
+// Clients edit a text, and send with each edit the version on which they made it. The tests cover random histories
+// with delayed messages, and bad requests.
 #include "fixture.hpp"
 #include "watcher.hpp"
 #include <boost/json/serialize.hpp>
@@ -38,7 +39,7 @@ std::string utf8(std::vector<char32_t> const& text) {
     return out;
 }
 
-/// All characters are different, so that each can be followed. Every third one has two units in UTF-16.
+/// Returns a different character for each `n`, so that the test can track it. Every third one has two UTF-16 units.
 char32_t character(unsigned n) { return n % 3 ? 0x4E00 + n : 0x20000 + n; }
 std::size_t units(std::vector<char32_t> const& text, std::size_t count) {
     std::size_t all = 0;
@@ -60,7 +61,7 @@ std::vector<char32_t> read(std::string_view text) {
     return out;
 }
 
-/// Applies what the gateway says has changed.
+/// Applies to `text` the edits that the gateway has reported in `change`.
 void apply_edits(json::value const& change, std::vector<char32_t>& text) {
     auto place = [&](std::size_t offset) {
         auto at = text.begin();
@@ -75,13 +76,13 @@ void apply_edits(json::value const& change, std::vector<char32_t>& text) {
     }
 }
 
-/// A person at a browser. Requests, answers and states all take their time.
+/// A person at a browser. The person's requests, their answers, and new states of the text all arrive with a delay.
 struct person {
     std::vector<char32_t> shown;
     std::string version;
     std::deque<json::object> edits; // not answered yet
-    std::string answered;           // the new version, on its way back
-    json::value state;              // on its way
+    std::string answered;           // the version in an answer that has not reached the browser yet
+    json::value state;              // a state of the text that has not reached the browser yet
 };
 
 class history {
@@ -128,7 +129,7 @@ class history {
         p.state = nullptr;
         ASSERT_EQ(utf8(p.shown), get().at("text").as_string());
     }
-    void arrive(person& p) { // a request at the gateway, or its answer at the browser
+    void arrive(person& p) { // delivers an answer to the browser, or else the next request to the gateway
         if (!p.answered.empty()) {
             p.version = std::exchange(p.answered, {});
             p.edits.pop_front();
@@ -167,7 +168,7 @@ public:
         EXPECT_EQ(end.size(), alive_.size());
         std::map<char32_t, std::size_t> place;
         for (std::size_t k = 0; k < end.size(); ++k) place[end[k]] = k + 1;
-        for (auto& view : views_) { // nobody sees two letters change their order
+        for (auto& view : views_) { // every view must show the letters in the same order as the final text
             std::size_t last = 0;
             for (auto c : view) {
                 if (!place.contains(c)) continue;

@@ -1,4 +1,5 @@
-// What a watch of a type reports, on a node of the simulator: there a report that never comes is an error, not a wait.
+// Tests the reports of a watch of a type. The node runs in the simulator, so a missing report makes the test fail
+// instead of hang.
 #include <dunlin/dunlin.hpp>
 #include <dunlin/lib/gateway/feed.hpp>
 #include <dunlin/lib/sim/cluster.hpp>
@@ -39,7 +40,7 @@ dunlin::awaitable<void> expect(dunlin::web::feed& from, std::set<std::string> mi
 TEST(gateway_feed, tells_which_objects_were_erased_among_more_changes_than_it_can_name) {
     dunlin::sim::cluster c(1, 1);
     auto watches = [](dunlin::node& n) -> dunlin::awaitable<void> {
-        constexpr int count = 1500; // a watch names 1,024 changed objects
+        constexpr int count = 1500; // a watch remembers the keys of at most 1,024 changed objects
         leaves all;
         co_await grow(n, all, count);
         auto from = dunlin::web::feed_of(dunlin::any_objects(n.space("main")), "leaf");
@@ -60,7 +61,7 @@ TEST(gateway_feed, tells_which_objects_were_erased_among_more_changes_than_it_ca
 TEST(gateway_feed, ends_with_an_error_if_it_cannot_name_all_that_were_erased) {
     dunlin::sim::cluster c(1, 1);
     auto watches = [](dunlin::node& n) -> dunlin::awaitable<void> {
-        constexpr int count = 17'000; // it names 16,384 erased objects
+        constexpr int count = 17'000; // a watch remembers the keys of at most 16,384 erased objects
         leaves all;
         co_await grow(n, all, count);
         auto from = dunlin::web::feed_of(dunlin::any_objects(n.space("main")), "leaf");

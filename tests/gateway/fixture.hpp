@@ -23,7 +23,7 @@ struct page {
 };
 DUNLIN_OBJECT(page, title, visits, coins)
 
-/// An answer, as it came.
+/// The raw text of an HTTP response.
 struct answer {
     std::string text;
     int status() const { return text.size() < 12 ? 0 : std::stoi(text.substr(9, 3)); }
@@ -35,8 +35,8 @@ struct answer {
     bool has(std::string const& part) const { return text.find(part) != text.npos; }
 };
 
-/// Reads until `end` has arrived, and returns everything up to there. Without an end: until the server closes. `left`:
-/// what has arrived and was not returned yet.
+/// Reads until `end` has arrived, and returns everything up to and including it. If `end` is empty, reads until the
+/// server closes the connection. `left` keeps the bytes that have arrived but were not returned yet.
 template <class Stream> std::string read_until(Stream& from, std::string& left, std::string const& end) {
     char bytes[4096];
     for (;;) {
@@ -106,7 +106,7 @@ public:
     dunlin::gateway& web() { return *web_; }
     std::string address() const { return web_->address(); }
 
-    /// Sends one request on a connection of its own. `more`: header lines, each with \r\n.
+    /// Sends one request on a new connection. `more` holds additional header lines, each ending with \r\n.
     answer ask(std::string const& method, std::string const& target, std::string const& body = {},
                std::string const& more = {}) {
         client c(address());

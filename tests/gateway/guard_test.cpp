@@ -1,4 +1,4 @@
-// Who may use the gateway: settings that are refused, hosts, pages from elsewhere, tokens.
+// Tests the access control of the gateway: refused settings, the Host header, cross-origin requests, and tokens.
 #include <dunlin/lib/error.hpp>
 #include <dunlin/lib/gateway/guard.hpp>
 #include <gtest/gtest.h>
@@ -114,7 +114,7 @@ TEST(gateway_guard, tokens_read_or_write) {
     socket.protocols = "dunlin, token.c2VjcmV0%2Fc2VjcmV0%3D%3D";
     EXPECT_EQ(status(o, socket), 401u);
     EXPECT_EQ(status(o.token("c2VjcmV0/c2VjcmV0=="), socket), 0u);
-    EXPECT_EQ(status(gateway_options(), get(), false), 403u); // no token: only this machine
+    EXPECT_EQ(status(gateway_options(), get(), false), 403u); // without a token, only local clients are served
     auto through_proxy = get();
     through_proxy.is_forwarded = true;
     EXPECT_EQ(status(gateway_options(), through_proxy), 403u);

@@ -1,4 +1,4 @@
-// Browser: Chromium without a window, told what to do by the DevTools protocol over two pipes.
+// Browser: runs a headless Chromium, and controls it with the DevTools protocol over two pipes.
 //
 //   browser b;
 //   b.open("http://" + web.address() + "/inspector");
@@ -32,7 +32,7 @@ class browser {
         int quiet = ::open("/dev/null", O_RDWR);
         ::dup2(quiet, 0), ::dup2(quiet, 1), ::dup2(quiet, 2);
         int in = ::fcntl(commands, F_DUPFD, 10), out = ::fcntl(answers, F_DUPFD, 10);
-        ::dup2(in, 3), ::dup2(out, 4); // where Chromium expects them
+        ::dup2(in, 3), ::dup2(out, 4); // Chromium expects the two pipes at descriptors 3 and 4
         ::close_range(5, ~0u, 0);
         std::vector<std::string> words{program,
                                        "--headless",
@@ -45,7 +45,7 @@ class browser {
                                        "--disable-component-update",
                                        "--disable-sync",
                                        "--disable-dev-shm-usage"};
-        if (::geteuid() == 0) words.push_back("--no-sandbox"); // it does not start as root otherwise
+        if (::geteuid() == 0) words.push_back("--no-sandbox"); // Chromium needs this flag to run as root
         std::vector<char*> arguments;
         for (auto& w : words) arguments.push_back(w.data());
         arguments.push_back(nullptr);
@@ -141,7 +141,7 @@ public:
     }
     void open(std::string const& url) { call("Page.navigate", {{"url", url}}); }
 
-    /// Waits until the condition is true; fails the test after `seconds`, and then shows the text of the page.
+    /// Waits until the condition is true. If it is still false after `seconds`, fails the test and prints the page.
     void until(std::string const& condition, int seconds = 20) {
         auto script = "new Promise(done => { const end = Date.now() + " + std::to_string(seconds * 1000) +
                       "; const look = () => { let is = false; try { is = !!(" + condition +
@@ -170,7 +170,7 @@ public:
         json::array features{json::object{{"name", "prefers-color-scheme"}, {"value", dark ? "dark" : "light"}}};
         call("Emulation.setEmulatedMedia", {{"features", features}});
     }
-    /// Writes NAME.png into the folder DUNLIN_SCREENSHOTS, if that is set: to be looked at.
+    /// Saves a screenshot as NAME.png, if the environment variable DUNLIN_SCREENSHOTS names a folder for it.
     void picture(std::string const& name) {
         auto folder = std::getenv("DUNLIN_SCREENSHOTS");
         if (!folder) return;

@@ -1,5 +1,5 @@
-// The inspector in a real browser: its views, live updates, keyboard, narrow screens; and the page of the demo, which
-// cuts the network and heals it. DUNLIN_SCREENSHOTS=FOLDER keeps pictures.
+// Tests the inspector in a real browser: its views, live updates, keyboard use and narrow screens. Also tests the page
+// of the demo, which partitions the network and heals it. Set DUNLIN_SCREENSHOTS=FOLDER to save screenshots.
 #include "fixture.hpp"
 #include "inspector_browser.hpp"
 #include <dunlin/lib/members/roster.hpp>
@@ -9,7 +9,7 @@ namespace inspector_browser_test {
 
 using dunlin::awaitable, gateway_test::browser, gateway_test::page;
 
-/// A node with a name, which other nodes could reach.
+/// A node that has a name and a gateway, and that listens for other nodes.
 struct served : gateway_test::running {
     explicit served(dunlin::gateway_options o = dunlin::gateway_options())
         : running(std::move(o), dunlin::options().name("node1").listen("127.0.0.1:0").memory(std::size_t(2) << 30)) {}
@@ -28,7 +28,7 @@ awaitable<void> write_many(dunlin::node& n, int count) {
     }
 }
 
-/// As if so many nodes had joined and left again.
+/// Adds `count` members to the roster, as if these nodes had joined and then gone offline.
 awaitable<void> know_many(dunlin::node& n, int count) {
     auto& roster = *n.body()->spaces().at("dunlin");
     auto& type = roster.type_of(dunlin::struct_of<dunlin::roster_entry>(), true);
@@ -81,7 +81,7 @@ TEST_F(heavy_inspector, loads_a_page_of_many_objects_at_a_time) {
     b.until("document.querySelector('main').innerText.includes('Objects 51 to 100')");
     EXPECT_NE(b.evaluate("document.querySelector('.objects a').textContent"), first);
     EXPECT_EQ(b.evaluate("document.querySelectorAll('.objects li').length"), 50);
-    b.press("/", "/"); // to the search
+    b.press("/", "/"); // moves the focus to the search field
     b.call("Input.insertText", {{"text", "note 999999"}});
     b.press("Enter", "\r");
     b.until("document.querySelector('h1').textContent === 'note 999999'");
@@ -118,7 +118,7 @@ TEST_F(heavy_inspector, asks_for_the_token) {
     b.until("document.querySelector('h1').textContent === 'node1'");
 }
 
-/// The demo, with the address of its page.
+/// Runs the demo program, and reads the address of its page from its output.
 class running_demo {
     FILE* output_;
     pid_t pid_ = 0;
@@ -137,7 +137,7 @@ public:
         }
     }
     ~running_demo() {
-        ::kill(pid_, SIGINT); // as Ctrl-C
+        ::kill(pid_, SIGINT); // like Ctrl-C
         ::pclose(output_);
     }
 };
@@ -151,7 +151,7 @@ TEST_F(heavy_inspector, the_demo_shows_how_nodes_converge_after_a_cut) {
     auto notices =
         std::string("[...document.querySelectorAll('.panel tbody td:nth-child(2)')].map(e => e.textContent)");
     b.until("document.querySelector('.panel tbody tr')");
-    b.until("!document.querySelector('.panel button').disabled", 100); // first the demo cuts and kills by itself
+    b.until("!document.querySelector('.panel button').disabled", 100); // wait until the demo's own script has ended
     b.click("Cut node1, node2 from the others");
     b.until("document.querySelector('.panel tbody').innerText.includes('node3, node4, node5')");
     b.click("Write on both sides");

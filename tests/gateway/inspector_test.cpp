@@ -47,7 +47,7 @@ void write(cluster& c, std::size_t i, std::string text, int least) {
 
 std::string id(cluster& c, std::size_t i) { return dunlin::to_hex(dunlin::view_of(c.node(i).id())); }
 
-/// The values of a field: "shown" or "lost", the value, and the id of its writer.
+/// Returns one string for each write to the field. It holds "shown" or "lost", the value, and the writing node's id.
 std::set<std::string> writes(json::object const& object, char const* field) {
     std::set<std::string> all;
     for (auto& w : object.at("fields").at(field).at("writes").as_array())
@@ -79,7 +79,7 @@ TEST(inspector, names_the_writers_and_the_concurrent_write_that_lost) {
         EXPECT_EQ(seen.at("fields").at("visits").at("writers").as_array().size(), 2u);
         EXPECT_TRUE(writes(seen, "visits").empty());
     }
-    write(c, 0, "again", 1); // has seen both, and replaces them
+    write(c, 0, "again", 1); // node 0 has seen both values, so this write replaces them
     ASSERT_TRUE(c.settle(std::chrono::minutes(1)));
     EXPECT_EQ(writes(inspected(c, 1), "title"), (std::set<std::string>{"shown \"again\" " + first}));
 }
@@ -139,10 +139,10 @@ TEST(inspector, serves_files_that_load_nothing_from_elsewhere) {
         EXPECT_TRUE(has_policy) << page.path;
         auto text = answer.body;
         if (auto svg = text.find("http://www.w3.org/2000/svg"); svg != text.npos)
-            text.erase(svg, 7); // a name, no address
+            text.erase(svg, 7); // this is an XML namespace, which the browser does not load
         EXPECT_EQ(text.find("http://"), text.npos) << page.path;
         EXPECT_EQ(text.find("https://"), text.npos) << page.path;
-        EXPECT_EQ(text.find("innerHTML"), text.npos) << page.path; // texts of users stay texts
+        EXPECT_EQ(text.find("innerHTML"), text.npos) << page.path; // user data must never become markup
     }
     EXPECT_TRUE(paths.contains("/inspector"));
     EXPECT_TRUE(paths.contains("/inspector/page.js"));

@@ -1,4 +1,5 @@
-// What all clients together may take: requests on WebSockets, memory for slow readers, kept answers.
+// Tests the gateway's limits on requests over WebSockets, on memory for slow readers, and on the answers that it keeps
+// for idempotency keys.
 #include "fixture.hpp"
 #include "watcher.hpp"
 #include <dunlin/lib/gateway/kept_reply.hpp>
@@ -17,14 +18,14 @@ TEST(gateway_limits, messages_of_a_websocket_count_as_requests) {
     running g(dunlin::gateway_options().requests_max(3));
     watcher w(g);
     for (int n = 0; n < 40; ++n)
-        w.send(R"({"watch":"/v1/main/page/)" + std::to_string(n) + "\"}"); // within two seconds
+        w.send(R"({"watch":"/v1/main/page/)" + std::to_string(n) + "\"}"); // all 40 are sent within two seconds
     int refused = 0;
     for (int n = 0; n < 40; ++n) refused += w.read().find("\"status\":429") != std::string::npos;
     EXPECT_GE(refused, 30);
     EXPECT_LT(refused, 40);
 }
 
-/// Asks again and again until the answer has this status, or too often.
+/// Repeats the request until the answer has this status, at most 1,000 times. Returns the last answer.
 answer ask_until(int status, running& g, std::string const& method, std::string const& body = {}) {
     answer last;
     for (int n = 0; n < 1000 && last.status() != status; ++n) last = g.ask(method, home, body);

@@ -1,11 +1,11 @@
-// The examples of a note and a chat: two browsers at the same time, each through a node of its own.
+// Tests the example programs `note` and `chat` with two browsers at the same time. Each browser can use its own node.
 #include "fixture.hpp"
 #include "inspector_browser.hpp"
 
 namespace note_browser_test {
 using gateway_test::browser;
 
-/// An example program, which joins the node at `other`, if there is one.
+/// Runs an example program. Its node joins the node at the address `other`, unless `other` is empty.
 class program {
     FILE* output_;
     pid_t pid_ = 0;
@@ -25,7 +25,7 @@ public:
         if (pid_) ::kill(pid_, SIGTERM);
         ::pclose(output_);
     }
-    /// Where other nodes join it.
+    /// Returns the address at which other nodes can join this program's node.
     std::string address() const {
         gateway_test::client c(url.substr(std::string("http://").size()));
         c.send("GET /inspector/node HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
@@ -58,7 +58,7 @@ TEST(heavy_note, two_browsers_type_at_the_same_time) {
         type(ada, milk, a);
         type(bob, tea, b);
     }
-    auto both = "area.value.length === " + std::to_string(milk.size() + tea.size() - 2); // the lemon: 4 bytes, 2 units
+    auto both = "area.value.length === " + std::to_string(milk.size() + tea.size() - 2); // emoji: 4 bytes, but length 2
     ada.until(both, 60);
     bob.until(both, 60);
     std::string text = ada.evaluate("area.value").as_string().c_str();

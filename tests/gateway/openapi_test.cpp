@@ -1,5 +1,5 @@
-// The description of the interface, judged by a validator. Without that (the Debian package libjson-validator-perl) the
-// test is skipped; `./run tests long` installs it.
+// Checks the OpenAPI description of the gateway with a validator from the Debian package libjson-validator-perl. The
+// test is skipped if this package is missing. `./run tests long` installs it.
 #include "../lib/folder.hpp"
 #include "fixture.hpp"
 #include <boost/json/serialize.hpp>
@@ -8,7 +8,7 @@
 namespace gateway_openapi {
 using namespace gateway_test;
 
-/// What the validator says against this text, one problem on each line.
+/// Returns the problems that the validator finds in `description`, one on each line.
 std::string problems(std::string const& description) {
     dunlin::test::temporary_folder folder;
     auto file = folder.file("openapi.json"), said = folder.file("said");

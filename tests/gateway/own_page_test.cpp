@@ -1,10 +1,10 @@
-// Pages of the program that see the request.
+// Tests pages that the user's program adds to the gateway, and whose handlers receive the request.
 #include "fixture.hpp"
 
 namespace gateway_own_page {
 using namespace gateway_test;
 
-/// Returns what it got.
+/// Echoes parts of the request in the body of the answer.
 dunlin::awaitable<void> repeat(dunlin::gateway_request const& q, dunlin::gateway_page& a) {
     a.status = 201;
     a.body = q.method + " " + q.path + " " + q.query_value("name") + " " + q.header("x-color") + " " +

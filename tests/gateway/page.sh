@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# page.sh PROGRAM PAGE: runs all ```sh blocks of PAGE, in their order, against one PROGRAM that listens on a free port. Where a
-# plain block follows, a command must print exactly what stands there.
+# page.sh PROGRAM PAGE: starts PROGRAM on a free port, and runs all ```sh blocks of PAGE against it, in order. If a code
+# block without a language follows a ```sh block, the commands must print exactly the text of that block.
 set -uo pipefail
 program=$1 page=$2
 work=$(mktemp -d "${TMPDIR:-/tmp}/dunlin-page-XXXXXX")

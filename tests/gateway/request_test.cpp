@@ -1,4 +1,4 @@
-// Reading requests: however their bytes arrive, and however they lie about their length.
+// Tests the parser of HTTP requests, with requests that arrive in pieces of any size, or that state a wrong length.
 #include <dunlin/lib/gateway/request.hpp>
 #include <gtest/gtest.h>
 
@@ -16,7 +16,7 @@ TEST(gateway_request, it_is_the_same_however_it_arrives) {
     for (std::size_t step = 1; step <= text.size(); ++step) {
         request_reader r(1000, 100);
         state found = state::incomplete;
-        std::string moved; // other memory each time
+        std::string moved; // the bytes are at a different address in each call of read()
         for (std::size_t n = step; found == state::incomplete; n += step) found = r.read(moved = text.substr(0, n));
         ASSERT_EQ(found, state::complete) << step;
         EXPECT_EQ(r.size(), text.size() - 3);
@@ -47,7 +47,7 @@ TEST(gateway_request, it_has_limits) {
     EXPECT_EQ(refused(begin + "Content-Length: 99999999999999999999999\r\n\r\n"), 400u);
     EXPECT_EQ(refused(begin + "Transfer-Encoding: chunked\r\n\r\n65\r\n"), 413u);
     EXPECT_EQ(refused(begin + std::string(1000, 'x')), 431u);
-    std::string many = begin + "Transfer-Encoding: chunked\r\n\r\n"; // little content, with much around it
+    std::string many = begin + "Transfer-Encoding: chunked\r\n\r\n"; // small chunks with long chunk headers
     for (int n = 0; n < 90; ++n) many += "1;" + std::string(40, 'x') + "\r\na\r\n";
     EXPECT_EQ(refused(many), 413u);
 }

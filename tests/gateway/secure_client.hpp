@@ -1,4 +1,4 @@
-// A client that speaks TLS, by Asio's own class for it, and new certificates. Only one file may include this.
+// A TLS client based on asio::ssl::stream, and a generator of certificates. Only one file may include this header.
 #pragma once
 #include "fixture.hpp"
 #include <boost/asio/ssl.hpp>
@@ -13,7 +13,7 @@ namespace gateway_test {
 struct certificate_files {
     std::string chain, key;
 
-    /// Writes a new certificate for `name`, signed by itself, and its key.
+    /// Writes a new self-signed certificate for `name`, and its key.
     void write(std::string const& name) const {
         std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)> own(EVP_EC_gen("P-256"), EVP_PKEY_free);
         std::unique_ptr<X509, decltype(&X509_free)> made(X509_new(), X509_free);
@@ -49,7 +49,7 @@ public:
     asio::ssl::stream<tcp::socket&>& stream() { return stream_; }
     void send(std::string const& text) { asio::write(stream_, asio::buffer(text)); }
     std::string read(std::string const& end = {}) { return read_until(stream_, left_, end); }
-    /// To whom the certificate of the server belongs.
+    /// Returns the common name (CN) in the server's certificate.
     std::string name() {
         std::unique_ptr<X509, decltype(&X509_free)> its(SSL_get1_peer_certificate(stream_.native_handle()), X509_free);
         char text[100]{};

@@ -212,7 +212,7 @@ TEST(gateway_server, a_watch_may_have_the_whole_url_as_target) {
 TEST(gateway_server, a_watch_of_what_is_not_there_gets_a_problem) {
     running g;
     for (char const* target : {"/v1/main/nothing/home?watch", "/v1/main/nothing?watch"}) {
-        auto a = g.get(target); // ends, because the answer is no stream
+        auto a = g.get(target); // get() returns, because the answer is an error and not an event stream
         EXPECT_EQ(a.status(), 404) << a.text;
         EXPECT_EQ(a.json().at("code"), "dunlin.node.unknown_type");
     }
@@ -249,7 +249,7 @@ TEST(gateway_server, too_many_requests_and_connections_are_refused) {
     running g(dunlin::gateway_options().requests_max(3).connections_max(2));
     client c(g.address());
     std::string const one = "HEAD /v1 HTTP/1.1\r\nHost: localhost\r\n\r\n";
-    for (int n = 0; n < 40; ++n) c.send(one); // at most two seconds are involved
+    for (int n = 0; n < 40; ++n) c.send(one); // all 40 requests are sent within two seconds
     std::string all;
     for (int n = 0; n < 40; ++n) all += c.read("\r\n\r\n");
     EXPECT_NE(all.find("429 Too Many Requests"), std::string::npos);
@@ -318,7 +318,7 @@ TEST(gateway_server, a_server_of_the_user_passes_a_connection_on) {
     dunlin::gateway::request q(boost::beast::http::verb::patch, home, 11);
     q.set("Host", "localhost");
     q.set("Connection", "close");
-    std::string const title(100'000, 'x'); // more than the gateway has room for at first
+    std::string const title(100'000, 'x'); // larger than the gateway's initial buffer
     q.body() = R"({"op":"set","path":"/title","value":")" + title + "\"}";
     q.prepare_payload();
     std::promise<std::string> address;

@@ -1,4 +1,4 @@
-// Targets of requests: the path is split first and decoded then.
+// Tests the parser of request targets. It first splits the path into segments, and then percent-decodes each segment.
 #include <dunlin/lib/gateway/target.hpp>
 #include <gtest/gtest.h>
 

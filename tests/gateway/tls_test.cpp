@@ -1,4 +1,4 @@
-// The gateway speaks TLS: requests, watches, certificates, and clients that do it wrong.
+// Tests the gateway with TLS: requests, watches, certificates, and clients that use TLS wrongly.
 #include "../lib/folder.hpp"
 #include "secure_client.hpp"
 #include "watcher.hpp"
@@ -17,7 +17,7 @@ std::string patch(std::string const& body) {
     return "PATCH " + home + host + "Content-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body;
 }
 
-/// A gateway with a certificate for "first".
+/// A gateway whose certificate has the name "first".
 struct secure {
     dunlin::test::temporary_folder folder;
     certificate_files const files{folder.file("chain.pem"), folder.file("key.pem")};
@@ -122,9 +122,9 @@ TEST(gateway_tls, a_handshake_counts_as_a_connection) {
     secure s(dunlin::gateway_options().connections_max(1));
     std::optional<client> silent(s.address());
     EXPECT_THROW(secure_client second(s.address()), boost::system::system_error);
-    silent.reset(); // without a word
+    silent.reset(); // the client disconnects without having sent anything
     std::string served;
-    for (int n = 0; n < 1000 && served.empty(); ++n) { // the gateway may not have noticed yet
+    for (int n = 0; n < 1000 && served.empty(); ++n) { // the gateway may not have noticed the disconnect yet
         try {
             served = secure_client(s.address()).name();
         } catch (boost::system::system_error const&) { std::this_thread::yield(); }
@@ -170,7 +170,7 @@ TEST(gateway_tls, old_versions_and_other_protocols_are_refused) {
     EXPECT_EQ(secure_client(s.address(), version_1_2).name(), "first");
 }
 
-/// The text of the error, if the certificate cannot be used.
+/// Returns the error message if the certificate cannot be used, and otherwise an empty string.
 std::string refusal_of(certificate_files const& files) {
     try {
         dunlin::web::certificate made(files.chain, files.key);
@@ -198,7 +198,7 @@ TEST(gateway_tls, only_so_many_connections_of_an_address_begin_in_a_second) {
     secure s(dunlin::gateway_options().requests_max(2000));
     secure_client first(s.address());
     int refused = 0;
-    for (int n = 0; n < 40; ++n) { // at most two seconds are involved
+    for (int n = 0; n < 40; ++n) { // all 40 connections begin within two seconds
         try {
             secure_client one(s.address());
         } catch (boost::system::system_error const&) { ++refused; }
@@ -211,7 +211,7 @@ TEST(gateway_tls, only_so_many_connections_of_an_address_begin_in_a_second) {
 
 TEST(gateway_tls, new_connections_use_the_files_that_are_there_now) {
     secure s;
-    std::string alarm; // belongs to the thread of the node
+    std::string alarm; // only the node's thread accesses this string
     auto listen = [&]() -> asio::awaitable<void> {
         s.gateway->node().on_alarm([&](std::string const& text) { alarm = text; });
         co_return;

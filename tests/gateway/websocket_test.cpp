@@ -19,7 +19,7 @@ TEST(gateway_websocket, it_carries_many_watches) {
     g.patch(home_target, visit);
     EXPECT_NE(w.read().find("\"visits\":1"), std::string::npos);
     w.send(R"({"unwatch":")" + home_target + "\"}");
-    w.send(R"({"watch":"/v1/main/nothing/x"})"); // its answer shows that the server has read both
+    w.send(R"({"watch":"/v1/main/nothing/x"})"); // the answer proves that the server has read the unwatch too
     auto wrong = w.read();
     EXPECT_NE(wrong.find("\"error\":{"), std::string::npos) << wrong;
     g.patch(home_target, visit);
@@ -46,7 +46,7 @@ TEST(gateway_websocket, the_request_may_have_a_large_header) {
 
 TEST(gateway_websocket, other_protocols_are_not_switched_to) {
     running g;
-    auto a = g.get("/v1", "Upgrade: h2c\r\nHTTP2-Settings: AAMAAABkAAQCAAAAAAIAAAAA\r\n"); // as curl --http2
+    auto a = g.get("/v1", "Upgrade: h2c\r\nHTTP2-Settings: AAMAAABkAAQCAAAAAAIAAAAA\r\n"); // like curl --http2
     EXPECT_EQ(a.status(), 200) << a.text;
     EXPECT_TRUE(a.has("{\"spaces\":[")) << a.text;
 }

@@ -1,5 +1,5 @@
-// Back-pressure: what is beyond the bound of unsaved bytes is refused before anything is changed, and there is a wait
-// for room.
+// Back-pressure: when the unsaved bytes exceed their limit, a change is refused before it modifies anything. ready()
+// waits until there is room again.
 #include "cluster_fixture.hpp"
 
 using namespace clusters;
@@ -30,7 +30,7 @@ struct busy {
     dunlin::space_body& space() { return *c.node(0).space("main").body(); }
 };
 
-/// Writes entries of about 1 KiB until one is refused; how many were taken.
+/// Writes entries of about 1 KiB until one is refused. Returns the number of accepted entries.
 int fill(node& n, dunlin::ref<player>& p) {
     int taken = 0;
     try {
@@ -183,7 +183,7 @@ TEST(overload, keeps_nobody_from_joining_and_no_roster_from_being_written_later)
         dunlin::ref<player> p = co_await n.open<player>("p");
         p->score += 1;
         auto r = n.seal();
-        co_await r.copies(2, 20s); // only of members: so the roster has them
+        co_await r.copies(2, 20s); // only copies on members count, so this shows that the roster has both nodes
     });
 }
 
@@ -191,7 +191,7 @@ TEST(overload, lasts_as_long_as_the_disk_is_full) {
     busy b;
     auto& disk = b.c.disk(0);
     disk.timing.sync = 1ms;
-    b.c.stop(0); // else its old WAL has room
+    b.c.stop(0); // without a restart, the old WAL file would still have free space
     b.c.restart(0);
     disk.set_room(disk.used_bytes());
     bool told = false;

@@ -1,4 +1,5 @@
-// Everything that waits: given up, stopped, cut off, too late. In virtual time, with disks as slow as it takes.
+// Tests every call that can wait: it is cancelled, its node stops or is cut off, or its deadline passes. The tests run
+// in virtual time, and use slow disks to make the calls wait.
 #include "waiting_fixture.hpp"
 
 namespace waiting_tests {
@@ -16,7 +17,7 @@ TEST(waiting, that_is_given_up_ends_at_once_and_once) {
         EXPECT_EQ(a.waits(), w.name == "open" ? 1u : 0u) << "nothing of it is kept; of an open until its deadline";
         a.one.give_up();
         a.c.heal();
-        a.c.advance(60s); // what it waited for happens
+        a.c.advance(60s); // now the event happens for which the cancelled call was waiting
         EXPECT_EQ(a.one.ends, 1);
         a.here = {};
         a.c.stop(1);
@@ -233,8 +234,9 @@ TEST(waiting, for_copies_counts_only_disks_of_members) {
     EXPECT_FALSE(copies(2)) << "nodes 0 and 1 have none";
 }
 
-// Who is answered may change, seal, stop: never in the midst of what the space does. A handler without an executor of
-// its own runs wherever it is answered, as a coroutine does on an executor that dispatches.
+// A completion handler may change objects, seal, or stop the node. So the space must never call it in the middle of its
+// own work. This test uses a handler without an executor, which runs directly where the wait is completed. A coroutine
+// on an executor that dispatches behaves in the same way.
 TEST(waiting, for_copies_is_not_answered_inside_of_what_tells_the_space) {
     cluster c(2, seed(39));
     ASSERT_SETTLES(c);

@@ -1,4 +1,5 @@
-// DOM: elements, and tables that follow their data. All texts go through textContent, so no value can become markup.
+// DOM: helpers that create elements, and tables that can be updated with new data. All texts are inserted as text
+// nodes, so no value can become markup.
 
 function make(element, attributes, children) {
     for (const [name, value] of Object.entries(attributes)) {
@@ -13,12 +14,12 @@ export const el = (name, attributes = {}, ...children) => make(document.createEl
 export const svg = (name, attributes = {}, ...children) =>
     make(document.createElementNS("http://www.w3.org/2000/svg", name), attributes, children)
 
-/// Changes the text only if it is another one: a selection stays.
+/// Sets the text only if it differs from the current text, so that the user's selection is kept.
 export function setText(element, text) {
     if (element.textContent !== text) element.textContent = text
 }
 
-/// A function that calls f soon, however often it is called itself, and at most ten times a second.
+/// Returns a throttled version of f. A call schedules f to run after 100 ms, unless f is already scheduled.
 export function seldom(f) {
     let waits = false
     return () => {
@@ -27,7 +28,7 @@ export function seldom(f) {
     }
 }
 
-/// Shows `items` in `parent`. The element of a key stays the same one, so that it keeps its focus.
+/// Shows `items` in `parent`. The element for each key is reused, so that it keeps the focus.
 export function showAll(parent, items, keyOf, create) {
     const before = new Map([...parent.children].map((child) => [child.dataset.key, child]))
     items.forEach((item, n) => {
@@ -41,7 +42,8 @@ export function showAll(parent, items, keyOf, create) {
     for (const gone of before.values()) gone.remove()
 }
 
-/// A table. Each column: {title, text(item), link(item), mark(item): a CSS class, number: true}. Call show(items).
+/// Returns a table. Call its show(items) to fill it. Each column is {title, text(item), link(item), mark(item),
+/// number: true}, where mark() returns a CSS class.
 export function table(label, columns, keyOf) {
     const body = el("tbody")
     const createRow = () => {

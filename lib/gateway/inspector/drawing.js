@@ -1,13 +1,13 @@
-// Drawing: this node in the middle, the others around it. The table beside it has the same facts as text.
+// Drawing: shows this node in the middle and its peers around it. The table next to it gives the same facts as text.
 import {setText, showAll, svg} from "./dom.js"
 import {healthOf, nameOf} from "./node.js"
 
 const size = 400, middle = size / 2
-const namesMost = 24 // with more nodes, names would overlap: then they are shown when the pointer is on a node
+const namesMost = 24 // with more nodes, the names would overlap, so they are shown only as tooltips
 
 const healthTexts = {ok: "linked", behind: "linked, but behind", away: "not linked"}
 
-/// The place of node number n of `count`. More than 40 nodes stand in two rings.
+/// Returns the position of node number n of `count`. More than 40 nodes are drawn in two rings.
 function placeOf(n, count) {
     const angle = (2 * Math.PI * n) / count - Math.PI / 2
     const radius = count > 40 && n % 2 ? 125 : 160

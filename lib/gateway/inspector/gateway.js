@@ -1,5 +1,5 @@
-// Gateway: the requests of a page to one node, and its watches, which share one WebSocket. If the connection breaks,
-// they begin anew by themselves. The gateway also serves this file as /dunlin.js: see docs/gateway.md.
+// Gateway: sends the requests of a page to one node. All watches share one WebSocket, and restart automatically if the
+// connection breaks. The gateway also serves this file as /dunlin.js (see docs/gateway.md).
 
 const tokenName = "dunlin token"
 
@@ -9,14 +9,14 @@ export function useToken(secret) {
     sessionStorage.setItem(tokenName, secret)
 }
 
-/// The path of an object, or of a list of them.
+/// Returns the URL path of an object, or of a list of objects.
 export const pathOf = (...names) => names.map((name) => "/" + encodeURIComponent(name)).join("")
 
 /// The JSON Pointer to a field.
 const pointerTo = (names) => names.map((name) => "/" + name.replace(/~/g, "~0").replace(/\//g, "~1")).join("")
 
-/// What turns one text into another, as one edit that does not end before `caret`. It never splits a character that has
-/// two units.
+/// Returns one edit that turns `before` into `after`. In `after`, the edit ends at `caret` or later. The edit never
+/// splits a UTF-16 surrogate pair.
 function editBetween(before, after, caret = 0) {
     const isInside = (text, at) => /[\uDC00-\uDFFF]/.test(text[at] ?? "")
     const shortest = Math.min(before.length, after.length)
@@ -29,15 +29,15 @@ function editBetween(before, after, caret = 0) {
     return {at, erase: before.length - same - at, insert: after.slice(at, after.length - same)}
 }
 
-/// Keeps a <textarea> equal to a text of a node. Each own edit is sent with the version on which it was made. Edits of
-/// others are shown when no own edit is on its way.
+/// Keeps a <textarea> equal to a text field on a node. Each local edit is sent with the version on which it was made.
+/// Remote edits are shown only when the node has answered all local edits.
 class TextEditor {
-    #edits = [] // own ones that were not answered
-    #news = [] // what the watch has said and was not shown yet: {since, edits, version}
-    #version = "" // of `#shown`, without `#edits`; empty at first
+    #edits = [] // local edits that the node has not answered yet
+    #news = [] // changes that the watch has reported and that are not shown yet: {since, edits, version}
+    #version = "" // the version of `#shown` without the pending `#edits`; empty at first
     #isAsking = false
     #isWatched = false
-    #stopped = new AbortController() // also after an edit has failed
+    #stopped = new AbortController() // aborted by stop(), which is also called when an edit has failed
     #shown
 
     constructor(gateway, path, area, failed) {
@@ -66,7 +66,7 @@ class TextEditor {
 
     #typed() {
         const edit = editBetween(this.#shown, this.area.value, this.area.selectionEnd)
-        const last = this.#edits.length > 1 && this.#edits.at(-1) // the first one is on its way
+        const last = this.#edits.length > 1 && this.#edits.at(-1) // the first edit was already sent: do not extend it
         if (last && !edit.erase && edit.at === last.at + last.insert.length) last.insert += edit.insert
         else this.#edits.push(edit)
         this.#shown = this.area.value
@@ -100,7 +100,8 @@ class TextEditor {
         if (this.#isIdle() && this.#isWatched && this.#version && !this.#news.length) this.area.readOnly = false
     }
 
-    /// After own edits, and when the watch begins anew, this page can have a version that the watch never had.
+    /// Requests the edits since this page's version. After local edits, or after the watch has restarted, the page can
+    /// have a version that the watch never reported.
     async #askForEdits() {
         const [known, version] = [new Set(this.#news), this.#version]
         const since = (one) => this.gateway.get(`${this.path}&since=${encodeURIComponent(one)}`)
@@ -109,7 +110,7 @@ class TextEditor {
         this.#isAsking = true
         const change = await since(version).catch(ifForgotten).catch(pause)
         this.#isAsking = false
-        if (!this.#isWatched) this.#news = [] // the watch has said what is wrong
+        if (!this.#isWatched) this.#news = [] // the watch has already reported the error
         if (!change || !this.#isIdle() || version !== this.#version) return // somebody may have typed here meanwhile
         this.#show(change)
         this.#news = this.#news.filter((one) => !known.has(one))
@@ -132,7 +133,7 @@ export class Gateway {
     #watches = new Map() // target -> {callbacks, last}
     #socket = null
 
-    /// `base`: the URL below which the gateway's paths begin.
+    /// All paths of the gateway are resolved relative to the URL `base`.
     constructor(base = new URL("/", location)) {
         this.base = base
     }
@@ -159,18 +160,18 @@ export class Gateway {
         throw Object.assign(problem, {status: answer.status})
     }
 
-    /// Changes an object by operations such as ["add", ["votes", "ada"], 1]: by all of them, or none. Returns the new
-    /// state.
+    /// Applies operations such as ["add", ["votes", "ada"], 1] to an object. Either all of them are applied, or none.
+    /// Returns the new state.
     async change(target, ...operations) {
         const made = operations.map(([op, names, value]) => ({op, path: pointerTo(names), value}))
         return this.ask("PATCH", target, JSON.stringify(made))
     }
 
-    /// Calls changed(objects) with a Map of all objects of a type, by their keys, now and after each change.
+    /// Calls changed(objects) now and after each change. `objects` is a Map of all objects of a type, by key.
     watchAll(target, changed) {
         let objects = new Map()
         return this.watch(target, (state, error, isFirst) => {
-            if (isFirst) objects = new Map() // some may have been erased while there was no connection
+            if (isFirst) objects = new Map() // objects may have been erased while there was no connection
             if (state?.value) objects.set(state.key, state.value)
             else objects.delete(state?.key)
             changed(objects)
@@ -195,7 +196,7 @@ export class Gateway {
     }
 
     /// Lets people edit one text together, each in a <textarea>. After a failure nothing more can be typed. Returns
-    /// a function that ends this.
+    /// a function that ends the editing.
     editText(target, field, area, failed) {
         const path = `${target}?text=${encodeURIComponent(field)}`
         const editor = new TextEditor(this, path, area, failed)
@@ -233,7 +234,7 @@ export class Gateway {
             watch.last = [state, error]
             for (const changed of watch.callbacks) changed(state, error, watch.isFirst)
             watch.isFirst = false
-            if (error?.status >= 429) setTimeout(() => this.#watchAgain(target, watch), 1000) // it has no room now
+            if (error?.status >= 429) setTimeout(() => this.#watchAgain(target, watch), 1000) // overloaded: retry
         }
         socket.onclose = () => {
             if (this.#socket !== socket) return

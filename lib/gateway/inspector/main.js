@@ -1,5 +1,5 @@
-// Main: the frame of the page, and which view is shown. The address says it: #/ the node, #/objects/SPACE/TYPE a list,
-// #/object/SPACE/TYPE/KEY an object.
+// Main: builds the frame of the page, and chooses the view by the URL fragment. #/ shows the node, #/objects/SPACE/TYPE
+// shows a list of objects, and #/object/SPACE/TYPE/KEY shows one object.
 import {el} from "./dom.js"
 import {Gateway, TokenNeeded, useToken} from "./gateway.js"
 import {nodeView} from "./node.js"
@@ -8,7 +8,7 @@ import {listView} from "./objects.js"
 
 const views = {"": nodeView, objects: listView, object: objectView}
 
-/// `panel`: an element of the program that includes this page, which is shown above each view.
+/// A program that embeds the inspector can pass an element as `panel`. The element is shown above each view.
 export function start({gateway = new Gateway(new URL("..", import.meta.url)), panel} = {}) {
     const links = [el("a", {href: "#/"}, "Node"), el("a", {href: "#/objects"}, "Objects")]
     const main = el("main", {id: "main"})

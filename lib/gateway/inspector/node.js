@@ -1,5 +1,5 @@
-// Node: how this node is, its alarms, the nodes that it knows, and its spaces. Asks every second while the page is
-// visible.
+// Node: shows the status of this node, its alarms, its peers and its spaces. The view polls the gateway every second
+// while the page is visible.
 import {bytesText, el, numberText, setText, showAll, spanText, table, timeText} from "./dom.js"
 import {drawing} from "./drawing.js"
 import {TokenNeeded} from "./gateway.js"
@@ -15,7 +15,7 @@ const states = {
 
 export const nameOf = (node) => node.name || node.address || node.node.slice(0, 8)
 
-/// "ok", "behind" or "away". The other node lacks changes for a moment whenever something is written.
+/// Returns "ok", "behind" or "away". A lag of less than 2 seconds is "ok", because every write causes a short lag.
 export const healthOf = (peer) => (!peer.linked ? "away" : peer.lag_seconds >= 2 ? "behind" : "ok")
 
 function lagText(peer) {
@@ -74,7 +74,7 @@ function alarmItem() {
     return item
 }
 
-/// In one sentence: what an operator wants to know first.
+/// Returns a short summary for the operator: how many peers are linked, and which peers are not linked or are behind.
 function summaryOf(peers) {
     if (!peers.length) return "It knows no other node."
     const named = (health) => peers.filter((p) => healthOf(p) === health).map(nameOf)

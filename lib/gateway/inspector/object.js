@@ -10,14 +10,14 @@ const kinds = {
 }
 const kindText = (kind) => kind.match(/^<([^>]*)>/)?.[1] ?? kinds[kind[0]] ?? kind
 
-/// Strings as they are, all else as JSON, in several lines if it is long.
+/// Returns a string unchanged, and any other value as JSON. Long JSON is split into several lines.
 function valueText(value) {
     if (typeof value === "string") return value
     const text = JSON.stringify(value)
     return text.length <= 60 ? text : JSON.stringify(value, null, 1)
 }
 
-/// "node2, 5 s ago"
+/// Returns the writer and the time of a write, such as "node2, 5 s ago".
 function writerText(write, names) {
     const name = names.get(write.node) ?? `node ${write.node.slice(0, 8)}`
     if (write.time == null) return name
@@ -25,7 +25,7 @@ function writerText(write, names) {
     return `${name}, ${age < 3600 ? `${spanText(Math.max(0, age))} ago` : timeText(write.time)}`
 }
 
-/// The names of the nodes that have changed a field which keeps no single writes, such as a counter.
+/// Names the nodes that have changed a field. Used if the field shows no single write, as with a counter.
 function writersText(field, names) {
     const all = [...new Set(field.writers.map((w) => names.get(w.node) ?? `node ${w.node.slice(0, 8)}`))]
     return all.length ? `changed by ${all.sort().join(", ")}` : ""
@@ -43,7 +43,8 @@ function writeItem() {
     return item
 }
 
-/// The writes that say more than the value and its writer: those in a map, several siblings, and those that lost.
+/// Returns the writes to list below the value. Writes that lost are always listed. Visible writes are listed only if
+/// there are several, as in a map or with siblings.
 function notedWrites(field, names) {
     const several = field.writes.filter((w) => w.shown).length > 1
     return field.writes.filter((w) => !w.shown || several)
@@ -95,7 +96,7 @@ export async function objectView({gateway, content, ended}, space, type, key) {
         last = now
         showSoon()
     })
-    const clock = setInterval(() => last && show(), 1000) // the ages grow
+    const clock = setInterval(() => last && show(), 1000) // updates the ages, such as "5 s ago"
     ended.addEventListener("abort", () => {
         stop()
         clearInterval(clock)

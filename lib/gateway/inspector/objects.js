@@ -1,8 +1,9 @@
-// Objects: the spaces, the types in one, and the objects of a type, one page at a time. The rows on the page are live.
+// Objects: lists the spaces, the types in a space, and the objects of a type, one page at a time. A row is updated
+// when its object changes.
 import {el, setText} from "./dom.js"
 import {pathOf} from "./gateway.js"
 
-const rows = 50 // on a page: a type may have millions of objects
+const rows = 50 // rows per page, because a type may have millions of objects
 
 const isOurs = (name) => name.startsWith("dunlin")
 const sorted = (names) => names.sort((a, b) => isOurs(a) - isOurs(b) || a.localeCompare(b))

@@ -1,5 +1,6 @@
-// Every wait of the gateway: while it is suspended, the gateway is stopped or destroyed, or the clients leave; or the
-// operation for which it waits fails. Then nothing hangs, nothing is left, and new clients are served.
+// Injects faults at every co_await of the gateway. While the coroutine is suspended, the test stops or destroys the
+// gateway, disconnects the clients, or makes the awaited operation fail. Afterwards nothing may hang or leak, and new
+// clients must be served.
 #include "places.hpp"
 #include "scene.hpp"
 #include <gtest/gtest.h>
@@ -11,7 +12,7 @@ using dunlin::points::blow, dunlin::points::registry, dunlin::points::code_at, d
 namespace {
 using lines = std::set<std::string>; // "lib/gateway/server.cpp:50"
 
-/// Where waits are suspended when nothing goes wrong.
+/// Returns the source lines at which coroutines are suspended in a run without faults.
 lines const& suspended() {
     static lines const all = [] {
         registry::now().begin(0, blow::none);
@@ -26,7 +27,8 @@ lines const& suspended() {
     return all;
 }
 
-/// Waits that are never suspended here, and why. Named by their code: a line moves with every change above it.
+/// The co_awaits that never suspend in this test, each with the reason. The key is the text of the source line,
+/// because line numbers change too often.
 std::map<std::string, std::string> const left_out{
     {"if (!has_room && acceptor_.is_open()) co_await pause(); // connections that end leave room",
      "the system has room for more connections"},

@@ -3,7 +3,7 @@
 namespace gateway_points {
 
 namespace {
-constexpr auto patience = 5min; // after which a wait that nobody ends counts as hanging
+constexpr auto patience = 5min; // a wait that lasts longer than this counts as hanging
 } // namespace
 
 scene::~scene() {
@@ -16,14 +16,14 @@ scene::~scene() {
     run_until([&] { return stopped_; });
 }
 
-/// Runs one handler after the other. The clock goes on only when there is nothing else to do.
+/// Runs handlers one at a time until `done()` is true. The clock advances only when no handler is ready.
 bool scene::run_until(std::function<bool()> const& done) {
     auto const limit = clock_.steady_now() + patience;
     while (!done()) {
         look_for_target();
         try {
             io_.restart();
-            if (io_.poll_one() || io_.run_one_for(1ms)) continue; // the system may still carry bytes
+            if (io_.poll_one() || io_.run_one_for(1ms)) continue; // bytes may still be in transit in the kernel
         } catch (std::exception const& e) {
             fail(std::string("an error came out of the executor: ") + e.what());
             continue;
@@ -39,7 +39,8 @@ bool scene::all_ended() const {
     return true;
 }
 
-/// The event comes when the wait is suspended. If it ended at once, the next one at this line is the target.
+/// Triggers the event when the target wait is suspended. If that wait has ended without suspending, the next wait at
+/// the same source line becomes the target.
 void scene::look_for_target() {
     if (look(points)) strike();
     if (!points.target || points.struck || points.target_line.empty()) return;
@@ -57,7 +58,7 @@ void scene::strike() {
     } else if (event_ == event::clients_leave) {
         for (auto& v : visits_) v->socket.close();
     } else {
-        return; // the point throws when the wait ends
+        return; // for the other events, through() in point.hpp throws when the wait ends
     }
     points.struck = true;
 }
@@ -70,7 +71,7 @@ void scene::open_gateway() {
     address_ = web_->address();
 }
 
-/// Whatever has happened, nothing of the gateway may be left afterwards.
+/// Stops and destroys the gateway. Checks that none of its coroutines or objects remain, whatever fault was injected.
 void scene::close_gateway() {
     if (web_) {
         stopped_ = false;
@@ -86,7 +87,7 @@ void scene::close_gateway() {
 void scene::start(char const* name, awaitable<bool> (scene::*how)(tcp::socket&)) {
     visits_.push_back(std::make_unique<visit>(name, io_));
     auto& v = *visits_.back();
-    auto ended = [](std::exception_ptr) {}; // follow() notes it
+    auto ended = [](std::exception_ptr) {}; // follow() records the result
     asio::co_spawn(io_, follow(v, (this->*how)(v.socket)), ended);
 }
 
@@ -144,7 +145,7 @@ void scene::live() {
     }
     begin_few_visits();
     end_visits(true);
-    start("waits long", &scene::waits_long); // until after the gateway has stopped
+    start("waits long", &scene::waits_long); // this request is still waiting when the gateway stops
     auto const begun = clock_.steady_now();
     run_until([&] { return clock_.steady_now() > begun + 1s; });
     close_gateway();

@@ -1,4 +1,4 @@
-// A gateway and its clients in one thread. Their requests make every coroutine of lib/gateway/ wait at least once.
+// A gateway and its clients in one thread. The requests make every coroutine of lib/gateway/ wait at least once.
 #pragma once
 #include "point.hpp"
 #include "still_clock.hpp"
@@ -29,7 +29,7 @@ struct thing {
 };
 DUNLIN_OBJECT(thing, n, text, note)
 
-/// What happens while a wait of the gateway is suspended.
+/// The fault that the test injects while a coroutine of the gateway is suspended.
 enum class event { none, stop, destroy, clients_leave, fails, is_aborted, no_memory };
 
 class scene {
@@ -48,7 +48,7 @@ class scene {
     dunlin::machine_chance chance_;
     dunlin::tcp_transport transport_;
     asio::io_context io_{1};
-    struct executors { // the strands that others keep must not outlive io_
+    struct executors { // releases the strands that the clock and the registry hold, before io_ is destroyed
         still_clock& clock;
         ~executors() {
             clock.forget_alarms();
@@ -62,16 +62,16 @@ class scene {
     std::vector<held_object> held_;
     std::string address_; // of the gateway
     event const event_;
-    long owners_ = 0; // of the node, without a gateway
+    long owners_ = 0; // the use count of the node's body when there is no gateway
     bool stopped_ = false;
 
 public:
     dunlin::points::registry& points = dunlin::points::registry::now();
-    std::string failure; // the first one
+    std::string failure; // describes the first failure; empty if there was none
 
     explicit scene(event e) : event_(e) {}
     ~scene();
-    /// All clients ask while the event comes. Then new clients ask, and all of them must be served.
+    /// Runs all clients, and triggers the event meanwhile. Then runs new clients, which must all be served.
     void live();
 
 private:
@@ -94,7 +94,7 @@ private:
     awaitable<void> rest(std::chrono::nanoseconds time);
     awaitable<void> connect(tcp::socket& s);
     awaitable<void> send(tcp::socket& s, std::string text);
-    /// Reads until `end` has come `times` times. False if the connection ends before that.
+    /// Reads until `end` has arrived `times` times, and returns true. Throws if the connection ends before that.
     awaitable<bool> read(tcp::socket& s, std::string end, std::size_t times);
 
     void start(char const* name, awaitable<bool> (scene::*how)(tcp::socket&));

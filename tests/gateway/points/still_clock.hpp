@@ -1,4 +1,4 @@
-// A clock that stands still until the test moves it to the next alarm. So a wait that nobody ends takes no real time.
+// A clock that stands still until the test advances it to the next timer. So a wait that hangs takes no real time.
 #pragma once
 #include <boost/asio/post.hpp>
 #include <dunlin/net/system/seams.hpp>
@@ -37,7 +37,7 @@ public:
         return std::make_unique<one>(*this, std::move(executor));
     }
     void forget_alarms() { alarms_.clear(); }
-    /// False if there is no alarm.
+    /// Advances the clock to the next alarm and posts its handler. Returns false if there is no alarm.
     bool ring_next() {
         if (alarms_.empty()) return false;
         auto next = alarms_.extract(alarms_.begin());

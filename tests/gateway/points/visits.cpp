@@ -1,14 +1,14 @@
-// What the clients do. Each returns whether it was served.
+// The clients of the scene. Each client is a coroutine that returns whether the gateway has served it.
 #include "scene.hpp"
 
 namespace gateway_points {
 
 namespace {
-constexpr std::size_t large = 300'000; // bytes: several of them do not fit into the buffers of the system
+constexpr std::size_t large = 300'000; // bytes; several answers of this size do not fit into the socket buffers
 constexpr char const* small_target = "/v1/main/thing/small";
 std::string const small = small_target, add = R"({"op":"add","path":"/n","value":1})";
 
-/// The first answer does not fit into the buffers, so the others wait.
+/// The targets that the WebSocket client watches. The first answer does not fit into the buffers, so the others wait.
 constexpr char const* watched[] = {"/v1/main/thing/large", small_target,     "/v1/nowhere",
                                    "/v1/main/none/x",      "/v1/main/thing", "/inspector/main/thing/small"};
 
@@ -76,7 +76,7 @@ awaitable<bool> scene::read(tcp::socket& s, std::string what, std::size_t times)
     co_return true;
 }
 
-/// One of each kind of request that waits, and at last the end of the connection.
+/// Sends one request of each kind that makes the gateway wait. Then reads until the gateway closes the connection.
 awaitable<bool> scene::asks(tcp::socket& s) {
     co_await connect(s);
     std::string const key = "Idempotency-Key: " + std::to_string(chance_.next()) + "\r\n";
@@ -125,7 +125,7 @@ awaitable<bool> scene::reads_slowly(tcp::socket& s) {
     co_return co_await read(s, "HTTP/1.1 200", count);
 }
 
-/// `states`: how many are there at first.
+/// `states` is the number of events that the watch sends before anything changes.
 awaitable<bool> scene::watches(tcp::socket& s, std::string target, std::size_t states) {
     co_await connect(s);
     co_await send(s, request("GET", target));
