@@ -14,6 +14,7 @@ inline std::string code_at(std::string const& where) {
     std::ifstream in(std::filesystem::path(source_dir()) / where.substr(0, colon));
     std::string line;
     for (auto n = std::stoul(where.substr(colon + 1)); n && std::getline(in, line); --n) {}
+    line = line.substr(0, line.find(" // "));
     return line.substr(std::min(line.find_first_not_of(' '), line.size()));
 }
 

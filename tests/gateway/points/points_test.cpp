@@ -30,8 +30,7 @@ lines const& suspended() {
 /// The co_awaits that never suspend in this test, each with the reason. The key is the text of the source line,
 /// because line numbers change too often.
 std::map<std::string, std::string> const left_out{
-    {"if (!has_room && acceptor_.is_open()) co_await pause(); // connections that end leave room",
-     "the system has room for more connections"},
+    {"if (!has_room && acceptor_.is_open()) co_await pause();", "the system has room for more connections"},
     {"co_await asio::async_initiate<asio::use_awaitable_t<> const, void()>(", "the same, inside of pause()"},
 };
 
