@@ -158,70 +158,47 @@ bool rights::settle(account& a) {
     if (a.missed > c.value()) a.missed = 0; // the failed spend exceeds the value of the whole counter
     check_move(a);
     serve(a);
-    std::int64_t lacking = std::max<std::int64_t>(0, a.missed - c.available());
-    for (auto& s : a.spenders) {
-        lacking = std::max(lacking, s.amount - c.available());
-        a.asked = std::max(a.asked, s.amount);
-    }
-    a.asked = std::max(a.asked, a.missed);
-    if (c.available() < a.level / 4) lacking = std::max(lacking, a.level - c.available());
-    if (a.missed <= c.available()) a.missed = 0;
-    std::int64_t others = 0;
-    for (auto& s : c.shares())
-        if (is_wished(c, s)) others = std::max(others, wished_by(c, s));
-    begin_move(a, lacking, others - c.available());
-    serve(a);
+    auto lacking = note_demand(a);
+    begin_move(a, lacking, greatest_wish(c) - c.available());
+    serve(a); // the move may be valid at once
     wish(a, lacking);
     give(a);
-    auto here = saturated(wide_int(c.available()) + std::max<std::int64_t>(0, reserve(a)));
     bool quiet =
         now >= a.touched + quiet_after && a.spenders.empty() && !a.under_way.amount && a.wish_seen == instant{};
-    if (quiet && a.has_wished) {
-        c.want_no_more();
-        a.has_wished = false;
-    }
-    // Rights that were asked for just now stay in the pocket. Right after a start this node does not know its witnesses
-    // yet, so it waits before it puts rights back.
+    // Right after a start this node does not know its witnesses yet, so it waits before it puts rights back.
     a.early = quiet && host_.has_file() && !witnesses_.knows_witnesses() && now < a.touched + early_max;
-    if (quiet && host_.has_file() && witnesses_.reaches_witnesses() && c.available() > std::max(here / 2, a.asked)) {
-        c.put_back(c.available() - std::max(here / 4, a.asked));
-        a.level = c.available();
-    }
+    if (quiet) rest(a);
     c.set_low(a.level / 4);
     host_.seal();
     return !quiet || a.early || a.busy;
 }
 
-/// True if the move is on disk here, and at enough witnesses if this node has a file.
-bool rights::is_confirmed(move const& m) const {
-    if (!host_.is_saved(dot(self_, m.number))) return false;
-    return !host_.has_file() || witnesses_.is_witnessed(m.number, m.seen);
-}
-
-/// Confirms the pending move if is_confirmed() is true. Otherwise gives the move up, if new entries of other runs of
-/// this node have arrived since it was made. The next step makes a new one.
-void rights::check_move(account& a) {
-    auto& m = a.under_way;
-    if (!m.amount) return;
-    if (is_confirmed(m)) {
-        a.counter->confirm(m.amount);
-        if (m.own) a.level = a.counter->available();
-        m = {};
-        return;
+/// Notes how much the program wants to spend. Returns how many rights the pocket lacks for that, or to be filled again.
+std::int64_t rights::note_demand(account& a) {
+    auto available = a.counter->available();
+    std::int64_t lacking = std::max<std::int64_t>(0, a.missed - available);
+    for (auto& s : a.spenders) {
+        lacking = std::max(lacking, s.amount - available);
+        a.asked = std::max(a.asked, s.amount);
     }
-    bool stale = false;
-    table_.each_run(table_.id(self_).node, [&](std::uint32_t slot) {
-        std::uint64_t seen = 0;
-        for (auto& [s, n] : m.seen)
-            if (s == slot) seen = n;
-        stale = stale || (slot != self_ && known_.applied()[slot] > seen);
-    });
-    if (!stale) return;
-    a.counter->give_up(m.amount);
-    host_.seal();
-    m = {};
+    a.asked = std::max(a.asked, a.missed);
+    if (available < a.level / 4) lacking = std::max(lacking, a.level - available);
+    if (a.missed <= available) a.missed = 0;
+    return lacking;
 }
 
+/// The counter is idle. Withdraws our wish, and returns rights to the reserve so that a crash strands few of them.
+/// Enough rights for the largest recent spend stay in the pocket.
+void rights::rest(account& a) {
+    auto& c = *a.counter;
+    auto here = saturated(wide_int(c.available()) + std::max<std::int64_t>(0, reserve(a)));
+    if (std::exchange(a.has_wished, false)) c.want_no_more();
+    if (!host_.has_file() || !witnesses_.reaches_witnesses() || c.available() <= std::max(here / 2, a.asked)) return;
+    c.put_back(c.available() - std::max(here / 4, a.asked));
+    a.level = c.available();
+}
+
+/// Answers the calls of spend() that can spend now, that can never spend, or whose deadline has passed.
 void rights::serve(account& a) {
     auto now = time_.steady_now();
     std::erase_if(a.spenders, [&](spender& s) {
@@ -242,29 +219,6 @@ void rights::serve(account& a) {
         end(s, spend_timed_out(), dot());
         return true;
     });
-}
-
-/// Begins a move from the reserve. It takes the missing amount, or a quarter of the reserve if that is more.
-void rights::begin_move(account& a, std::int64_t own, std::int64_t others) {
-    auto& m = a.under_way;
-    auto lacking = std::max(own, others);
-    if (m.amount || lacking <= 0 || (host_.has_file() && !witnesses_.knows_witnesses())) return;
-    auto now = time_.steady_now();
-    auto all = reserve(a);
-    if (all <= 0 || now < a.retry) return;
-    move made;
-    made.own = own > 0;
-    table_.each_run(table_.id(self_).node, [&](std::uint32_t slot) {
-        if (slot != self_ && known_.applied()[slot]) made.seen.emplace_back(slot, known_.applied()[slot]);
-    });
-    host_.seal();
-    made.amount = a.counter->pocket(std::min(all, std::max(lacking, all / 4)));
-    a.retry = now + 1ms;
-    if (!made.amount) return; // this writer has reached the limit of what it can ever pocket
-    made.number = host_.seal();
-    require(made.number, "a move of rights said nothing");
-    m = std::move(made);
-    check_move(a);
 }
 
 rights::instant rights::due(account const& a) const {

@@ -22,12 +22,13 @@
 //
 // A node that needs rights writes a wish into an entry. The node with the most rights gives first. The others give
 // later, if the wish is still open. If a counter is idle for a moment and the pocket has more than half of the node's
-// rights, a node with a file returns all but a quarter to the reserve. It does so only if it can reach a majority. So
-// at most half stays in the pocket of a run that crashes. stop() and eviction put back everything.
+// rights, a node with a file returns all but a quarter to the reserve. It does so only if it can reach a majority, and
+// it keeps enough for the largest spend that has just been refused or had to wait. Otherwise at most half stays in the
+// pocket of a run that crashes. stop() and eviction put back everything.
 //
 // Not covered  a copy of the memory of a running process; old files that are restored at several members at once; an
 //              old file from when its node was the only member, or from before the last two changes of the roster.
-// Files    rights.cpp: accounts, moves, waiting spends; rights_given.cpp: wishes and gifts.
+// Files    rights.cpp: accounts and waiting spends; rights_moves.cpp: moves; rights_given.cpp: wishes and gifts.
 // Bounds   65,536 accounts. Beyond them a failed try_spend() brings no rights here, and spend() fails with overloaded.
 //          A wish that nobody fulfils is repeated after 0.1, 0.2, 0.4 s ... a minute, and withdrawn when nobody waits.
 // Cost     a step: O(writers and gifts of the counters that it handles); every tenth of a second O(accounts).
@@ -148,10 +149,12 @@ private:
         bounded_counter* counter = nullptr;
         std::deque<spender> spenders;
         move under_way;
-        std::int64_t level = 0; // the rights in the pocket when it was last filled
-        std::int64_t missed = 0, asked = 0;
-        bool busy = false; // the account is in busy_
-        bool has_wished = false, early = false;
+        std::int64_t level = 0;  // the rights in the pocket when it was last filled
+        std::int64_t missed = 0; // the largest refused try_spend() that the pocket still cannot cover
+        std::int64_t asked = 0;  // the largest spend that was refused or had to wait
+        bool busy = false;       // the account is in busy_
+        bool has_wished = false; // this run has a wish that it has not withdrawn
+        bool early = false;      // the counter is idle, but the witnesses are not known yet
         instant touched{}, settled{}, wished{}, retry{}, wish_seen{}; // 0: never
         std::chrono::milliseconds pause{0};                           // between two wishes
     };
@@ -182,6 +185,8 @@ private:
     /// Settles an account, and drops it if there is nothing more to do for it.
     void visit(counter_name const& name);
     bool settle(account& a);
+    std::int64_t note_demand(account& a);
+    void rest(account& a);
     void check_move(account& a);
     bool is_confirmed(move const& m) const;
     void serve(account& a);
@@ -191,6 +196,7 @@ private:
     bool is_ours(std::uint32_t slot) const;
     std::int64_t reserve(account const& a) const;
     wide_int inherited(bounded_counter const& c) const;
+    std::int64_t greatest_wish(bounded_counter const& c) const;
     bool is_wished(bounded_counter const& c, bounded_counter::share const& s) const;
     std::int64_t wished_by(bounded_counter const& c, bounded_counter::share const& s) const;
     unsigned rank(account const& a, std::uint32_t wisher) const;

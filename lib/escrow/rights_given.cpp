@@ -10,6 +10,15 @@ constexpr auto first_pause = 100ms, pause_max = 60'000ms;
 constexpr unsigned rank_max = 25;
 } // namespace
 
+/// The greatest number of rights that one other node wishes for.
+std::int64_t rights::greatest_wish(bounded_counter const& c) const {
+    std::int64_t most = 0;
+    for (auto& s : c.shares())
+        if (is_wished(c, s)) most = std::max(most, wished_by(c, s));
+    return most;
+}
+
+/// Asks other nodes for the rights that neither the reserve nor a pending move can supply.
 void rights::wish(account& a, std::int64_t lacking) {
     auto& c = *a.counter;
     auto here = wide_int(std::max<std::int64_t>(0, reserve(a))) + a.under_way.amount;

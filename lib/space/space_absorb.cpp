@@ -1,4 +1,4 @@
-// Entries of peers: each is checked as a whole, then joined and logged, and watches are notified.
+// Entries of peers: each is checked as a whole, then logged and joined, and watches are notified.
 #include "../../crdt/set.hpp"
 #include "../../crdt/type/struct.hpp"
 #include "../entries/entry_delta.hpp"
