@@ -27,19 +27,19 @@ struct insertion {
 };
 
 struct batch {
-    std::uint64_t number;   // of the first entry
-    std::uint32_t n, units; // the first unit, and how many each entry has inserted
+    std::uint64_t number;   // the number of the batch's first entry
+    std::uint32_t n, units; // the number of its first unit; how many units each entry has inserted
 
-    /// The number of the first entry after the entries that inserted the units before `end`.
+    /// The entry number that follows the entries of this batch that inserted the units below `end`.
     std::uint64_t behind(std::uint32_t end) const { return number + (end - n) / units; }
 };
 
 /// Units that one writer has erased: all in one entry, or one unit in each entry.
 struct erasure {
-    std::uint64_t number; // of the first entry
+    std::uint64_t number; // the number of the first entry that erased some of the units
     unit_id first;
     std::uint32_t units;
-    std::int32_t step; // 0: in one entry; 1, -1: one unit per entry, forwards or backwards
+    std::int32_t step; // 0: one entry erased all; 1 or -1: each entry erased one unit, forwards or backwards
 
     bool join(erasure const& next);
     erasure cut(std::uint64_t up_to);
@@ -55,12 +55,13 @@ public:
     dot first;                       // the author's first entry; empty until its first turn is sealed
     std::uint32_t end = 0;           // the number of its next unit
     std::uint32_t common = 0;        // every node has the units below this number
-    std::uint32_t covered = 0;       // a delta has covered the units below this number; not a part of the state
+    std::uint32_t covered = 0;       // a received delta has said that its sender knew the units below this; not stored
     mutable std::uint32_t index = 0; // the author's index in the delta or state that is being written
     std::vector<insertion> insertions;
     std::vector<batch> batches;
 
-    /// The units below this number are old: a delta may insert before an old unit without naming it (collect.hpp).
+    /// The units below this number are called old: every node has them, or the sender of some delta knew them. A delta
+    /// may insert before an old unit without naming that unit as the right neighbour (collect.hpp).
     std::uint32_t old_end() const { return std::max(common, covered); }
     /// The insertion of a unit, or null if it is not remembered.
     insertion const* find(std::uint32_t n) const {
@@ -73,7 +74,8 @@ public:
         auto i = find(n);
         return i ? *i : insertion{n, edge, edge, false};
     }
-    /// The insertion that unit n would have if it had been inserted alone.
+    /// Unit n as an insertion of its own, with the neighbours that it had when it was typed. `self` is this author's
+    /// index.
     insertion alone(std::uint32_t self, std::uint32_t n) const {
         auto i = find(n);
         if (!i) return {n, edge, edge, false};
@@ -108,7 +110,7 @@ public:
         auto at = std::upper_bound(batches.begin(), batches.end(), number,
                                    [](std::uint64_t x, batch const& b) { return x < b.number; });
         if (number < first.number()) return 0;
-        if (at == batches.begin()) return batches.empty() ? end : at->n; // no batch: every node has these units
+        if (at == batches.begin()) return batches.empty() ? end : at->n; // no batch is kept for stable entries
         auto limit = at == batches.end() ? end : at->n;
         auto& b = at[-1];
         auto units = (number - b.number + 1) * b.units;

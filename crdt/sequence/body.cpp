@@ -144,7 +144,9 @@ template <class C> void body<C>::rollback() {
             me.end -= now;
         }
         auto first = me.insertions.begin() + turn_->insertions;
-        for (auto& i : std::vector<insertion>(first, me.insertions.end())) // restores span::leans of older units
+        // An undone insertion may have separated two units that were inserted one behind the other. Records again
+        // that they were (span::leans).
+        for (auto& i : std::vector<insertion>(first, me.insertions.end()))
             if (i.under_right) tree::lean(tree_.find(i.right), true);
         me.insertions.erase(first, me.insertions.end());
     }

@@ -44,7 +44,7 @@ namespace dunlin::sequence {
 struct placed_span; // columns.hpp
 class free_entry;
 
-/// Units that one op or one entry names.
+/// Consecutive units of one author: `first` and those with the following numbers.
 struct range {
     unit_id first;
     std::uint32_t units;
@@ -58,7 +58,7 @@ public:
     using tree = sequence::tree<Content>;
     using piece = typename Content::piece;
     using place = typename tree::place;
-    static constexpr std::uint32_t units_max = std::uint32_t(1) << 30; // of one author, and in all
+    static constexpr std::uint32_t units_max = std::uint32_t(1) << 30; // limit per author, and for the whole sequence
 
     body() = default;
     body(body&&) noexcept = default;
@@ -86,13 +86,14 @@ public:
     /// The name of a unit on all nodes: its author's first entry in this sequence, and n. The dot is empty until the
     /// author's first turn is sealed.
     std::pair<dot, std::uint32_t> name(unit_id x) const { return {authors_[x.author].first, x.n}; }
-    /// The first entry of this node's own author, or an empty dot.
+    /// The dot of the first entry in which this run has inserted units (its name as an author). Empty if there is none.
     dot own_first_entry() const { return me_ == none ? dot() : authors_[me_].first; }
     std::optional<unit_id> find(dot author, std::uint32_t n) const;
     version seen() const;
     std::uint32_t author_count() const { return std::uint32_t(authors_.size()); }
 
-    // For lists, which decide themselves which units are shown (crdt/list.hpp). None of these changes is sent.
+    // The following functions are for lists, which decide themselves which units are shown (crdt/list.hpp). Changes
+    // that they make are local: no delta contains them.
     unit_id at(std::uint32_t position) const {
         auto p = tree_.before(position);
         return p.span().at(p.offset);
@@ -145,7 +146,7 @@ public:
     /// Undoes what has changed since the last flush.
     void rollback();
 
-    /// `kind` is the kind of a list's values, or 0 if its elements are fields.
+    /// Checks a delta and changes nothing. `kind` is the kind of a list's values, or 0 if its elements are fields.
     static void check_delta(delta_validator& c, char kind = any_value);
     void join_delta(dunlin::delta_reader& a);
 
@@ -176,28 +177,28 @@ private:
         unit_id right = edge;         // the first unit behind them
         std::vector<unit_id> markers; // for each author, the marker with the greatest n
     };
-    /// The results of long walks, so that no walk is repeated. Valid until the next collection.
+    /// Cached results of long walks over ancestors or obsolete markers. Valid until the next call of collect().
     struct shortcuts {
         ancestors above;
         boost::unordered_flat_map<unit_id, obsolete_run, id_hash> runs; // by their first marker
         std::size_t heap_bytes() const;
     };
-    static constexpr std::uint32_t short_walk = 8; // walks of up to this many steps get no shortcut
+    static constexpr std::uint32_t short_walk = 8; // a walk of up to this many steps is not cached in `shortcuts`
 
     /// What has changed since the last flush.
     struct turn {
-        std::uint32_t begin = none;   // the first new unit of the own author
-        std::uint32_t insertions = 0; // how many insertions the own author had before this turn
+        std::uint32_t begin = none;   // the number of the first unit that this node has inserted in the turn
+        std::uint32_t insertions = 0; // how many insertions this node's author had before the turn
         buffer<piece> typed;          // the content of all new units, in the order of their ids
         struct skip : obsolete_run {
-            std::uint32_t n; // of the insertion
+            std::uint32_t n; // the first unit of the insertion that skipped the markers
         };
-        std::vector<skip> skips;        // in the order of n
-        std::vector<range> erased;      // in the order of the calls
-        buffer<piece> removed;          // their content, for rollback
+        std::vector<skip> skips;        // the obsolete markers that insertions have skipped, sorted by n
+        std::vector<range> erased;      // the erased units, in the order in which they were erased
+        buffer<piece> removed;          // the content of the erased units, for rollback
         std::vector<range> gone, holes; // flush splits `erased` into older units (gone) and this turn's units (holes)
         bool was_cleared = false;       // at some point in this turn, all units were erased
-        bool has_given_ids = false;     // see keep_new_ids()
+        bool has_given_ids = false;     // a user holds ids of this turn's units, so they must not be reused
         turn() = default;
         turn(turn const&) = delete;
         ~turn() { clear(); }
@@ -221,7 +222,7 @@ private:
         range what{edge, 0};
         unit_id left = edge, right = edge;
         bool under_right = false;
-        std::vector<unit_id> covered{}; // the author knew these units, and all earlier units of their authors
+        std::vector<unit_id> covered{}; // for each id: the sender knew this unit and its author's earlier units
         piece const* content = nullptr;
         std::uint32_t pieces = 0;
     };
@@ -251,8 +252,8 @@ private:
         if (!shortcuts_) shortcuts_ = std::make_unique<shortcuts>();
         return *shortcuts_;
     }
-    /// Called when this unit is shown again, or a new unit is inserted behind it. A node with an old copy of a file can
-    /// do that even to an obsolete marker.
+    /// Drops the cached runs of obsolete markers if `at` is such a marker. Called when the unit is shown again, or a
+    /// unit is inserted behind it. A node with an old copy of a file can do that even to an obsolete marker.
     void touch(place const& at) {
         if (shortcuts_ && at.span().state() == state::obsolete) shortcuts_->runs.clear();
     }
@@ -283,14 +284,14 @@ private:
     tree tree_;
     std::vector<author> authors_;
     mutable author_index by_first_;
-    std::vector<eraser> erasers_; // in the order of their slots
-    std::uint32_t me_ = none;     // the own author
+    std::vector<eraser> erasers_; // the erases of each writer, sorted by the writer's slot
+    std::uint32_t me_ = none;     // the index in authors_ under which this node inserts
     bool is_typing_ = false;      // nothing has changed since this node's last insertion
-    bool has_collected_ = false;  // an author has units that are known to be stable
+    bool has_collected_ = false;  // collect() has found stable units at least once
     std::unique_ptr<turn> turn_;
     std::unique_ptr<shortcuts> shortcuts_;
     std::vector<range>* erased_ = nullptr;
-    std::vector<unit_id> unused_; // own units that are to be erased with the next change
+    std::vector<unit_id> unused_; // this node's units that hide_for_good() has hidden; the next delta erases them
 };
 
 } // namespace dunlin::sequence

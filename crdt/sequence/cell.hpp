@@ -15,7 +15,7 @@ namespace dunlin::sequence {
 
 class cell {
     static constexpr std::uint8_t inline_max = 15, is_long = inline_max + 2;
-    std::uint8_t tag_ = 0; // size + 1, or is_long
+    std::uint8_t tag_ = 0; // 0: no content; is_long: the bytes are on the heap; otherwise the inline size + 1
     char bytes_[inline_max] = {};
 
     std::uint32_t long_size() const {

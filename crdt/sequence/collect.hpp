@@ -80,7 +80,7 @@ template <class C> void body<C>::collect(version_vector const& stable, version_v
             has_collected_ = true;
         }
         bool is_gone = a.end && a.common == a.end && !tree_.find({std::uint32_t(&a - authors_.data()), a.end - 1});
-        if (is_gone) a.insertions.clear(); // no delta can continue the last insertion
+        if (is_gone) a.insertions.clear(); // its last unit is freed, so no delta can continue its last insertion
     }
     bool any = false;
     auto const later = erased_later(stable);
@@ -92,12 +92,12 @@ template <class C> void body<C>::collect(version_vector const& stable, version_v
         auto const named = named_units();
         for (auto& e : erasers_) remove_obsolete(e, settled[e.slot], named);
     }
-    // An encoded state must not contain empty erasers.
+    // Removes writers that have no erases left, because an encoded state must not list them.
     std::erase_if(erasers_, [](auto& e) { return e.fresh.empty() && e.obsolete.empty(); });
     if (any) free_spare_memory();
 }
 
-/// Containers that grew with the markers would keep their memory after the markers are gone.
+/// Shrinks the containers that have grown with the markers. They would otherwise keep their memory.
 template <class C> void body<C>::free_spare_memory() {
     auto shrink = [](auto& v) {
         if (v.capacity() > 2 * v.size() + 8) v.shrink_to_fit();
@@ -176,7 +176,7 @@ template <class C> std::vector<std::uint64_t> body<C>::named_units() const {
             if (i.right != edge) add(i.right);
             if (i.left != edge && i.n >= a.common) add(i.left);
         }
-        if (a.common > 0 && a.common < a.end) add({k, a.common - 1}); // the next unit may have been typed behind it
+        if (a.common > 0 && a.common < a.end) add({k, a.common - 1}); // left neighbour of the first unstable unit
     }
     std::sort(all.begin(), all.end());
     return all;

@@ -50,8 +50,9 @@ inline decoder take_column(decoder& in, std::uint64_t count) {
     return decoder(in.raw(in.ok() ? size : 0));
 }
 
-/// Names the units of one author by small numbers. An even number gives the index of an insertion, relative to the
-/// insertion that was named before. An odd number gives a unit, relative to the end of the previous units.
+/// Encodes the unit numbers of one author as small numbers, called names. A unit that begins an insertion gets an even
+/// name: the index of that insertion, relative to the one named before. Any other unit gets an odd name: its distance
+/// from the end of the author's previous span.
 class landmarks {
     std::vector<insertion> const* all_;
     std::int64_t next_ = 0, behind_ = 0;
@@ -66,8 +67,8 @@ public:
         auto place = at - all_->begin();
         return folded(place - std::exchange(next_, place + 1)) << 1;
     }
-    /// `find` returns the unit with this name, and the insertion that begins with that unit (or null). The result is
-    /// empty if `name()` never returns this number, or if this insertion was found before.
+    /// The result of `find`, the inverse of `name`: a unit, and the insertion that begins with it (or null). `find`
+    /// returns nothing if `name` cannot produce the given number, or if that insertion was found before.
     struct found {
         std::uint32_t n;
         dunlin::sequence::insertion const* insertion;
@@ -192,7 +193,7 @@ public:
         begin(first, authors_[first.author].find(first.n));
         return named_[first.author].name(first.n);
     }
-    /// The unit for this number, or `edge` if `name()` never returns this number.
+    /// The inverse of name(): the first unit of the next span. `edge` if name() cannot produce this number.
     unit_id find(std::uint32_t author, std::uint64_t name) {
         auto x = named_[author].find(name);
         if (!x || expected() == unit_id{author, x->n}) return edge;
@@ -201,7 +202,7 @@ public:
         return {author, x->n};
     }
     insertion const* in() const { return now_.in; }
-    /// The length of the span if it ends together with its insertion; 0 if the insertion is forgotten.
+    /// How many units are left in the current insertion; 0 if that insertion is no longer remembered.
     std::uint32_t left() const { return now_.is_empty() ? 0 : now_.end - now_.n; }
     /// Moves past a span of this length.
     void pass(std::uint32_t units) {
@@ -214,7 +215,8 @@ public:
         auto in = authors_[now_.author].find(now_.n);
         if (in && in->n < now_.n) begin({now_.author, now_.n}, in);
     }
-    /// True if it is certain that no unit was found twice. If false, the caller must check.
+    /// True if find() and go_on() have certainly not reached any unit twice. If false, the caller must check for
+    /// duplicates.
     bool is_sure() const { return is_sure_; }
 };
 

@@ -124,7 +124,7 @@ template <class C> void body<C>::sort_erased() {
     t.holes.clear();
     for (auto& r : t.erased) {
         bool is_new = t.begin != none && r.first.author == me_ && r.first.n + r.units > t.begin;
-        if (is_new && r.first.n < t.begin) { // a span may begin before this turn
+        if (is_new && r.first.n < t.begin) { // the range has both older units and units of this turn
             t.gone.push_back({r.first, t.begin - r.first.n});
             t.holes.push_back({{me_, t.begin}, r.units - t.gone.back().units});
             continue;
@@ -145,8 +145,8 @@ template <class C> void body<C>::sort_erased() {
     std::sort(t.holes.begin(), t.holes.end(), [](range const& a, range const& b) { return a.first.n < b.first.n; });
 }
 
-/// Called after everything was erased. One range for each author is then enough: the units in between are gone too.
-/// But no range has a long gap, because a receiver looks at each id in a range.
+/// Merges the ranges in `gone` after the whole sequence was erased. The units between two ranges of an author are gone
+/// too, so one range may include them. Long gaps are not bridged, because a receiver looks at each id in a range.
 template <class C> void body<C>::join_gone() {
     constexpr std::uint32_t gap_max = 1024;
     auto& all = turn_->gone;
@@ -164,7 +164,7 @@ template <class C> void body<C>::join_gone() {
 }
 
 template <class C> bool body<C>::is_undone() const {
-    // `removed` is also empty after a part of the turn was sent (keep_rest).
+    // After a part of the turn was sent, keep_rest has emptied `removed`. Such a turn never counts as undone.
     if (!turn_ || turn_->begin == none || turn_->removed.empty()) return false;
     if (turn_->has_given_ids) return false;
     auto left = authors_[me_].end - turn_->begin;
@@ -243,7 +243,7 @@ template <class C> bool body<C>::flush(dunlin::delta_writer& f) {
         w.id(r.first);
         note_erased(f.at.slot(), {f.at.number(), r.first, r.units, 0});
     }
-    // Even a full delta gets one new unit: the ids that were written above are relative to that unit.
+    // At least one new unit is written even if the delta is full, because the ids above are encoded relative to it.
     auto next = t.begin == none ? none : write_inserted(w, f.at);
     w.finish(t.begin);
     if (t.begin != none) authors_[me_].add_batch(f.at.number(), t.begin, next - t.begin);

@@ -4,8 +4,9 @@
 
 namespace dunlin::sequence {
 
-/// Parses a delta for a visitor v. v.own(first) and v.other(writer, first) return the number of an author. v.next(n)
-/// gets the number of the first new unit. v.apply(op) is called for each op.
+/// Parses a delta and reports its parts to a visitor v. v.own(first) and v.other(writer, first) get an author of the
+/// delta, and return the index to use for it in unit ids. v.next(n) gets the number of the first new unit. v.apply(op)
+/// is called for each op.
 template <class C> struct body<C>::delta_reader {
     decoder& in;
     std::uint32_t own = none;

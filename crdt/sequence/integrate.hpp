@@ -33,7 +33,7 @@ template <class C> bool body<C>::is_less(std::uint32_t a, std::uint32_t b, write
     return table->id(x.slot()) < table->id(y.slot());
 }
 
-/// A delta has covered `last` and all earlier units of its author. Marks these units as old (author::old_end).
+/// Records that the sender of a delta knew `last` and all earlier units of the same author (author::old_end).
 template <class C> void body<C>::note_covered(unit_id last) {
     if (last == edge) return;
     auto& a = authors_[last.author];
@@ -43,7 +43,8 @@ template <class C> void body<C>::note_covered(unit_id last) {
     a.covered = end;
 }
 
-/// The first unit from `after` on that is stable or covered, if it stands before `limit`. A null limit is the end.
+/// The first unit from `after` on that the sender of a delta must have known: it is stable, or included in `covered`.
+/// Null if there is none before `limit`. A null limit means the end of the sequence.
 template <class C> typename body<C>::place body<C>::first_known(place const& after, place const& limit,
                                                                 std::vector<unit_id> const& covered) {
     if (covered.empty() && !has_collected_) return {};
@@ -78,7 +79,7 @@ template <class C> class body<C>::gap {
     body& of_;
     std::uint32_t author_;
     insertion const& x_;
-    place left_, right_; // null: there is no such unit
+    place left_, right_; // the units on both sides of the gap; null at the start or end of the sequence
     writers const* table_;
 
     bool has(unit_id u) const {

@@ -24,8 +24,8 @@ template <class C> class body<C>::joiner {
     bool is_there(unit_id x) const { return x == edge || x.n < authors_[x.author].next; }
     unit_id here(unit_id x) const { return x == edge ? edge : unit_id{authors_[x.author].here, x.n}; }
 
-    /// Translates the right neighbour x to its id in to_. If to_ does not have x any more, returns the next unit that
-    /// to_ still has. The author knew all units up to that one.
+    /// Translates the right neighbour x to its id in to_. If to_ no longer has x, uses the next unit in from_ that to_
+    /// still has. That is safe, because the author of the new unit knew all units up to there.
     unit_id right_of(unit_id x) const {
         for (auto at = x == edge ? place{} : from_.tree_.find(x); at; at = tree::next(at)) {
             auto id = at.span().at(at.offset);
@@ -69,7 +69,7 @@ template <class C> class body<C>::joiner {
         return edge;
     }
     void integrate_all() {
-        std::vector<unit_id> left; // a stack; for each id, integrate its author's units up to and including it
+        std::vector<unit_id> left; // a stack of goals: integrate each id and all earlier units of its author
         for (std::uint32_t a = 0; a < authors_.size(); ++a) {
             if (authors_[a].next >= from_.authors_[a].end) continue;
             left.push_back({a, from_.authors_[a].end - 1});

@@ -138,7 +138,7 @@ template <class C> void tree<C>::drop_leaf(leaf& l) {
     rest();
     (l.previous ? l.previous->next : first_) = l.next;
     (l.next ? l.next->previous : last_) = l.previous;
-    rest(); // the cursor was at the first leaf, which may be this one
+    rest(); // again: the first call moved the cursor to the first leaf, which may be the removed one
     remove_child(l.parent, l.slot);
     leaves_[l.number] = nullptr;
     unused_.push_back(l.number);
@@ -173,7 +173,7 @@ template <class C> void tree<C>::join_small(leaf& l) {
 
 // ---- old units ------------------------------------------------------------------------------------------------------
 
-/// Searches the spans or the children of a node, beginning with number `from`.
+/// The recursive part of first_old: searches the spans or the children of a node, from index `from` on.
 template <class C> template <class F>
 typename tree<C>::place tree<C>::first_old_below(node& n, bool is_leaf, std::uint32_t from, F is_old) {
     count_step();
@@ -205,7 +205,7 @@ template <class C> template <class F> typename tree<C>::place tree<C>::first_old
 template <class C> class tree<C>::builder {
     static constexpr std::uint32_t spans_max = leaf_spans * 7 / 8, pieces_max = C::leaf_pieces * 7 / 8;
     tree& to_;
-    std::vector<span> spans_; // of the next leaf
+    std::vector<span> spans_; // the spans collected for the leaf that is being filled
     piece const* content_ = nullptr;
     std::uint32_t pieces_ = 0;
 

@@ -75,8 +75,8 @@ public:
 
 private:
     std::vector<author> const& authors_;
-    std::vector<std::vector<neighbours>> results_; // of each author's insertions
-    std::vector<piece_of> lefts_, rights_;         // possible left neighbours; pieces without a right neighbour yet
+    std::vector<std::vector<neighbours>> results_; // the guessed neighbours, by author and insertion
+    std::vector<piece_of> lefts_, rights_;         // stacks: possible left neighbours; pieces that lack a right one
 
     neighbours& result_of(piece_of const& p) {
         return results_[p.first.author][std::size_t(p.begins - authors_[p.first.author].insertions.data())];
@@ -114,7 +114,8 @@ public:
     }
     /// The guessed neighbours of the k-th insertion of an author.
     neighbours const& operator()(std::uint32_t author, std::size_t k) const { return results_[author][k]; }
-    /// Guesses `under_right` from the remembered insertions: was the right neighbour inserted directly behind the left?
+    /// Guesses insertion::under_right for the k-th insertion of an author: true if its right neighbour seems to have
+    /// been inserted directly behind its left neighbour.
     bool is_under(std::uint32_t author, std::size_t k) const {
         auto& x = authors_[author].insertions[k];
         auto& g = results_[author][k];

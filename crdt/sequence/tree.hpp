@@ -33,7 +33,7 @@ public:
     struct node {
         inner* parent = nullptr;
         std::uint32_t slot = 0; // index among the children of the parent
-        bool is_young = false;  // `first_old` has found no old unit below this node
+        bool is_young = false;  // `first_old` may skip this node: it has found no unit below it that is old
     };
     struct leaf : node {
         leaf* previous = nullptr;
@@ -91,7 +91,7 @@ public:
     }
     /// The beginning of the span that follows the cursor's span. Null at the end.
     place behind_cursor() const { return next({at_, index_, 0}); }
-    /// The same place, expressed within the span of the unit that follows it. Null at the end.
+    /// If p is at the end of a span, returns the start of the next span (null after the last one). Otherwise returns p.
     static place forward(place p) { return p.at->spans.empty() ? place{} : p.offset < p.span().length ? p : next(p); }
     /// True if a is before b. Both are places before a unit.
     static bool is_before(place const& a, place const& b);
@@ -128,9 +128,9 @@ public:
         }
         return low < l->spans.size() ? place{l, low, 0} : place{l->next, 0, 0};
     }
-    /// The first span, starting at `from`, whose first unit satisfies `is_old(id)`. Null if there is none. Later calls
-    /// skip the nodes in which this call finds nothing. So a new unit must not be old, and you must call `age` when a
-    /// unit becomes old.
+    /// Finds the first span from `from` on whose first unit is old, that is, satisfies `is_old(id)`. Null if there is
+    /// none. Nodes without an old unit are marked, and later calls skip them. So a unit must not be old when it is
+    /// inserted, and when a unit becomes old you must call `age`, which clears the marks above its leaf.
     template <class F> place first_old(place const& from, F is_old); // nodes.hpp
     static void age(leaf& l) {
         for (node* n = &l; n; n = n->parent) n->is_young = false;
@@ -263,7 +263,7 @@ private:
     mutable extent pending_; // changes in at_ that are not yet counted in the nodes above it
     std::vector<leaf*> leaves_;
     std::vector<std::uint32_t> unused_;       // free indices in leaves_
-    mutable std::unique_ptr<id_index> where_; // made when it is first needed
+    mutable std::unique_ptr<id_index> where_; // finds the leaf of a unit; made when it is first needed
 };
 
 template <class Content> struct tree<Content>::inner : node {

@@ -74,7 +74,8 @@ struct extent {
 
     extent& operator+=(extent const& x) {
         units += x.units;
-        // Without this branch, one combined addition of all three would wait for earlier additions to single members.
+        // The branch is for speed. Without it the compiler merges the three additions into one wide addition, which has
+        // to wait for earlier writes to single members.
         if (x.bytes | x.wide) [[unlikely]] {
             bytes += x.bytes;
             wide += x.wide;

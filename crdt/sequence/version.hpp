@@ -38,7 +38,7 @@ public:
 
     /// The edits that lead to a later version of the same sequence, from left to right.
     std::vector<edit> edits_to(version const& later) const;
-    /// This version after one edit. The inserted units are those of a later version, from position `from` on.
+    /// Returns this version with the edit applied. The inserted units are taken from `later`, from position `from` on.
     version after(edit e, version const& later, std::size_t from) const;
 
 private:

@@ -17,7 +17,8 @@ namespace dunlin {
 
 class kind_registry;
 
-/// The hint that a C++ type gives for reading its values from JSON. `Access` is value_access or ephemeral_access.
+/// Describes a C++ type for the code that reads its values from JSON: a sample value, and a test of whether a value
+/// fits the type. `Access` is value_access or ephemeral_access.
 template <class Access> value_hint hint_of(Access const& access) {
     if (!access.is_declared) return {};
     auto any = ::operator new(access.size);
@@ -40,7 +41,7 @@ class applying {
     std::string place(std::size_t names) const;
 
 public:
-    kind_registry const* const kinds; // of fields that the program does not declare; null: there are none
+    kind_registry const* const kinds; // the types of undeclared fields; null if there are no such fields
 
     applying(operation const& what, void* value, kind_registry const* k)
         : what_(what), reach_([value] { return value; }), kinds(k) {}
@@ -61,7 +62,7 @@ public:
     void no_argument() const;
     std::int64_t integer() const;
     bool yes_or_no() const;
-    /// The argument, or another value, as the bytes of a value.
+    /// Encodes the operation's argument as a value of this kind. The second overload encodes `from` instead.
     std::string value(char kind, value_hint const& of = {}) const { return value(kind, what_.argument, of); }
     std::string value(char kind, boost::json::value const& from, value_hint const& of) const;
     /// An element of a set or a key of a map, in the form in which sets and maps store it.

@@ -13,7 +13,7 @@
 
 namespace dunlin {
 
-/// The type that the braces construct in insert({1, 2}) and raise({3}).
+/// The type that a braced argument is converted to, in calls such as m[k].insert({1, 2}) on a field of type V.
 template <class V> struct braces {
     using type = int;
 };
@@ -29,7 +29,8 @@ struct braces<V> {
     using type = std::remove_cvref_t<decltype(std::declval<V const&>().value())>;
 };
 
-/// For an Element e, *e gives the child, or an empty V if there is none. The arrow creates the child.
+/// Base of Element, a reference to a map's child of type V. Methods that only read use *e, which gives an empty V if
+/// the child does not exist. The others use e->, which creates the child.
 template <class Element, class V> class dot_calls : public any_element {
     using in_braces = typename braces<V>::type;
 

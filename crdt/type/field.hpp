@@ -29,7 +29,7 @@ namespace dunlin {
 struct any_element {};
 
 class field;
-/// What a field can be compared with, besides fields of its own type.
+/// Any type except a field or an element of a map. A field can be compared with values of such types.
 template <class U>
 concept not_a_field = !std::derived_from<U, field> && !std::derived_from<U, any_element>;
 
@@ -73,10 +73,12 @@ public:
     /// Fields of the struct that this program does not declare. If there are none, returns null, or an empty list
     /// if `make` is true.
     virtual undeclared_fields* unknown(header& of, bool make) = 0;
-    /// A bounded counter in the struct has too few rights on this node, or more than it needs. Rights should be moved.
+    /// Called when a bounded counter in the struct has too few rights on this node, or more than it needs. The owner
+    /// should then have rights moved between nodes.
     virtual void rights_changed(header&) {}
-    /// If the struct is an element of a map, returns the outermost map above it. Sets `child` to the type of that map's
-    /// elements, and `path` to the path from there to `inside`, a field of the struct. An object returns null.
+    /// If the struct is an element of a map, returns the outermost of the nested maps that contain it; for an object,
+    /// returns null. Sets `child` to the element type of the returned map. Appends to `path` the way from that map down
+    /// to `inside`, which is a field of the struct.
     virtual map_body* outermost(header&, void const* /*inside*/, encoder& /*path*/, type_ops const*& /*child*/) {
         return nullptr;
     }
@@ -84,16 +86,17 @@ public:
     virtual std::int64_t lease_ms(header&, std::uint32_t /*writer*/, std::uint64_t /*stamp*/) {
         return std::numeric_limits<std::int64_t>::max();
     }
-    /// A presence in the struct has announced something, which is shown as long as this run has a lease.
+    /// Called when a presence in the struct announces a value. The value is shown only while this run has a lease.
     virtual void announced(header&) {}
     /// Milliseconds since 1970 by this node's clock; always 0 if there is no clock.
     virtual std::int64_t now_ms(header&) { return 0; }
     /// A text or a list in the struct is about to be changed. Throws if a node of the cluster has an older release,
     /// which would refuse the whole entry.
     virtual void changes_sequence(header&) {}
-    /// The ids of the writers in the struct; null if they are not known. Elements of lists are named by them.
+    /// The table that maps slots to writer ids, or null if there is none. Lists need it to name their elements.
     virtual writers const* writer_ids(header&) { return nullptr; }
-    /// The bytes that all keys and element names above the struct add to the path of an ephemeral.
+    /// The length in bytes of the path down to this struct: the map keys and list element names above it. It counts
+    /// towards the size limit for the path of an ephemeral.
     virtual std::size_t path_bytes(header&) { return 0; }
 
 protected:

@@ -16,7 +16,7 @@
 namespace dunlin {
 
 namespace {
-/// Cuts off the name of a later kind and returns it. Empty if there is none.
+/// Removes a leading `<name>` (later_kind.hpp) from `kind`, and returns the name. Empty if there is no such prefix.
 std::string_view cut_name(std::string_view& kind) {
     auto end = kind[0] == '<' ? kind.find('>') : kind.npos;
     if (end == kind.npos) return {};
@@ -24,7 +24,8 @@ std::string_view cut_name(std::string_view& kind) {
     if (!name.empty()) kind.remove_prefix(end + 1);
     return name;
 }
-/// True for kinds that a node only has to join. The other kinds need more: deadlines, leases, rights, ephemerals.
+/// True if `kind` may follow a `<name>` (later_kind.hpp). That is allowed for kinds that a node only has to store and
+/// join, but not for kinds that need deadlines, leases, rights or ephemerals.
 bool may_stand_behind_a_name(std::string_view kind) {
     return !kind.empty() && std::string_view("RXNVSGWM").find(kind[0]) != std::string_view::npos;
 }
@@ -63,7 +64,7 @@ bool kind_registry::names(std::string_view type, std::string_view field) const {
            std::any_of(t->second.begin(), t->second.end(), [&](auto& one) { return one.second.name == field; });
 }
 
-/// Accepts any name, also one that would not be a valid kind in braces.
+/// The name is not parsed, so it may contain any character, even a `}`.
 type_ops const* kind_registry::object(std::string_view type) {
     auto text = "{" + std::string(type) + "}";
     auto it = kinds_.find(text);
@@ -83,7 +84,7 @@ type_ops const* kind_registry::kind(std::string_view text) {
     return nullptr;
 }
 
-/// The type at the beginning of `kind`, if it has no parameter.
+/// The operations for the kind at the start of `kind`, if that kind has no parameter (such as a counter). Else null.
 static type_ops const* fixed_type(std::string_view kind, unsigned depth) {
     for (auto type : {&counter::of(), &flag::of(), &disable_wins_flag::of(), &text::of(), &expiry::of()})
         if (kind.starts_with(type->kind())) return type;
@@ -117,7 +118,7 @@ static std::unique_ptr<type_ops const> make_type_of_values(char letter, char val
     }
 }
 
-/// Reads a kind with parameters from the beginning of `rest`. Null: there is none.
+/// Parses a kind with parameters, such as a set or a map, from the start of `rest`. Null if there is no valid one.
 std::unique_ptr<type_ops const> kind_registry::make_type(std::string_view& rest, unsigned depth) {
     if (rest.size() < 2) return nullptr;
     char const letter = rest[0], value = rest[1];

@@ -43,7 +43,7 @@ public:
     bool names(std::string_view type, std::string_view field) const;
     /// True if a field of the type is known.
     bool knows(std::string_view type) const { return types_.contains(type); }
-    /// Stands for a type that this program does not declare: a struct without members of its own.
+    /// The operations for an object type that this program does not declare. All its fields are undeclared fields.
     type_ops const* object(std::string_view type);
     type_ops const* kind(std::string_view kind);
 
@@ -56,7 +56,7 @@ private:
     std::map<std::string, std::map<std::uint32_t, line>, std::less<>> types_;
     using ops_by_kind = std::map<std::string, std::unique_ptr<type_ops const>, std::less<>>;
     ops_by_kind kinds_;
-    std::vector<ops_by_kind::iterator> fresh_; // made for the kind that is being read
+    std::vector<ops_by_kind::iterator> fresh_; // what the running kind() call has added to kinds_; undone if it fails
     std::size_t lines_ = 0;
 
     std::unique_ptr<type_ops const> make_type(std::string_view& rest, unsigned depth);

@@ -11,7 +11,8 @@
 
 namespace dunlin {
 
-/// Puts `<name>` before the kind of `behind`, and returns `behind`. These operations must be newly made.
+/// Turns the operations `behind` into those of a later kind: prefixes their kind with `<name>`, and returns them. They
+/// are changed in place, so no other code may have seen them yet.
 std::unique_ptr<type_ops const> later_kind(std::string_view name, std::unique_ptr<type_ops const> behind);
 
 } // namespace dunlin

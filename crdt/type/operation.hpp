@@ -21,7 +21,7 @@ namespace dunlin {
 struct operation {
     std::vector<std::string> path;
     std::string name;
-    boost::json::value argument{}; // null: none
+    boost::json::value argument{}; // null if the operation has no argument
 };
 
 constexpr std::size_t operations_max = 1000, path_names_max = 64;
@@ -35,7 +35,7 @@ void apply(type_ops const& type, void* value, operation const& what, kind_regist
 
 /// Reads one operation, or a list of them.
 std::vector<operation> read_operations(std::string_view json);
-/// The same, from JSON that was parsed.
+/// Like read_operations, for JSON that is already parsed.
 std::vector<operation> operations_in(boost::json::value const& parsed);
 /// Reads a path. Its first slash may be left out: `bag/sword` is `/bag/sword`.
 std::vector<std::string> read_path(std::string_view pointer);

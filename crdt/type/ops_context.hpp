@@ -24,7 +24,7 @@ namespace dunlin {
 
 class kind_registry;
 
-constexpr unsigned depth_max = 32; // of nesting
+constexpr unsigned depth_max = 32; // the deepest allowed nesting of maps, lists and structs
 
 /// Writers of one entry, numbered in order of first use; 0 is the author.
 class entry_writers {
@@ -39,8 +39,8 @@ public:
 
 /// An update that a turn sends separately from its entry: the new value of an ephemeral (ephemeral.hpp), or its reset.
 struct ephemeral_update {
-    std::uint32_t field = 0; // id of the field in the object
-    std::string below;       // the path from that field on (type_ops.hpp)
+    std::uint32_t field = 0; // id of the object's field that is, or contains, the ephemeral
+    std::string below;       // the path from that field down to the ephemeral (type_ops.hpp)
     std::uint64_t stamp = 0;
     bool held = false;
     std::string value;
@@ -51,7 +51,7 @@ struct delta_writer {
     entry_writers& table;
     dot at;
     std::uint64_t stamp;
-    bool erased = false; // a removal further up covers all dots from before this turn
+    bool erased = false; // a struct or map above this value was erased, and its delta already removes the older dots
     /// Limits of an entry. When the entry is full, sets and maps stop between two elements and set `more`. The
     /// remaining elements stay marked as changed.
     std::size_t full_at_bytes = ~std::size_t(0), full_at_writers = ~std::size_t(0);
@@ -70,9 +70,10 @@ struct delta_writer {
     void put(removal const& r) {
         for (auto d : r) put(d);
     }
-    /// Used to remove the whole content of a struct, a set or a map. If `gone` names too many writers for one entry,
-    /// writes a complete delta with some of them and returns true. The caller must then change nothing, and is flushed
-    /// again. Otherwise returns false, and `gone` holds the dots that the caller still has to write.
+    /// Splits a large removal over several entries, when a whole struct, set or map is erased. If `gone` names too many
+    /// writers for one entry, writes a complete delta that removes some of them, and returns true. The caller must then
+    /// return without changing anything; its flush is called again for the next entry. Otherwise returns false, and
+    /// `gone` holds the dots that the caller still has to write.
     bool put_part_of(removal& gone) { return gone.size() > full_at_writers && put_next_part(gone); }
     bool put_next_part(removal& gone);
 };
@@ -91,7 +92,7 @@ struct delta_validator {
         if (index >= writers || n == 0 || n > dot::number_max || (index == 0 && n >= number)) return false;
         return !seen || index == 0 || n <= seen[index];
     }
-    /// Reads one pair (writer, number).
+    /// Reads one dot as (writer index, entry number). `in` fails if this entry may not name that dot.
     void pair() {
         auto index = in.u();
         auto n = in.u();
@@ -105,12 +106,12 @@ struct delta_validator {
 
 struct delta_reader {
     decoder& in;
-    std::span<std::uint32_t const> slots; // index -> slot
+    std::span<std::uint32_t const> slots; // for each writer index of the entry: the slot of that writer in memory
     dot at;
     std::uint64_t stamp;
     std::uint32_t self;
     kind_registry const* kinds = nullptr;
-    writers const* table = nullptr; // maps slots to writer ids; may be null without texts and folded runs
+    writers const* table = nullptr; // maps slots to writer ids; only texts and folded runs need it
     std::size_t* tombstones = nullptr; // counters add the number of tombstones that they make
 
     dot pair() {
@@ -127,9 +128,9 @@ struct delta_reader {
 
 struct state_writer {
     encoder& out;
-    boost::unordered_flat_map<std::uint32_t, std::uint32_t> const& indices; // slot -> index, in order of writer ids
+    boost::unordered_flat_map<std::uint32_t, std::uint32_t> const& indices; // a writer's slot -> its rank by writer id
     writers const* full = nullptr; // set for digests: writers are named by full ids, and tombstones are left out
-    bool is_copy = false;          // a copy for the program itself: maps leave out expired elements
+    bool is_copy = false;          // the bytes only serve to copy a value in memory; maps then omit expired elements
 
     bool live_only() const { return full; }
     std::uint32_t index(std::uint32_t slot) const;
@@ -145,7 +146,7 @@ struct state_reader {
     std::uint32_t self;
     kind_registry const* kinds = nullptr;
     unsigned depth = 0;
-    bool is_copy = false; // a copy for the program itself: undeclared fields are skipped
+    bool is_copy = false; // the bytes only serve to copy a value in memory; undeclared fields are then skipped
 
     dot one() {
         auto index = in.u();
@@ -182,8 +183,8 @@ public:
     }
 };
 
-/// The closed runs to fold. A counter keeps one sum for all closed runs of a node. A node that resets the counter now
-/// has seen either all of these runs or nothing of them.
+/// The closed runs to fold. Folding means that a counter replaces their additions by one sum for each node. This is
+/// safe because a node that resets the counter from now on has seen either all of these runs or nothing of them.
 struct folded_runs {
     slot_set runs;
     writers const& table;
@@ -192,7 +193,7 @@ struct folded_runs {
 /// One of the two walks that free the tombstones of counters. The first walk marks tombstones. The second frees each
 /// tombstone that is still marked, if its writer has seen it: that writer will never add to the cancelled sum again.
 struct tombstone_walk {
-    slot_set const* seen_by = nullptr; // null: this is the first walk
+    slot_set const* seen_by = nullptr; // the writers that have seen the marked tombstones; null in the first walk
     std::size_t found = 0;             // how many tombstones were marked or freed
 };
 

@@ -45,10 +45,11 @@ struct value_access {
     void (*make)(void* at);
     void (*destroy)(void* v);
     void (*put)(void const* v, encoder& out);
-    fit (*get)(void* v, bytes_view bytes); // no bytes give T()
+    fit (*get)(void* v, bytes_view bytes); // decodes the bytes into the value; empty bytes give T()
     void (*reset)(void* v);
-    /// For `joined`: true if this program can read these bytes completely. Then the next join contains their value, and
-    /// replaces their write. If `holds` is null, each write replaces all writes that it has seen.
+    /// Only for `joined`: true if this program can decode these bytes without loss. This node's next write then
+    /// includes their value, so it may replace their write. If `holds` is null, a write replaces all writes that it has
+    /// seen.
     bool (*holds)(bytes_view bytes) = nullptr;
     void (*join)(void* v, bytes_view bytes) = nullptr; // for `joined`: joins a value to the present one
     bool is_declared = true;                           // false: a raw_value, of a type that this program does not know
@@ -64,11 +65,11 @@ class register_body : public field {
         std::string value;
     };
     struct kept_beside {
-        std::uint64_t stamp = 0; // of the shown write
+        std::uint64_t stamp = 0; // time stamp of the shown write
         std::vector<write> losers;
-        std::string exact; // bytes of the shown write, if its type cannot hold them exactly
+        std::string exact; // the shown write's bytes, if the C++ type cannot represent them exactly
         bool near = false;
-        std::shared_ptr<void const> together{}; // of `joined`: the join of all writes, once it was read
+        std::shared_ptr<void const> together{}; // for `joined`: the cached join of all writes
     };
     enum class change : std::uint32_t { none, written, added, erased }; // some CPUs store a single byte more slowly
     change change_ = change::none;
@@ -103,37 +104,38 @@ protected:
     ~register_body() { drop_beside(); }
 
     bool pending() const { return change_ != change::none; }
-    /// For a presence whose shown write has no lease: the latest other value whose run has a lease. Otherwise none.
+    /// For a presence. If the run that made the shown write has no lease any more, returns the latest value from a run
+    /// that still has one. In all other cases the result is empty.
     std::optional<bytes_view> shown_by_lease() const;
     std::int64_t lease_ms(dot of, std::uint64_t stamp) const {
         return is_attached() ? head().up->lease_ms(head(), of.slot(), stamp) : never_ms;
     }
-    /// Writes the present value again, in the entry that is being made.
+    /// Marks the present value as written, so that the entry that is being made contains it again.
     void say_again() {
         if (!pending() && at_) change_ = change::written;
     }
     bool holds_nothing() const { return pending() ? change_ == change::erased : !at_; }
-    /// All values that are kept, each once, sorted by their bytes. `shown`: the bytes of the face's value, which are
-    /// used if the face holds it exactly.
+    /// The values of all kept writes, without duplicates, sorted by their bytes. `shown` is the derived class's value,
+    /// encoded. If the C++ type could not represent the shown write exactly, the original bytes are used instead.
     std::vector<bytes_view> values_of(bytes_view shown) const;
 
-    /// Saves `value`, which the face shows, for an undo, and then changes it.
+    /// Assigns `with` to `value`, the derived class's member for the shown value. Saves the old value for an undo.
     template <class T> void write_to(T& value, T&& with) {
         if (!value_fits(with)) throw_out_of_bound("a register's value is at most 1 MiB");
         note(value);
         value = std::move(with);
         change_ = change::written;
     }
-    /// Like write_to, but keeps the writes that the face could not read completely, unless the register was reset in
-    /// this turn.
+    /// Like write_to, but does not replace the writes that this program could not decode completely. If the register
+    /// was reset in this turn, they are replaced too.
     template <class T> void add_to(T& value, T&& with) {
         bool adds = change_ == change::none || change_ == change::added;
         write_to(value, std::move(with));
         if (adds) change_ = change::added;
     }
     bool shows_all() const { return pending() || !beside() || beside_->losers.empty(); }
-    /// Call this only if !shows_all(). Copies `shown`, and calls f(copy, bytes) for each write that is not shown. The
-    /// result is cached until one of the writes changes.
+    /// Returns the join of all writes: a copy of `shown`, after f(copy, bytes) was called for each write that is not
+    /// shown. The result is cached until one of the writes changes. Call this only if !shows_all().
     template <class T, class F> T const& together(T const& shown, F f) const {
         auto& kept = beside_->together;
         if (!kept) {
@@ -143,14 +145,14 @@ protected:
         }
         return *static_cast<T const*>(kept.get());
     }
-    /// Erases the register, but leaves `value` as it is: a rollback may need it, and nobody reads it.
+    /// Marks the register as erased, and saves `value` for an undo. Unlike reset_of, it does not clear `value`.
     template <class T> void forget(T& value) {
         note(value);
         change_ = change::erased;
     }
     template <class T> void reset_of(T& value) {
         forget(value);
-        // A field that this program does not declare keeps its value: nobody reads it, and no undo log holds it.
+        // A raw_value belongs to a field that this program does not declare. Nobody reads it, so it is not cleared.
         if constexpr (!std::same_as<T, raw_value>) value = T();
     }
     template <class T> void note(T& value) {
@@ -158,7 +160,7 @@ protected:
         auto log = undo();
         if (log) log->push_back(std::make_unique<step<T>>(value));
     }
-    /// For a face with a member `value_` and a function reset().
+    /// Makes the value_access for Face, a derived class that has a member `value_` and a function reset().
     template <class Face, class T> static value_access access_of(char kind) {
         return {kind,
                 sizeof(Face),

@@ -59,7 +59,7 @@ void register_ops::apply(applying& a) const {
         write(v, value);
 }
 
-/// Like register_body::write_to, but takes bytes. The type must be able to hold them.
+/// Like register_body::write_to, but takes the value as bytes. The register's C++ type must be able to represent it.
 void register_ops::write(void* v, bytes_view value) const {
     auto& x = at(v);
     if (x.touch())
@@ -71,7 +71,7 @@ void register_ops::write(void* v, bytes_view value) const {
 std::string register_ops::argument(applying const& a) const {
     auto of = hint_of(access_);
     if (!access_.is_declared && has_length() && access_.kind != 's')
-        of.like = bytes(a.reach()); // undeclared type: only the present value shows the structure
+        of.like = bytes(a.reach()); // the C++ type is unknown, so the present value serves as a sample of the structure
     auto list = view_ == register_view::siblings && access_.kind != 'y' ? a.argument().if_array() : nullptr;
     return a.value(access_.kind, list && list->size() == 1 ? list->front() : a.argument(), of); // siblings: [x] means x
 }

@@ -85,7 +85,7 @@ void register_ops::check(delta_validator& c) const {
 void register_ops::join_delta(void* v, delta_reader& a) const {
     auto head = a.in.u();
     auto r = a.pairs(head / 2);
-    if (head & 1) r.add(a.at); // removes the author's older dot; also this dot if a malicious delta repeats a key
+    if (head & 1) r.add(a.at); // replaces the author's older write, even one of this entry (a malicious repeated key)
     drop(v, r);
     if (!(head & 1)) return;
     std::uint64_t ahead = stamped() ? a.in.u() : 0, stamp = 0;
@@ -159,14 +159,14 @@ std::size_t register_ops::heap_bytes(void const* v) const {
     if (b)
         for (auto& l : b->losers) n += sizeof(l) + l.value.capacity();
     if (has_length()) {
-        auto size = bytes(v).size(); // of a described struct: about the size of its strings
+        auto size = bytes(v).size(); // estimate: a value takes about as much heap as its encoding
         if (size > 15) n += size + 16;
     }
     return n;
 }
 
-/// Takes out and returns the writes of other writers that a `joined` value does not contain completely. The new write
-/// must not replace them.
+/// For `joined`: removes and returns the writes of other writers that this program could not decode completely. The new
+/// write does not include their data, so it must not replace them.
 std::vector<register_body::write> register_ops::not_held(body& x, std::uint32_t self) const {
     std::vector<body::write> all;
     auto stays = [&](dot d, bytes_view value) { return d.slot() != self && access_.holds && !access_.holds(value); };

@@ -111,7 +111,7 @@ private:
     std::string argument(applying const& a) const;
     bool exceeds(void const* v, bytes_view value) const;
     void apply_to_expiry(applying& a) const;
-    /// True if values are encoded with their length, as the values of later kinds are.
+    /// True if a value is encoded with its length in front. That applies to all kinds except numbers and bool.
     bool has_length() const {
         auto k = access_.kind;
         return k != 'i' && k != 'u' && k != 'b' && k != 'd';

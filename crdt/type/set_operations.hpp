@@ -7,7 +7,7 @@
 namespace dunlin {
 
 struct set_operations {
-    /// `Body` is set_body or remove_wins_body.
+    /// Performs a named operation on a set whose elements have this kind. `Body` is set_body or remove_wins_body.
     template <class Body> static void apply(applying& a, char kind, bool grows_only) {
         constexpr bool resets = requires(Body& x) { x.reset(); };
         auto what = grows_only ? a.choose("a set that only grows", {"insert"})

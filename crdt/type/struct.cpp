@@ -12,13 +12,13 @@ struct_ops::struct_ops(std::string name, std::size_t size, void (*maker)(void*),
     std::sort(members_.begin(), members_.end(), [](auto& a, auto& b) { return a.id < b.id; });
     for (std::size_t k = 1; k < members_.size(); ++k)
         require(members_[k - 1].id != members_[k].id, "two fields of one struct have the same 32-bit id; rename one");
-    may_end_ = false; // undeclared fields are checked one by one
+    may_end_ = false; // only declared members count here; each value is checked for undeclared fields later
     may_forget_ = members_.empty();
     for (auto& m : members_) {
         may_end_ = may_end_ || m.type->may_end();
         may_forget_ = may_forget_ || m.type->may_forget();
     }
-    std::uint32_t marks = 0; // the bits of members that are not purely ephemeral
+    std::uint32_t marks = 0; // the bits in header::dirty of the members that are not purely ephemeral
     for (auto& m : members_) {
         (m.type->ephemerals() == ephemerals_in::all ? ephemeral_marks_ : marks) |= header::bit(m.number);
         if (m.type->ephemerals() != ephemerals_in::nothing) ephemeral_members_ |= bit(m.number);
@@ -80,7 +80,7 @@ bool struct_ops::shows(void const* v, std::int64_t now_ms) const {
     return any;
 }
 
-/// Leaves undeclared fields to nodes whose program declares them.
+/// Visits only declared members. Expired elements in an undeclared field are erased by the nodes that declare it.
 void struct_ops::end(void* v, expiry_walk& e) const {
     for (auto& m : members_)
         if (m.type->may_end()) m.type->end(at(v, m.offset), e);
@@ -88,7 +88,8 @@ void struct_ops::end(void* v, expiry_walk& e) const {
 
 void struct_ops::begin_anew(void* v) const {
     erase(v);
-    // never() is written explicitly: a node for which the old deadline has not passed may write that deadline again.
+    // Erasing the deadline is not enough: a node on which it has not passed yet may write it again. never() beats that
+    // write, because the greatest deadline wins.
     each(v, [](type_ops const& p, void* x) {
         if (is_deadline(p)) static_cast<expiry*>(x)->never();
     });
@@ -142,7 +143,7 @@ bool struct_ops::flush(void* v, delta_writer& f) const {
     auto below = f.erased;
     f.erased = below || erased;
     std::uint64_t written = 0;
-    std::uint32_t left = 0; // members that the entry has no room for
+    std::uint32_t left = 0; // the dirty bits of the members that did not fit into this entry
     auto from = f.out.size();
     auto x = erased || h.dirty & header::undeclared_left ? unknown(v) : nullptr;
     auto other = x ? x->begin() : std::vector<undeclared_fields::item>::const_iterator();
@@ -175,8 +176,8 @@ bool struct_ops::flush(void* v, delta_writer& f) const {
     return true;
 }
 
-/// After `from`, f.out contains members sorted by id. Inserts the deadline there, unless it is already among them.
-/// `written` counts the members that were written.
+/// Repeats the struct's deadline in the delta that is being written, unless the delta has it already. The delta's
+/// members begin at offset `from` of f.out, and stay sorted by id. `written` is their number, and is updated.
 void struct_ops::say_deadline(void* v, delta_writer& f, std::size_t from, std::uint64_t& written) const {
     if (!may_end_ && !unknown(v)) return;
     std::vector<std::pair<std::uint32_t, void*>> due; // the deadline fields to write; usually only one
@@ -267,7 +268,7 @@ void struct_ops::check(delta_validator& c) const {
         auto known = find(id);
         auto line = known || !c.kinds ? nullptr : c.kinds->find(name_, id);
         auto type = known ? known->type : line ? line->type : nullptr;
-        if (!type) return c.in.fail(); // the schema line of a field precedes all its deltas
+        if (!type) return c.in.fail(); // unknown field: a valid sender puts a field into the schema before its deltas
         decoder in(delta);
         delta_validator inner{in, c.writers, c.number, c.depth + 1, c.kinds, c.seen};
         type->check(inner);

@@ -79,10 +79,11 @@ public:
     /// The bit of a member in the masks for watches. Members from number 62 on share one bit.
     static std::uint64_t bit(unsigned number) { return std::uint64_t(1) << (number < 62 ? number : 62); }
     std::uint64_t touched_by(bytes_view delta) const;
-    /// ephemeral_marks: the bits of `dirty` that only ephemerals set. ephemeral_members: the members that may contain
-    /// ephemerals, as a mask for watches. ephemeral_at: the member with this id, if it may contain ephemerals.
+    /// The bits of header::dirty that only ephemerals can set.
     std::uint32_t ephemeral_marks() const { return ephemeral_marks_; }
+    /// The members that may contain ephemerals, as a mask for watches (see bit()).
     std::uint64_t ephemeral_members() const { return ephemeral_members_; }
+    /// The member with this id, if it may contain ephemerals; otherwise null.
     member const* ephemeral_at(std::uint32_t id) const;
     ephemeral_ops const* ephemeral_at(decoder& below, unsigned depth = 0) const override;
     bool is_ephemeral_alone() const override;
@@ -90,7 +91,7 @@ public:
     void show(void* v, showing const& s) const override;
     void drop_ephemerals(void* v) const override;
     void copy_ephemerals(void const* from, void* to) const override;
-    /// A mask for watches: the members that a turn with these marks may have changed.
+    /// Converts header::dirty to a mask for watches (see bit()): the members that the turn may have changed.
     static std::uint64_t touched_in(std::uint32_t dirty);
 
 private:

@@ -23,8 +23,8 @@ void struct_ops::to_json(void const* v, boost::json::value& out) const {
         }
 }
 
-/// Fields have the same names as in to_json. An undeclared field is called `name:kind` if another field has the same
-/// name. `outer.inner` may be one name of the path, or two.
+/// Passes the operation on to the field that its path names. Fields have the same names as in to_json. An undeclared
+/// field is called `name:kind` if another field has the same name. A nested member is `outer.inner` or `outer/inner`.
 void struct_ops::apply(applying& a) const {
     // The undeclared fields by name. Filled only when a name matches no declared member.
     std::map<std::string, std::pair<std::uint32_t, kind_registry::line const*>> undeclared;

@@ -28,7 +28,7 @@ std::uint64_t hash_bytes(bytes_view b);
 
 class short_bytes { // a string of bytes with a mark of two bits
     static constexpr std::uint8_t on_heap = 15, length_bits = 15;
-    char raw_[16] = {}; // [tag][up to 14 bytes] or [15][...][u32 length at 4][pointer at 8]
+    char raw_[16] = {}; // short: [tag][up to 14 bytes]; long: tag 15, u32 length at byte 4, pointer at byte 8
 
     std::uint8_t tag() const { return std::uint8_t(raw_[0]); }
     bool is_long() const { return (tag() & length_bits) == on_heap; }
@@ -84,7 +84,7 @@ std::string with_plain_zeros(char kind, bytes_view value);
 /// The keys that contain a -0.0. Older releases have stored such keys, and they stay unchanged. A look-up of the same
 /// key with 0.0 finds them.
 class minus_zeros {
-    char kind_; // of the keys' values
+    char kind_; // the kind of the keys (crdt/bytes/value.hpp)
     std::map<std::string, std::set<std::string>, std::less<>> by_plain_;
 
 public:
@@ -146,7 +146,8 @@ public:
         for (auto& other : zeros_->of(key))
             if (auto at = other == key ? none : find(other); at != none) f(at);
     }
-    /// The position of the first key of each_alike that is_wanted accepts. If there is no such key, returns find(key).
+    /// Like find, but chooses among the keys that differ from `key` only in the sign of a zero: returns the first
+    /// position for which is_wanted is true. If there is none, returns find(key).
     template <class F> std::uint32_t find_alike(bytes_view key, F is_wanted) const {
         auto own = find(key);
         if (!zeros_ || (own != none && is_wanted(own))) return own;
@@ -209,7 +210,7 @@ private:
     row_array<row> rows_;
     boost::unordered_flat_set<std::uint32_t, by_key, by_key> index_;
     char kind_ = 0;
-    std::unique_ptr<minus_zeros> zeros_; // nearly always null
+    std::unique_ptr<minus_zeros> zeros_; // the keys that contain a -0.0; null until there is one, which is rare
 };
 
 } // namespace dunlin

@@ -55,7 +55,7 @@ class ephemeral_ops;
 /// No deadline.
 constexpr std::int64_t never_ms = std::numeric_limits<std::int64_t>::max();
 
-/// All writes that have set the same deadline. They are all listed, so that every node chooses the same write.
+/// The dots of all writes that have set one deadline. With the full list, every node chooses the same one of them.
 using deadline_setters = std::vector<dot>;
 
 /// A walk over the elements of maps and lists that have deadlines (expiry.hpp). An element that is due is removed by an
@@ -64,14 +64,14 @@ struct expiry_walk {
     std::int64_t since_ms, now_ms;
     /// Returns the time at which this node should erase an element, given its deadline and the writes that set it.
     std::function<std::int64_t(std::int64_t deadline_ms, deadline_setters const&, bool by_lease)>
-        goes_at_ms; // null: nothing is erased, only next_ms is found
+        goes_at_ms; // if this function is null, the walk erases nothing and only computes next_ms
     std::size_t erase_max;
     std::size_t looked = 0, erased = 0;
     deadline_setters set_by{};
     bool expired = false;            // an element expired in (since_ms, now_ms]
     std::int64_t next_ms = never_ms; // when the next element expires, or is to be erased
     std::int64_t leases_from_ms =
-        std::numeric_limits<std::int64_t>::min(); // no lease counts as ended before this time
+        std::numeric_limits<std::int64_t>::min(); // a lease that ends earlier is treated as ending at this time
 };
 
 /// How much of a type consists of ephemerals. A map of ephemerals is `all`; a struct is at most `some`.
@@ -80,7 +80,7 @@ enum class ephemerals_in : std::uint8_t { nothing, some, all };
 /// The state of one ephemeral, which the space passes down to the field. If `value` is empty, the ephemeral was reset
 /// or is not known any more.
 struct showing {
-    decoder& below; // the rest of the path
+    decoder& below; // the rest of the path, from the present value down to the ephemeral
     std::optional<bytes_view> value;
     std::uint64_t stamp;
     std::int64_t told_ms;
@@ -102,10 +102,10 @@ public:
     virtual ephemeral_ops const* ephemeral_at(decoder& /*below*/, unsigned /*depth*/ = 0) const { return nullptr; }
     /// True if an ephemeral in the value is set. Then the value stays in memory, even if it holds nothing else.
     virtual bool holds_ephemeral(void const*) const { return false; }
-    /// Shows the received value of an ephemeral. This does not count as a change. Call it only with a path that
-    /// ephemeral_at accepts, and never while marks are set.
+    /// Sets an ephemeral to a value that was received. This does not count as a change. Call it only with a path that
+    /// ephemeral_at accepts, and never while the running turn has unsealed changes in the value.
     virtual void show(void*, showing const&) const {}
-    /// A change that resets the ephemerals in the value, and nothing else.
+    /// Resets the ephemerals in the value, as a change of the running turn. Other fields stay as they are.
     virtual void drop_ephemerals(void*) const {}
     /// Copies the ephemerals of one value to another one that has the same state.
     virtual void copy_ephemerals(void const* /*from*/, void* /*to*/) const {}
@@ -125,7 +125,8 @@ public:
     virtual std::int64_t deadline_ms(void const*, deadline_setters* = nullptr) const { return never_ms; }
     /// True if the value is live and has not expired.
     virtual bool shows(void const* v, std::int64_t) const { return live(v); }
-    /// Visits the elements below the value, but not the value itself.
+    /// Looks for expired elements in the maps and lists of the value (see expiry_walk). The value's own deadline is not
+    /// checked.
     virtual void end(void*, expiry_walk&) const {}
     /// True if the value holds nothing, not even a tombstone. Then its memory can be freed.
     virtual bool vacant(void const* v) const = 0;
@@ -138,7 +139,7 @@ public:
     virtual std::size_t weigh(void const* v) const = 0;
     /// Undoes this turn's change, except for the values of registers: the undo log restores these.
     virtual void rollback(void* v) const = 0;
-    /// A change that removes everything that this node has seen.
+    /// Erases the value, as a change of the running turn. Only the writes that this node has seen are removed.
     virtual void erase(void* v) const = 0;
     /// False if something in the value cannot be erased, because other nodes may have rights to spend it.
     virtual bool may_erase(void const*) const { return true; }
@@ -150,18 +151,19 @@ public:
     virtual void check(delta_validator& c) const = 0;
     virtual void join_delta(void* v, delta_reader& a) const = 0;
     virtual void drop(void* v, removal const& r) const = 0;
-    /// If `other` is null, the other side has nothing.
+    /// Joins the state `other` into `v`. A null `other` stands for an empty value.
     virtual void join(void* v, void const* other, join_context const& j) const = 0;
 
-    /// Counters replace the additions of these closed runs by one sum for each node, and free the tombstones of these
-    /// runs. Call it only while no marks are set. Two states are joined only when both have folded the same runs.
+    /// Each counter in the value replaces the additions of the given closed runs by one sum for each node, and frees
+    /// the tombstones of these runs. Call it only between two turns. Two states are joined only when both have folded
+    /// the same runs.
     virtual void fold(void*, folded_runs const&) const {}
     /// Marks or frees the tombstones of counters, between two turns. Afterwards the value may be vacant.
     virtual void sweep(void*, tombstone_walk&) const {}
 
     /// True if a text or a list in the value has elements. Such a value cannot be erased while the cluster has a node
-    /// that cannot read these types. So call changes_sequence() of its owner first; otherwise the value could be half
-    /// erased.
+    /// that cannot read these types. So before you erase it, call owner::changes_sequence(), which throws in that case.
+    /// Otherwise the erase could throw when it is half done.
     virtual bool holds_sequence(void const*) const { return false; }
 
     /// True if this type, or a type below it, keeps markers of erased elements until every node knows of the erase.
