@@ -18,7 +18,8 @@ std::optional<dunlin::cluster_key> key_source::read() const {
     if (file.empty()) return {};
     try {
         bool exposed = false;
-        auto key = dunlin::cluster_key::read_file(file, &exposed, false); // only warn: a service may need it readable
+        // If other users can read the key file, only warn. Do not change its permissions: a service may need them.
+        auto key = dunlin::cluster_key::read_file(file, &exposed, false);
         if (exposed)
             std::cerr << "dunlin: " << dunlin::explained(dunlin::net_error::key_exposed, text()).message() << "\n";
         return key;

@@ -29,7 +29,7 @@ dunlin::tool_reply ask(std::string const& address, key_source const& source, std
 void ask_on(std::string const& address, key_source const& source, std::vector<std::string> words,
             std::function<std::vector<std::string>(dunlin::tool_reply const&)> next);
 
-/// Prints the answer. If it is an error, prints it to standard error after `asked`. Returns the exit status.
+/// Prints the answer and returns the exit status. An error goes to standard error, with `asked` as a prefix.
 int print(dunlin::tool_reply const& answer, std::string const& asked);
 
 } // namespace cli

@@ -32,7 +32,8 @@ TEST(bank_example, loses_no_saved_money_in_a_power_cut) {
     h.cluster().settle(std::chrono::minutes(1));
     h.day(5);
     h.cluster().settle(std::chrono::minutes(1));
-    h.cluster().advance(std::chrono::seconds(2)); // an idle node saves most rights for its next run
+    // An idle node moves most of its rights to its reserve, where they survive the crash.
+    h.cluster().advance(std::chrono::seconds(2));
     h.cluster().crash(0);
     h.cluster().restart(0);
     h.cluster().settle(std::chrono::minutes(1));

@@ -23,14 +23,14 @@
 #include <iostream>
 #include <set>
 
-std::string const& source_dir(); // tests/source_dir.cpp
+std::string const& source_dir(); // the root of the source tree; defined in tests/source_dir.cpp
 
 namespace demo {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 constexpr int nodes = 5;
-constexpr int first_right = 3; // the cut: {1, 2} | {3, 4, 5}
+constexpr int first_right = 3; // the first node on the right side of the partition {1, 2} | {3, 4, 5}
 constexpr int victim = 4;
 constexpr long enough = 400; // after this many changes, a node counts as making progress
 
@@ -357,7 +357,7 @@ int run(bool keep) {
     interrupted.async_wait([&](boost::system::error_code ec, int) {
         if (!ec) io.stop();
     });
-    ::signal(SIGPIPE, SIG_IGN); // ask() detects a process that has ended
+    ::signal(SIGPIPE, SIG_IGN); // writing to a lobby that has ended must not kill the demo
     asio::co_spawn(io, all.script(), [&](std::exception_ptr e) {
         failed = e;
         io.stop();

@@ -1,4 +1,5 @@
-// Board: the reports of the five nodes, as a table. A terminal redraws it in place; otherwise only say() prints.
+// Board: shows the reports of the five nodes as a table, which is redrawn in place. If the output is not a terminal,
+// only the lines of say() are printed.
 #pragma once
 #include <algorithm>
 #include <boost/json.hpp>

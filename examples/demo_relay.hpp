@@ -23,7 +23,7 @@ namespace asio = boost::asio;
 using asio::awaitable;
 using asio::ip::tcp;
 
-/// The inode of the TCP socket that is bound to this loopback port at the caller's side; 0 if there is none.
+/// The inode of the TCP socket with this local port; 0 if there is none. The relay uses it to identify a caller.
 inline unsigned long socket_inode(unsigned short port) {
     std::ifstream table("/proc/net/tcp");
     std::string line;

@@ -29,8 +29,8 @@ using asio::ip::tcp;
 
 /// What the page can see and do.
 struct web_controls {
-    std::function<std::string()> state;                 // JSON
-    std::function<bool(std::string const& action)> act; // "kill/4"; false: not now, or no such action
+    std::function<std::string()> state;                 // returns the state of the cluster as JSON
+    std::function<bool(std::string const& action)> act; // does an action such as "kill/4"; false if it is refused
     std::function<unsigned short(int node)> port;       // the port of the node's gateway; 0: the node is down
 };
 
@@ -130,7 +130,8 @@ private:
                            text.str());
     }
 
-    /// Pages from elsewhere can send requests to this port, too. They cannot send them with our Origin.
+    /// True if the request comes from the demo's own page. Other web pages can also send requests to this port, but the
+    /// browser gives those another Origin.
     bool is_own_page(head const& h) const {
         return h.origin + "/" == address() && "http://" + h.host + "/" == address();
     }

@@ -11,7 +11,7 @@ struct feature {
 };
 DUNLIN_OBJECT(feature, on, percent, testers)
 
-/// 0 to 99: the same for a user on every node and after every restart (FNV-1a).
+/// Hashes the user to a number from 0 to 99 (FNV-1a). It is the same on every node and after every restart.
 inline std::int64_t place_of(std::string const& user, std::string const& feature_name) {
     std::uint64_t hash = 14695981039346656037u;
     for (char c : feature_name + ":" + user) hash = (hash ^ std::uint8_t(c)) * 1099511628211u;

@@ -53,7 +53,7 @@ void set_delay(cluster& c, std::chrono::milliseconds delay) {
 TEST(rate_limit, lets_through_as_much_above_the_limit_as_arrives_during_the_delay) {
     for (auto delay : {10ms, 50ms, 200ms}) {
         cluster c(3, dunlin::sim::world::seed_from_env(1));
-        set_delay(c, delay - 1ms); // a change takes slightly longer than its message
+        set_delay(c, delay - 1ms); // a change needs slightly more than the network delay to arrive
         c.advance(2s);             // until they are linked
         int allowed = rush(c, ask, 200);
         EXPECT_GT(allowed, limit) << "a delay of " << delay.count() << " ms";

@@ -27,7 +27,7 @@ bool take(cluster& c, std::size_t i) {
     });
 }
 
-/// Every node that runs tries to take the job.
+/// Lets every running node try to take the job. Returns how many got it.
 int runs(cluster& c) {
     int n = 0;
     for (std::size_t i = 0; i < c.size(); ++i) n += c.running(i) && take(c, i);

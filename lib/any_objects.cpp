@@ -52,7 +52,8 @@ void any_ref::change(operation const& one) const {
     check_writable();
     auto& o = get();
     o.begin_anew();
-    type_->described = false; // the entry must describe the fields that the program does not declare
+    // The change may use a field that the program does not declare. So describe the type in the schema again.
+    type_->described = false;
     dunlin::apply(o.fields(), o.value(), one, &space_->kinds());
 }
 
@@ -170,7 +171,7 @@ any_type_watch any_objects::watch(std::string const& type, object_watch::when w)
 }
 
 std::vector<any_field> any_objects::fields(std::string const& type) const {
-    std::map<std::string, std::set<std::string>> kinds; // by name
+    std::map<std::string, std::set<std::string>> kinds; // for each field name: the kinds that it was declared with
     auto& types = space_.body()->types();
     types.kinds().each_field(type, [&](auto, kind_registry::line const& l) { kinds[l.name].insert(l.type->kind()); });
     if (auto t = types.find(type))

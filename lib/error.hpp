@@ -15,7 +15,7 @@ enum class node_errc {
     timed_out,        // a deadline passed
     stopped,          // the node was stopped or destroyed
     object_unknown,   // the row of the object is damaged; the object is being fetched from peers
-    bad_name,         // not 1 to 512 bytes of UTF-8, or reserved
+    bad_name,         // a name is reserved, or is not 1 to 512 bytes of UTF-8
     turn_too_large,   // the changes of one atomic() do not fit into an entry
     refused_listen,   // listening beyond loopback needs a key
     unsaved,          // the file failed, so the change may not be on disk; it stays in memory and is sent to peers

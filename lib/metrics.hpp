@@ -15,7 +15,7 @@ constexpr char const* metrics_type = "text/plain; version=0.0.4; charset=utf-8";
 std::string metrics_text(node_stats const& s);
 
 struct probe_answer {
-    bool ok = false; // HTTP status 200, or else 503
+    bool ok = false; // true: answer with HTTP status 200; false: with 503
     std::string text;
 };
 /// A node counts as live until it has stopped, even if it is not ready: a restart would not make it ready.

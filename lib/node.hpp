@@ -24,15 +24,17 @@ struct identity;
 /// The parts of a node's environment that a simulator replaces. Other programs do not need this struct.
 struct surroundings {
     dunlin::seams seams;
-    std::string vfs;                                                           // SQLite VFS name; empty: the default
-    std::function<std::unique_ptr<store_runner>(any_io_executor)> make_runner; // empty: a thread
-    std::function<dunlin::identity(std::string const& data)> identity;         // empty: FILE.identity
-    std::string cluster_key;                                                   // key text; empty: options.key_file
+    std::string vfs; // SQLite VFS name; empty: the default
+    // Creates the runner that does the store's work. If empty, the store uses a thread.
+    std::function<std::unique_ptr<store_runner>(any_io_executor)> make_runner;
+    // Returns the node's identity for a data file. If empty, the identity is read from FILE.identity.
+    std::function<dunlin::identity(std::string const& data)> identity;
+    std::string cluster_key; // key text; empty: options.key_file
     std::function<void(std::string const& data)> new_identity =
         {};                                    // called if the node was removed: `identity` must then return a new one
     std::uint32_t run = 0;                     // number of this run; 0: taken from the clock
     std::size_t closes_runs = 0;               // close ended runs when there are this many; 0: the default
-    std::chrono::milliseconds closes_every{0}; // fewer runs are closed after this time
+    std::chrono::milliseconds closes_every{0}; // after this time, close ended runs even if there are fewer
 };
 
 class node {

@@ -45,7 +45,7 @@ public:
 
 protected:
     call_start<receipt> spending(bounded_counter& from, std::int64_t n, std::chrono::nanoseconds deadline) const;
-    /// Seals the running turn, then copies. Copies nothing if the object has expired.
+    /// Seals the running turn, then copies the object's struct to `to`. Copies nothing if the object has expired.
     void copy_to(struct_ops const& type, void* to) const;
 };
 

@@ -12,7 +12,8 @@ any_io_executor space::executor() const { return body_->executor(); }
 bool space::synced() const { return body_->synced(); }
 
 receipt space::seal() const {
-    body_->seal(); // the turn may be empty, because something else has ended it since the program's changes
+    // The turn may have been sealed already. So the receipt covers all entries since the last receipt.
+    body_->seal();
     return {body_, body_->waits().take_receipt(body_->applied()[body_->self()])};
 }
 
@@ -44,7 +45,8 @@ call_start<pinned> space::opening(struct_ops const& type, std::string key, std::
     return [s = *this, &t = body_->type_of(type), key = std::move(key), deadline](auto who) {
         auto h = std::make_shared<any_handler_of<pinned>::type>(handler_of(std::move(who)));
         auto node = s.node_.lock();
-        bool usual = deadline == std::chrono::nanoseconds::min(); // min(): the default; other negative values mean 0
+        // A deadline of min() stands for options.sync_deadline. Other negative values mean 0.
+        bool usual = deadline == std::chrono::nanoseconds::min();
         auto wait = usual && node ? node->sync_deadline() : std::max(deadline, std::chrono::nanoseconds(0));
         auto clock = node ? &node->seams().clock : nullptr; // the space keeps the clock alive
         auto asked = clock ? clock->steady_now() : std::chrono::nanoseconds(0);

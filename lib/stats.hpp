@@ -12,7 +12,7 @@
 
 namespace dunlin {
 
-/// Whether the node can be sent requests.
+/// Whether the node is ready to serve requests, and if not, why.
 enum class readiness : std::uint8_t {
     ready,
     starting,         // the file is not open yet, or start() was not called or has failed

@@ -16,7 +16,7 @@ namespace dunlin {
 
 inline constexpr auto saved = object_watch::when::saved;
 
-/// A change whose type T is not known yet.
+/// A change<T> without its type T, as code that is not a template reports it.
 struct reported_change {
     std::shared_ptr<space_body> space;
     change_record record;
@@ -32,7 +32,8 @@ public:
     /// The key of the object. It is empty if more objects of the type have changed than the watch can remember (1,024):
     /// list the objects then.
     std::string const& key() const { return record_.key; }
-    /// True if the member may have changed: touched(&player::score). The 63rd member and all after it share one answer.
+    /// True if the member may have changed: touched(&player::score). The members from the 63rd on share one flag, so a
+    /// change of one of them counts for all of them.
     template <class M> bool touched(M T::* member) const {
         alignas(T) static char place[sizeof(T)];
         auto at = std::size_t(reinterpret_cast<char*>(&(reinterpret_cast<T*>(place)->*member)) - place);

@@ -130,7 +130,8 @@ connection::step connection::refuse(refusal const& why) {
     return step::close;
 }
 
-/// False if the requests of all connections need too much memory, and this one is large.
+/// Records the size of the input buffer. Returns false if the input buffers of all connections together are over the
+/// limit, and this connection's buffer is larger than `header_max`.
 bool connection::count_memory() {
     arriving_.set(input_.capacity());
     return server_->arriving_bytes <= arriving_max || arriving_.own() <= header_max;
@@ -160,7 +161,7 @@ connection::step connection::begin_one() {
 void connection::limit_answer() {
     auto size = output_.size() + response_.body.size();
     if (server_->has_room(size)) return;
-    if (is_write(reader_.found()) && response_.status == 200) { // the change was made
+    if (is_write(reader_.found()) && response_.status == 200) { // the write succeeded, so do not report an error
         response_.status = 204;
         response_.body.clear();
     } else {
@@ -185,7 +186,7 @@ bool connection::send_now() {
     error_code ec;
     auto n = stream_.write_some(asio::buffer(output_), ec);
     output_.erase(0, n);
-    if (output_.capacity() > 2 * output_max) output_.shrink_to_fit(); // it was one large answer
+    if (output_.capacity() > 2 * output_max) output_.shrink_to_fit(); // free the memory after a large answer
     return output_.empty();
 }
 
@@ -199,7 +200,7 @@ awaitable<bool> connection::send() {
         sent += n;
     }
     output_.clear();
-    if (output_.capacity() > 2 * output_max) output_.shrink_to_fit(); // it was one large answer
+    if (output_.capacity() > 2 * output_max) output_.shrink_to_fit(); // free the memory after a large answer
     unsent_.set(0);
     phase_ = phase::idle;
     co_return true;

@@ -27,8 +27,8 @@ struct request_counter;
 class connection : public std::enable_shared_from_this<connection>,
                    public boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
 public:
-    /// `with`: null for a connection without TLS. `is_local`: the client is on this machine. `requests`: the counter
-    /// for the client's IP address.
+    /// `with` is the TLS certificate, or null for no TLS. `is_local` is true if the client is on this machine.
+    /// `requests` counts the requests from the client's IP address.
     connection(std::shared_ptr<server> s, stream::socket from, certificate const* with, bool is_local,
                std::shared_ptr<request_counter> requests);
     ~connection();
@@ -56,7 +56,7 @@ private:
     phase phase_ = phase::idle;
     std::uint64_t since_ = 0;        // the second in which the phase began, or the client last took bytes
     memory_share arriving_, unsent_; // the memory used by input_ and by output_
-    bool last_ = false;              // no further request is read
+    bool last_ = false;              // the current request is the last one on this connection
 
     awaitable<void> answer_all();
     void enter(phase p);

@@ -24,7 +24,8 @@ std::vector<std::uint32_t> wide_in(std::string_view utf8) {
     return wide;
 }
 
-/// Like wide_in(), for a range of a text, and appends to `wide`. Reads only the pieces that contain such characters.
+/// Appends to `wide` the positions in [from, to) of the characters that need two UTF-16 units. Skips the parts of the
+/// text that have no such characters.
 void add_wide(text const& t, std::size_t from, std::size_t to, std::vector<std::uint32_t>& wide) {
     if (t.utf16_offset(to) - t.utf16_offset(from) == to - from) return;
     if (to - from <= 1024) {
@@ -117,7 +118,8 @@ edited_texts::shown const& edited_texts::find(std::string_view version, object c
          "' of this text, or not any more: get the text again, and edit that");
 }
 
-/// Returns the name of the version. Many watches that show one change get the same name.
+/// Stores the version and returns its name. If it equals the latest stored version, that one is reused. So all watches
+/// that report the same change get the same name.
 std::string edited_texts::remember(shown const& s) {
     if (all_.empty() || s != all_.back()) add(s);
     return name_of(forgotten_ + all_.size() - 1);
@@ -176,7 +178,7 @@ void edited_texts::edit(object& o, std::string const& path, std::string_view req
     o.begin_anew();
     if (auto t = before.place.find(o))
         now.place = const_cast<text*>(t)->replace(before.version, now.at, now.erased, now.inserted);
-    else if (!now.inserted.empty()) // nothing of that version is left, or there never was a text
+    else if (!now.inserted.empty()) // the text does not exist: it was erased, or never written
         apply(o.fields(), o.value(), {before.place.path(), "append", boost::json::value(now.inserted)});
     latest_ = std::move(now);
     out += "{\"version\":";

@@ -56,7 +56,7 @@ public:
         std::string name;
         shown text;
     };
-    /// An empty name stands for an empty text.
+    /// Looks up a version by its name. An empty name stands for an empty text.
     client_version version_named(std::string const& name, object const& o, std::string const& path) const;
     /// Appends the edits that lead from the version `has` to the present text. Sets `has` to the present version.
     void show_edits(object const& o, client_version& has, std::string& out);

@@ -63,7 +63,7 @@ awaitable<void> connection::write_events(feed& from) {
             co_await from.read(output_);
             output_ += "\n\n";
             if (!server_->has_room(output_.size())) {
-                output_ = ": " + server::no_room().detail + "\n\n"; // a comment
+                output_ = ": " + server::no_room().detail + "\n\n"; // an event-stream comment with the reason
                 send_now();
                 co_return;
             }

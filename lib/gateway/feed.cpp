@@ -23,7 +23,7 @@ class type_feed final : public feed {
     std::string const type_;
     std::optional<object_watch> watch_;
     page_cursor listed_;
-    std::deque<std::string> keys_; // to be read
+    std::deque<std::string> keys_; // keys of the objects that are still to be reported
 
     awaitable<void> list_more() {
         auto [keys, next] = co_await in_.list(type_, listed_, page, asio::use_awaitable);

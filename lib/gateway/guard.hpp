@@ -18,8 +18,8 @@ public:
     /// Throws refused_listen or bad_option if the settings are not safe.
     explicit guard(gateway_options const& o);
 
-    /// `is_local`: the client is on this machine. If no token is configured, only such clients are served. `is_open`:
-    /// no token is needed.
+    /// Returns the reason if the request must be refused. `is_local` is true if the client is on this machine. If no
+    /// token is configured, only such clients are served. `is_open` is true if the requested page needs no token.
     refusal check(request const& q, bool is_local, bool is_open = false) const;
     /// True if the Origin of the request was set in the options: then the answer must say that the page may read it.
     bool is_known_page(request const& q) const;

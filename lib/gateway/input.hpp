@@ -18,7 +18,7 @@ public:
         begin_ += n;
         if (begin_ < end_) return;
         begin_ = end_ = 0;
-        if (size_ > 16 * usual) memory_.reset(), size_ = 0; // it was one large request
+        if (size_ > 16 * usual) memory_.reset(), size_ = 0; // free the memory after a large request
     }
     std::size_t capacity() const { return size_; }
     void added(std::size_t n) { end_ += n; }

@@ -13,7 +13,7 @@ namespace dunlin::web {
 namespace json = boost::json;
 
 namespace {
-constexpr std::size_t writes_most = 1000; // limit for each field
+constexpr std::size_t writes_most = 1000; // at most this many writes are shown for each field
 
 class inspected_object final : public object_feed {
     json::object writer(std::uint32_t slot) const {
@@ -49,7 +49,8 @@ class inspected_object final : public object_feed {
         if (o.undeclared)
             for (auto& x : *o.undeclared) {
                 auto name = json_name(*x.name);
-                if (out.contains(name)) name += ":" + x.type->kind(); // as in the JSON of the object
+                // If two fields have the same name, add the kind to the second, as the object's JSON does.
+                if (out.contains(name)) name += ":" + x.type->kind();
                 out[name] = field(*x.type, x.value);
             }
         return out;

@@ -46,7 +46,7 @@ public:
     static awaitable<reply_keeper> open(space in, request const& q);
 
     bool has_answer() const { return kept_.exists(); }
-    /// Writes the first answer to `a` again. Waiting on the receipt also waits for the original change.
+    /// Copies the stored answer into `a`. Waiting on the returned receipt also waits for the original change.
     receipt repeat(space const& in, response& a) const;
     /// Keeps the answer, but removes a body that is too large. Call it in the atomic that makes the change.
     void keep(response& a) const;

@@ -74,7 +74,7 @@ outcome objects::change_now(served_space& s, request const& q, target& t, respon
 
 /// With an Idempotency-Key, the atomic that makes the change also keeps the answer.
 awaitable<void> objects::change(served_space& s, request const& q, target& t, response& a) const {
-    auto const text = t.take("text"); // a text edit is handled like any other change
+    auto const text = t.take("text"); // for a text edit: the path of the text
     if (text && q.method == verb::delete_) t.refuse("DELETE erases an object, not a text: leave out 'text'.");
     confirmation wanted(t);
     if (t.why()) co_return a.problem(t.why());
@@ -109,7 +109,8 @@ awaitable<void> objects::change(served_space& s, request const& q, target& t, re
         });
         if (text) s.texts->edited(found);
     } catch (boost::system::system_error const& e) {
-        if (!keeps || e.code() != crdt_errc::too_few_rights) throw; // the same request always fails in the same way
+        // Store only a too_few_rights error as the answer. Other errors recur anyway if the request is repeated.
+        if (!keeps || e.code() != crdt_errc::too_few_rights) throw;
         a.problem(e);
         made = space.atomic([&] { kept.keep(a); });
     }

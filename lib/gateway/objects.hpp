@@ -27,7 +27,7 @@ public:
     /// Answers the request at once if it does not have to wait.
     outcome begin(request const& q, target& t, response& a);
     awaitable<void> finish(request const& q, target& t, response& a);
-    /// On failure, returns null and writes the error to `a`.
+    /// Returns the feed for a ?watch request. On failure, returns null and writes the error to `a`.
     std::unique_ptr<feed> watch(target& t, response& a);
     void add(served_index index) { indexes_.push_back(std::move(index)); }
 

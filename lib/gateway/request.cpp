@@ -24,7 +24,7 @@ public:
     request* into;
     std::string_view header;
     std::string body, wrong;
-    std::size_t used = 0; // bytes of the chunks
+    std::size_t used = 0; // how many bytes of a chunked body were parsed so far
     bool expects = false;
 
     body_reader(request* r, std::string_view h, std::size_t header_max, std::size_t body_max) : into(r), header(h) {
@@ -131,7 +131,7 @@ request_reader::state request_reader::read(std::string_view bytes) {
         if (found != state::complete) return found;
         if (!chunks_ && bytes.size() < size_) return state::incomplete;
     } else if (!chunks_) {
-        read_header(bytes.substr(0, header_size_)); // the bytes may have moved since
+        read_header(bytes.substr(0, header_size_)); // parse again: the buffer may have moved since the last call
     }
     if (chunks_) return read_chunks(bytes);
     request_.body = bytes.substr(header_size_, size_ - header_size_);
@@ -166,7 +166,8 @@ request_reader::state request_reader::read_header(std::string_view header) {
 }
 
 request_reader::state request_reader::read_chunks(std::string_view bytes) {
-    auto const most = header_size_ + header_max_ + 2 * body_max_; // with the lengths of the chunks
+    // Twice the body limit leaves room for the size line of each chunk.
+    auto const most = header_size_ + header_max_ + 2 * body_max_;
     error_code ec;
     while (!chunks_->is_done() && !ec) {
         auto rest = bytes.substr(header_size_ + chunks_->used);

@@ -60,7 +60,7 @@ public:
     /// How many bytes the request has. As long as it is incomplete: how many it needs at least.
     std::size_t size() const { return size_; }
     refusal const& why() const { return refusal_; }
-    /// True once, if the client waits for "100 Continue" before it sends the body.
+    /// True if the client waits for "100 Continue" before it sends the body. Only the first call returns true.
     bool take_expectation() { return std::exchange(expects_, false); }
     /// Goes on to the request that follows.
     void reset();

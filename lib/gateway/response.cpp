@@ -124,7 +124,7 @@ void response_writer::write(response const& r, request const& q, bool keep_alive
         out += "\r\nContent-Length: ";
         append_number(r.body.size(), out);
     } else {
-        out.resize(out.size() - 2); // the common lines begin with a line end
+        out.resize(out.size() - 2); // remove the last CRLF, because common() begins with one
     }
     out += common(now);
     if (q.method != verb::head && r.status != 204) out += r.body;

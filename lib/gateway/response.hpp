@@ -19,7 +19,7 @@ class shared_save;
 
 struct response {
     unsigned status = 200;
-    std::string type{json_type}; // of the body
+    std::string type{json_type}; // the Content-Type of the body
     std::string body;
     std::vector<std::pair<std::string, std::string>> headers; // more header fields
     std::shared_ptr<shared_save> saving;                      // if set, the answer must wait for this save
@@ -46,7 +46,7 @@ class response_writer {
     std::int64_t second_ = -1;
 
 public:
-    /// `now`: since 1970, for the header Date.
+    /// Appends the response to `out`. `now` is the time since 1970, for the Date header.
     void write(response const& r, request const& q, bool keep_alive, std::chrono::milliseconds now, std::string& out);
     /// The header of a response that goes on until the connection is closed.
     void begin_stream(response const& r, std::chrono::milliseconds now, std::string& out);

@@ -23,7 +23,7 @@ class router {
 public:
     router(std::shared_ptr<node_body> node, gateway_options const& o);
 
-    /// `is_local`: the client is on this machine.
+    /// Answers the request at once if it does not have to wait. `is_local` is true if the client is on this machine.
     outcome begin(request const& q, bool is_local, response& a);
     awaitable<void> finish(request const& q, response& a);
     std::unique_ptr<feed> watch(std::string_view target, response& a);

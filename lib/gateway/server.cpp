@@ -95,7 +95,7 @@ awaitable<void> server::pause() {
 
 void server::serve(tcp::socket from, std::string_view already_read, certificate const* with) {
     if (stopping_) return;
-    if (work_.running() > options_.connections_max()) { // running() also counts accept()
+    if (work_.running() > options_.connections_max()) { // not >=, because one of the running tasks is accept()
         if (!with) refuse(std::move(from));
         return;
     }
@@ -125,14 +125,15 @@ void server::refuse(tcp::socket from) {
     from.write_some(asio::buffer(text), gone);
 }
 
-/// Counts the seconds while there are connections, and looks at each of them.
+/// Runs once a second while there are connections, and lets each connection check its timeout.
 void server::tick() {
     ++second_;
     for (auto it = open_.begin(); it != open_.end();) {
         auto& one = *it++;
         one.look(second_);
     }
-    std::erase_if(counters_, [](auto& c) { return c.second.use_count() == 1; }); // all its connections are closed
+    // Forget the request counters of addresses that have no open connection.
+    std::erase_if(counters_, [](auto& c) { return c.second.use_count() == 1; });
     ticking_ = !open_.empty();
     if (ticking_)
         ticks_->expires_after(std::chrono::seconds(1), [weak = weak_from_this()] {

@@ -9,7 +9,7 @@ namespace dunlin::web {
 
 /// Counts the requests from one IPv4 address, or from one IPv6 /64 network.
 struct request_counter {
-    std::size_t requests = 0, handshakes = 0; // in `second`
+    std::size_t requests = 0, handshakes = 0; // how many arrived during `second`
     std::uint64_t second = 0;
 };
 
@@ -22,8 +22,8 @@ public:
     /// Opens the port. Throws the system's error.
     void listen();
     std::string address() const { return address_; }
-    /// Serves a connection from which another server may already have read some bytes. `with`: null for a connection
-    /// without TLS.
+    /// Serves a connection from which another server may already have read some bytes. `with` is the TLS certificate,
+    /// or null for a connection without TLS.
     void serve(tcp::socket from, std::string_view already_read = {}, certificate const* with = nullptr);
     /// Finishes the running requests, and closes all connections and the port.
     awaitable<void> stop();

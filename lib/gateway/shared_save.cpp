@@ -19,7 +19,8 @@ awaitable<void> shared_save::wait() {
                                                                                                 asio::use_awaitable);
 }
 
-/// The turn may have ended by itself already, so this waits for the last entry of this node.
+/// Seals the turn, and answers the waiting requests when this node's latest entry is saved. The receipt of
+/// space::seal() is not used, because the turn may have been sealed earlier.
 void shared_save::seal() {
     space_.seal();
     auto& body = space_.body();

@@ -13,7 +13,7 @@ public:
     using executor_type = socket::executor_type;
     using error_code = boost::system::error_code;
 
-    /// `with`: null for a connection without TLS.
+    /// `with` is the TLS certificate, or null for a connection without TLS.
     stream(socket from, certificate const* with);
     stream(stream const&) = delete;
     ~stream() { close(); }

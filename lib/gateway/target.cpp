@@ -58,7 +58,8 @@ target::target(std::string_view from) : path_(from.substr(0, from.find('?'))) {
 
 void target::read_path() {
     if (!path_.starts_with('/')) return refuse("The path of a request begins with a slash.");
-    if (path_.find('%') != path_.npos) decoded_.reserve(path_.size()); // so the segments do not move
+    // The segments are views into decoded_, so that string must not reallocate.
+    if (path_.find('%') != path_.npos) decoded_.reserve(path_.size());
     for (std::size_t at = 1; at <= path_.size();) {
         auto end = std::min(path_.find('/', at), path_.size());
         auto segment = path_.substr(at, end - at);

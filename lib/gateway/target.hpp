@@ -25,7 +25,7 @@ public:
     refusal const& why() const { return refusal_; }
     std::string_view path() const { return path_; } // as the client wrote it
     std::size_t size() const { return size_; }
-    /// Empty if there are fewer segments.
+    /// Segment `n` of the path, counted from 0. Empty if there is no such segment.
     std::string_view operator[](std::size_t n) const { return n < size_ ? segments_[n] : std::string_view(); }
 
     bool has_query() const { return !parameters_.empty(); }

@@ -45,9 +45,11 @@ std::size_t text_place::position_in(list_body const* list, std::size_t n) {
 /// once the path has passed something that does not exist.
 text const* text_place::find(object const& o) {
     std::string_view kind = o.fields().kind();
-    auto fields = o.made_by; // the struct at this point of the path, or the next one below it
+    // `fields` describes the struct that the walk has reached. At a map or list, it describes the elements.
+    auto fields = o.made_by;
     void const* v = o.shows() ? o.value() : nullptr;
-    std::string name; // `outer.inner` may be one name of the path, or two
+    // The member name read so far. The path may give a member `outer.inner` as one segment or as two.
+    std::string name;
     for (std::size_t n = 0; n < path_.size(); ++n) {
         auto here = kind.empty() ? ' ' : kind[0];
         if (here == '{') {
@@ -70,7 +72,7 @@ text const* text_place::find(object const& o) {
             kind.remove_prefix(2);
         } else if (here == 'L') {
             auto list = static_cast<list_body const*>(v);
-            v = any_list::element(*list, position_in(list, n)); // null in a list of values
+            v = any_list::element(*list, position_in(list, n)); // null if the elements are plain values
             kind.remove_prefix(1);
         } else {
             kind = {};

@@ -184,7 +184,7 @@ std::size_t tls::write_some(asio::const_buffer from, error_code& ec) {
         from += n;
         all += n;
     }
-    if (all > 0) ec = {}; // the next call reports the error again
+    if (all > 0) ec = {}; // report the partial write now; the next call reports the error
     return all;
 }
 

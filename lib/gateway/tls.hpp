@@ -30,8 +30,8 @@ class certificate {
 public:
     /// Throws bad_option if the files cannot be used.
     certificate(std::string chain_file, std::string key_file);
-    /// Reads the files again if they have changed. If they cannot be used, it returns why, and the old ones stay in
-    /// use.
+    /// Reads the files again if they have changed. If the new files cannot be used, returns the reason and keeps the
+    /// old certificate.
     std::string const& refresh();
     ssl_ctx_st* context() const { return context_.get(); }
 };

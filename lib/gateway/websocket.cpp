@@ -54,7 +54,7 @@ class many_watches : public std::enable_shared_from_this<many_watches> {
     stream& stream_;
     beast::websocket::stream<stream&> to_;
     any_io_executor executor_;    // the node's; a socket from the program's own server may have another one
-    turns sending_{executor_, 1}; // full while a message is sent
+    turns sending_{executor_, 1}; // a channel used as a lock: it is full while a message is being sent
     std::map<std::string, std::shared_ptr<subscription>> all_;
 
     static std::string begin_of(std::string const& target) {
@@ -84,7 +84,8 @@ class many_watches : public std::enable_shared_from_this<many_watches> {
         explicit operator bool() const { return of_; }
     };
 
-    /// Waits until no other message is sent. Empty if the connection ends.
+    /// Waits until no other message is being sent, and returns the right to send. The result converts to false if the
+    /// connection ends first.
     awaitable<turn> take_turn() {
         many_watches* of = nullptr;
         try {
@@ -97,7 +98,7 @@ class many_watches : public std::enable_shared_from_this<many_watches> {
     awaitable<void> refuse(std::string target, response a) {
         auto held = co_await take_turn();
         if (!held) co_return;
-        a.body.pop_back(); // its line end
+        a.body.pop_back(); // remove the final newline
         auto text = begin_of(target) + ",\"error\":" + a.body + "}";
         co_await send(text);
     }
@@ -211,14 +212,14 @@ public:
     }
 
 private:
-    /// The watches end with the connection, however that ends.
+    /// Its destructor cancels all watches, no matter how the connection ends.
     struct ending {
         many_watches& of;
         ~ending() {
             for (auto& [target, w] : std::exchange(of.all_, {})) w->work.cancel();
             of.sending_.close();
             of.sending_.cancel();
-            of.close(); // a message may wait for a client that reads nothing
+            of.close(); // aborts a send that is blocked because the client does not read
         }
     };
 };

@@ -138,8 +138,10 @@ void departures::answer(node_id const& n, removals::step what) {
         auto all = tells ? here : removals_.has_been_told(n);
         if (!on_disk || !covers(here, all)) return done(false);
         auto text = removals::write(all);
-        if (text.size() > (512u << 10)) return;       // too many runs for a record: the removal stays open
-        auto write = [self, tells, text](object& o) { // writes each step once: the record may have changed meanwhile
+        // The node's list of runs is too large for a record, so the removal stays incomplete.
+        if (text.size() > (512u << 10)) return;
+        // The record may have changed meanwhile, so check that this step is not written yet.
+        auto write = [self, tells, text](object& o) {
             auto& e = entry_of(o);
             auto mine = e.answers.find(self);
             if (e.ends.contains(self) || (tells && mine && mine->value().starts_with(removals::told))) return;
@@ -213,7 +215,7 @@ void departures::remove_silent() {
     if (most == std::chrono::seconds(0)) return;
     roster_->look_whether_awake();
     if (!roster_->machine().linked().empty() && !roster_->hears_somebody())
-        return wake(retry); // the others may know that a silent node is back
+        return wake(retry); // this node lacks entries of its peers, which may show that a silent node is back
     for (auto& n : attendance_.gone(now(), most)) {
         if (!ids_.contains(n) || !leaving_.insert(n).second) continue;
         auto minutes = std::to_string(

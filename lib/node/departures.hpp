@@ -34,16 +34,17 @@ public:
     void stop();
     bool is_removed(node_id const& n) const { return removals_.contains(n); }
     void linked(node_id const& n, bool up);
-    /// Returns the nodes that were silent for `most` or longer. If no node has a file, this uses attendance::gone(): in
-    /// a network partition, the smaller side must not conclude that the larger side is gone.
+    /// Returns the nodes that were silent for `most` or longer. If no node has a file, returns only those that this
+    /// side of a partition may remove (attendance::gone). The smaller side must not conclude that the larger side is
+    /// gone.
     std::set<node_id> silent_for(std::chrono::milliseconds most) const {
         return members_.empty() ? attendance_.gone(now(), most) : attendance_.silent(now(), most);
     }
-    /// Call this each time the roster was read, with the removed nodes left out.
+    /// Call this after each read of the roster. The arguments must not contain removed nodes.
     void look(std::vector<known_peer> const& roster, std::set<node_id> const& members);
     /// Tells a new space about all removed nodes.
     void inform(std::shared_ptr<space_body> const& s);
-    /// `member`: the beginning of a node id in hex.
+    /// Removes a member from the cluster. `member` is a prefix of its id in hex.
     void remove(std::string const& member, removal_answer done);
     void show(boost::json::object& status) const;
 

@@ -74,7 +74,7 @@ std::string_view meant_variable(std::string_view name) {
     if (std::find(std::begin(known), std::end(known), name) != std::end(known)) return {};
     auto written = upper(name);
     for (auto k : known) {
-        // Many words are similar to a short name: DUNLIN_PORT is not a misspelt DUNLIN_JOIN.
+        // Allow fewer typos in a short name, because many words resemble it: DUNLIN_PORT is not a misspelt DUNLIN_JOIN.
         std::size_t allowed = k.size() - prefix.size() < 6 ? 1 : 2;
         bool begins = written.size() > prefix.size() && k.starts_with(written + "_") &&
                       written != "DUNLIN_LOG"; // many programs use a ..._LOG variable for their logging

@@ -15,10 +15,10 @@ constexpr std::uint32_t meta_outdated = 18; // the file has changes that no othe
 
 class file_content final : public store_sink {
 public:
-    /// `with_entries` false: keeps only the heads of log rows, not their bytes.
+    /// If `with_entries` is false, the bytes of the log rows are not kept, so the rows cannot be replayed.
     explicit file_content(bool with_entries) : with_entries_(with_entries) {}
 
-    std::map<std::uint32_t, std::string> names; // of spaces
+    std::map<std::uint32_t, std::string> names; // the name of each space, by its number
     std::uint32_t run = 0;
     bool is_removed = false;
     std::vector<store_damage> damage;

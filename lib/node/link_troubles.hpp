@@ -36,7 +36,7 @@ public:
         return t.reported = true;
     }
     void over(std::string const& cause) { all_.erase(cause); }
-    /// Ends all causes that begin with this host.
+    /// Forgets the errors of this host: all causes whose text begins with its name.
     void over_at(std::string const& host) {
         std::erase_if(all_, [&](auto& t) { return t.first.starts_with(host + " "); });
     }

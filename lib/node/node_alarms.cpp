@@ -66,7 +66,8 @@ node_alarm link_alarm(std::string const& address, std::string const& setting, bo
     if (!thrown && !text.empty()) a.text += " (" + text + ")";
     if (ec == boost::system::errc::too_many_files_open) a.patience = std::chrono::seconds(0);
     if (std::any_of(std::begin(lasting), std::end(lasting), [&](net_error e) { return ec == e; })) {
-        // Both nodes may dial, each time from another port. So the cause has the host without the port.
+        // Either node may connect, each time from another port. Leave the port out of the cause, so that all these
+        // failures raise one alarm.
         auto remote = subject_of(ec, text);
         a.cause = std::string(host_of(remote.empty() ? address : remote)) + " " + std::string(net_error_name(ec));
         a.patience = std::chrono::seconds(0);

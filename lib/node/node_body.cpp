@@ -52,7 +52,7 @@ void node_body::drop() {
     for (auto& [name, s] : spaces_)
         if (s->executor() == executor_)
             s->stop();
-        else // the space may use the file until this runs
+        else // the handler keeps the store alive, because the space may use it until it has stopped
             boost::asio::post(s->executor(), [s = s, world = machine_, file = store_] { s->stop(); });
     store_.reset();
     spaces_.clear();
@@ -147,7 +147,8 @@ space node_body::space_named(std::string const& name, any_io_executor executor) 
                 "a space has one executor: name it with that before the node starts");
         return {it->second, weak_from_this()};
     }
-    thread_check::scope inside(*threads_); // not earlier: other threads may ask for a space that exists
+    // Check the thread only from here on: any thread may look up a space that already exists.
+    thread_check::scope inside(*threads_);
     if (stopped_) return {ended_space(name, executor), weak_from_this()};
     auto s = make_space(name, executor);
     if (begun_) {
@@ -210,7 +211,7 @@ void node_body::finish_start(boost::system::error_code ec) {
     started_ = !ec;
     figures_.started = seams_->clock.steady_now();
     take_back_identity(ec);
-    if (ec && ec != node_errc::stopped && !alarm_) // start() reports it too, but programs may ignore that
+    if (ec && ec != node_errc::stopped && !alarm_) // start() returns the error too, but programs may ignore it
         alarm({alarm_kind::setting, "the node did not start: " + ec.message(), severity::error});
     if (!ec) alarm(started_event());
     answer_all(starting_, ec);

@@ -42,7 +42,7 @@ public:
     void status_with_digests(std::function<void(std::string)> done);
     void schema(std::function<void(std::string)> done);
     void get(std::string const& type, std::string const& key, std::function<void(bool failed, std::string text)> done);
-    /// `member`: the beginning of its id in hex.
+    /// Removes a member from the cluster. `member` is a prefix of its id in hex.
     void remove(std::string const& member, done_handler handler);
     /// Called when node `by` or the roster says that this node was removed. Then nothing may be changed here any more.
     void was_removed(node_id const& by);
@@ -76,7 +76,8 @@ public:
 
 private:
     any_io_executor executor_;
-    std::shared_ptr<thread_check> threads_ = std::make_shared<thread_check>(); // shared with spaces on this executor
+    // Detects use by two threads at once. The spaces on the node's executor share it.
+    std::shared_ptr<thread_check> threads_ = std::make_shared<thread_check>();
     options options_;
     std::optional<surroundings> outside_;
     struct machine; // the real clock, random source and network transport
@@ -104,9 +105,9 @@ private:
     std::uint32_t run_before_ = 0;           // latest run in an outdated file that was moved aside
     std::uint32_t run_noted_ = 0;            // latest run number that spaces have written to the file
     boost::system::error_code cannot_start_; // the file failed before all of it was read: this node cannot go on
-    bool begun_ = false;                     // start_spaces() has run: a space that is named from now on starts at once
+    bool begun_ = false;                     // start_spaces() has run, so new spaces start at once
     bool stopped_ = false, removed_ = false;
-    unsigned const forks_ = forks(); // the value of forks() when the node was created
+    unsigned const forks_ = forks(); // forks() at construction; it differs in a forked child process
     std::function<void(std::string const&)> write_line_;
     alarm_lines lines_;
     node_figures figures_;

@@ -40,7 +40,7 @@ bool write_if_gone(std::string const& file, std::string const& text) {
 /// Replays one row and posts the next one: there may be many rows, and the executor has other work too.
 void replay_log(std::shared_ptr<space_body> const& s, std::shared_ptr<stored_space> const& held,
                 std::function<void()> const& then) {
-    if (s->stopped()) return; // the file may be gone too
+    if (s->stopped()) return; // a stopped space may no longer have its store
     if (held->replay.empty()) return then();
     auto row = std::move(held->replay.front());
     held->replay.pop_front();
@@ -57,7 +57,8 @@ store_options node_body::file_options() const {
     // Keep the cache small: it is not counted in options.memory, and the kernel caches the same pages.
     o.cache_bytes =
         std::min(options_.memory() / 4, std::clamp<std::size_t>(options_.memory() / 16, 16 << 20, 64 << 20));
-    o.moves_damaged = !alone(); // without `join`, do not start empty: there may be no peer to refill the node
+    // Replace a damaged file with an empty one only if the node expects peers that can refill it.
+    o.moves_damaged = !alone();
     return o;
 }
 
@@ -105,7 +106,7 @@ void node_body::read_file() {
 
 void node_body::opened(std::shared_ptr<file_content> const& found, boost::system::error_code ec,
                        std::string const& moved_to) {
-    if (stopped_) return; // drop() answers start()
+    if (stopped_) return; // drop() completes the pending start() calls
     if (ec == store_errc::reopen_needed && !moved_to.empty()) {
         if (!found->is_removed) return begin_empty(found->run, moved_to);
         try {
@@ -179,7 +180,7 @@ void node_body::when_written(std::function<void(boost::system::error_code)> then
 void node_body::file_failed(boost::system::error_code ec) {
     if (!writer_.run) return;
     for (auto& [name, s] : spaces_) boost::asio::post(s->executor(), [s = s, ec] { s->file_lost(ec); });
-    if (stopped_) return; // see mend_file()
+    if (stopped_) return; // while the node stops, mend_file() reopens the file
     if (!starting_.empty() || cannot_start_) return give_up_start(ec);
     if (!reopen_timer_) reopen_timer_ = seams_->clock.make_timer(executor_);
     reopen_timer_->expires_after(reopen_delay_, [this] { reopen(); });
@@ -263,7 +264,7 @@ void node_body::reopened(file_content& found, boost::system::error_code ec, stor
 /// function makes one attempt to open the file again.
 void node_body::mend_file(std::function<void()> then) {
     if (store_ && writer_.run && starting_.empty() && !cannot_start_)
-        reopen(); // otherwise the node has no changes that the file lacks
+        reopen(); // only a node that has started can have unsaved changes
     if (!reopening_) return then();
     after_reopening_ = std::move(then);
 }

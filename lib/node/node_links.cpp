@@ -44,7 +44,8 @@ node_links::node_links(node_body& node)
         auto& joined = node_.settings().join();
         bool was_set = std::find(joined.begin(), joined.end(), address) != joined.end();
         auto a = link_alarm(address, was_set ? setting_name("join", address) : std::string(), ec, text);
-        auto gone = a.patience.count() ? node_at(address) : std::nullopt; // one alarm for all its addresses
+        // Find the node at this address, so that failures at all its addresses raise only one alarm.
+        auto gone = a.patience.count() ? node_at(address) : std::nullopt;
         if (gone) a.cause = hex_of(*gone);
         if (!troubles_.is_news(a.cause, a.patience, node_.seams().clock.steady_now())) return;
         if (gone && members_.contains(*gone)) a.text += "; if this member never returns, `dunlin remove` it";
@@ -84,7 +85,8 @@ void node_links::start() {
     departures_->on_silence = [this] { tell_cluster(); };
     mesh_.start();
     open_space(roster_space_);
-    departures_->start([this] { // not earlier: a space could accept entries of a removed node
+    // Open the spaces only after the removed nodes are known. Otherwise a space could accept their entries.
+    departures_->start([this] {
         open_ = true;
         for (auto& [name, s] : node_.spaces()) open_space(s);
     });

@@ -66,7 +66,7 @@ public:
     std::vector<known_peer> roster() const { return roster_; }
     bool is_member(node_id const& n) const { return members_.contains(n); }
     dunlin::departures& departures() { return *departures_; }
-    /// Reads the roster again, and then calls departures::remove.
+    /// Removes a member from the cluster: reads the roster again, and then calls departures::remove.
     void remove(std::string const& member, std::function<void(std::string const& problem, node_id const&)> done);
 
 private:

@@ -7,8 +7,8 @@
 
 namespace dunlin {
 
-/// Counts the members for a node without links. The roster in its file may name other members. These must witness this
-/// node's transfers of rights.
+/// Counts the members for a node without links. The roster in its file may still list other members, and moves of
+/// rights need their confirmation.
 void node_body::count_members() {
     auto roster = spaces_.at("dunlin");
     auto counted = while_alive(weak_from_this(), [this](auto ec, auto const& objects) {
@@ -44,7 +44,7 @@ void node_body::start_links() {
         links_->keep(machine_);
         links_->start();
     } catch (boost::system::system_error const& e) {
-        links_.reset(); // listening failed: all other causes were checked before
+        links_.reset(); // the port could not be opened; all other settings were checked earlier
         return finish_start(explained(e.code(), setting_text("listen", options_.listen())));
     }
     finish_start({});

@@ -22,8 +22,8 @@ void node_links::refresh_soon(std::chrono::milliseconds delay) {
     });
 }
 
-/// Reads the roster again when its space is synced, but at the latest after `at_most`, because the roster can also
-/// become complete in other ways.
+/// Reads the roster again when its space is synced or `at_most` has passed. The timeout is needed because the roster
+/// can become complete without a sync.
 void node_links::refresh_when_synced(std::chrono::milliseconds at_most) {
     if (std::exchange(awaits_sync_, true)) return;
     roster_space_->waits().for_sync(at_most, while_alive(std::weak_ptr(alive_), [this](auto) {
@@ -78,7 +78,7 @@ void node_links::remove(std::string const& member, std::function<void(std::strin
 /// knows other nodes only from the roster, so it must wait until one of them connects. If none has connected after
 /// `roster_wait`, the space continues with the entries that it has.
 void node_links::roster_unreadable(boost::system::error_code ec) {
-    bool is_file_error = ec.category() == store_category(); // the file has an alarm of its own
+    bool is_file_error = ec.category() == store_category(); // file errors raise their own alarm
     if (!is_file_error && !std::exchange(reported_unreadable_, true))
         node_.alarm({alarm_kind::membership, "the roster cannot be read: " + ec.message()});
     if (node_.alone() && linked_.empty() && node_.seams().clock.steady_now() - started_ >= roster_wait)
@@ -99,7 +99,8 @@ void node_links::read_roster(std::vector<std::shared_ptr<object>> const& objects
     std::set<node_id> members;
     for (auto& o : objects) {
         node_id id;
-        if (!o->live() || !read_hex(o->key, id) || departures_->is_removed(id)) continue; // older releases re-add it
+        // Skip removed nodes: a node of an older release may have added them to the roster again.
+        if (!o->live() || !read_hex(o->key, id) || departures_->is_removed(id)) continue;
         auto& e = *static_cast<roster_entry const*>(static_cast<object const&>(*o).value());
         known_peer p;
         p.node = id;
@@ -153,7 +154,8 @@ bool node_links::founds_the_roster() const {
 
 /// Adds linked nodes that are not yet in the roster, and keeps this node's own entry up to date.
 void node_links::sponsor() {
-    // If all nodes are new, none is synced in the first second. Then it is enough to have all data of the linked nodes.
+    // Wait until the roster is synced. If all nodes are new, none is synced in the first second. So it is also enough
+    // that this node has all entries of its linked peers.
     if (!roster_space_->synced() && (linked_.empty() || !roster_space_->is_level())) return;
     auto in_roster = [&](node_id const& n) {
         return std::find_if(roster_.begin(), roster_.end(), [&](auto& p) { return p.node == n; });

@@ -67,7 +67,7 @@ node_stats node_body::stats() {
     auto now = std::chrono::duration<double>(seams_->clock.wall_now()).count();
     for (auto& p : out.peers)
         for (auto& f : all) {
-            auto it = f.lags.find(p.node); // none: the peer does not have this space, or was never linked
+            auto it = f.lags.find(p.node); // not found if the peer lacks this space or was never linked
             auto lag = it != f.lags.end() ? it->second : space_figures::lag();
             if (!were_linked.contains(p.node)) lag = f.lag_of_others;
             p.lag_changes += lag.changes;

@@ -47,7 +47,8 @@ void node_body::stop(done_handler handler) {
     });
 }
 
-/// The program may already have ended the thread of a space. Then stop() would wait for that space for ever.
+/// Gives up the spaces whose executor does not respond in time. The program may already have ended the thread of a
+/// space, and stop() would then wait for that space for ever.
 void node_body::leave_silent_spaces(next then) {
     auto silent = std::make_shared<std::set<std::string>>();
     for (auto& [name, s] : spaces_)

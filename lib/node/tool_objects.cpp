@@ -51,7 +51,8 @@ void tool_objects::watch(std::string const& type, std::string const& key, std::s
               }));
 }
 
-/// Waits for a state that the tool does not have. After a cancellation, the handler must not use `at`: it was erased.
+/// Waits until the object differs from the state that the tool has seen. If the wait is cancelled, the request `at` is
+/// already erased, so the handler must not use it.
 void tool_objects::next(place at) {
     at->changes.next(on_space([this, at](boost::system::error_code ec, std::optional<std::string> const& json) {
         if (ec) return;
