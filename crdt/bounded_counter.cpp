@@ -148,7 +148,7 @@ void bounded_counter::want_no_more() {
     body_->turn.wanted -= less;
 }
 
-/// Called after the shares have changed, when nothing is pending.
+/// Recomputes total_ and available_ after the shares have changed. All changes of the turn must be in the shares.
 void bounded_counter::recount() {
     wide_int total = 0;
     for (auto& s : shares()) total += wide_int(s.deposited) - s.spent;

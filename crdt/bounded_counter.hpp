@@ -91,8 +91,8 @@ public:
     std::span<share const> shares() const {
         return body_ ? std::span<share const>(body_->shares) : std::span<share const>();
     }
-    /// Returns the reserve of the node for whose writers `mine(slot)` is true. The result is negative if a dead run had
-    /// moved rights, and that move became known too late.
+    /// Returns the reserve of a node; `mine(slot)` is true for the writers of that node. The result can be negative if
+    /// a run took rights from the reserve and died, and a later run took them again before it learned of that.
     template <class F> wide_int reserve(F mine) const {
         wide_int sum = 0;
         for (auto& s : shares()) {
@@ -106,7 +106,7 @@ public:
     /// moved. That may be less than n, because the total that one writer can pocket is limited.
     std::int64_t pocket(std::int64_t n);
     void confirm(std::int64_t n);
-    /// Takes back a move that was not confirmed.
+    /// Undoes a pocket(n) that was not confirmed: the n rights return to the reserve.
     void give_up(std::int64_t n);
     /// Moves n from the pocket to the reserve, at most what is available.
     void put_back(std::int64_t n);
@@ -121,13 +121,13 @@ public:
     std::int64_t take_missed();
     /// The space is notified when less than n is available.
     void set_low(std::int64_t n) { low_ = n; }
-    /// `parts` is the first number of a delta. True if the delta asks for rights.
+    /// True if a delta asks other nodes for rights. `parts` is its first number: one bit for each part that it has.
     static bool says_wish(std::uint64_t parts) { return parts & 8; }
 
 private:
     friend class bounded_counter_ops;
     struct body {
-        std::vector<share> shares; // by slot
+        std::vector<share> shares; // one for each writer, sorted by slot
         share turn;                // what this turn adds to this writer's share
         std::int64_t held = 0;     // rights in the pocket that are not confirmed yet
         std::int64_t held_in_turn = 0;
@@ -140,7 +140,7 @@ private:
     std::int64_t available_ = 0, total_ = 0, low_ = 0;
     body* body_ = nullptr;
 
-    /// Saturates. Decoded numbers are never negative, but the sum of forged numbers could overflow.
+    /// Returns a + b, saturated. Decoded numbers are never negative, but the sum of forged numbers could overflow.
     static std::int64_t plus(std::int64_t a, std::int64_t b) { return saturated(wide_int(a) + b); }
     body& own_body() { return body_ ? *body_ : *(body_ = new body); }
     share const* find(std::uint32_t writer) const;

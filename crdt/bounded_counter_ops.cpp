@@ -86,7 +86,7 @@ public:
             if (parts & which && !is_sum(c.in.u())) return c.in.fail();
         if (!(parts & gifts)) return;
         auto n = c.in.u();
-        if (n == 0 || n >= c.writers) return c.in.fail(); // no gift to the author
+        if (n == 0 || n >= c.writers) return c.in.fail(); // at most one gift for each writer except the author
         for (; n && c.in.ok(); --n) {
             auto index = c.in.u(), sum = c.in.u();
             if (index == 0 || index >= c.writers || sum == 0 || !is_sum(sum)) c.in.fail();
@@ -104,7 +104,8 @@ public:
         for (auto n = parts & gifts ? a.in.u() : 0; n; --n) {
             auto to = a.slots[a.in.u()];
             auto sum = std::int64_t(a.in.u());
-            if (to == a.at.slot()) continue; // a table may name its author twice, but no writer gives to itself
+            // No writer gives to itself. But the entry's table of writers may list the author a second time.
+            if (to == a.at.slot()) continue;
             s.add_gift(to, sum - s.given_to(to));
         }
         b.self_ = a.self;

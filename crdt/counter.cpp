@@ -65,7 +65,7 @@ wide_int counter::pending() const {
     return wide_int(total_) - (erased_ ? 0 : settled());
 }
 
-/// Called after the slots have changed, when nothing is pending.
+/// Recomputes the total from the slots after they have changed. All additions of the turn must be in the slots.
 void counter::recount() {
     wide_int total = 0, reach = 0;
     each([&](slot const& s) {
@@ -105,7 +105,7 @@ void counter::add_wide(wide_int n) {
 
 counter& counter::operator-=(std::int64_t n) {
     if (n != std::numeric_limits<std::int64_t>::min()) return *this += -n;
-    touch(); // -n would overflow
+    touch(); // from here on, n is the least int64_t: -n needs 128 bits
     add_wide(-wide_int(n));
     return *this;
 }

@@ -37,10 +37,10 @@ constexpr std::int64_t saturated(wide_int n) {
 class counter : public field {
 public:
     struct slot {
-        dot at;                  // number: the entry that last changed the sum
-        std::uint64_t epoch = 0; // number of the entry that began this epoch
+        dot at;                  // the writer, and its entry that last changed the sum
+        std::uint64_t epoch = 0; // number of the entry at which `sum` last started from 0
         std::int64_t sum = 0;
-        std::uint64_t base_number = 0; // 0: no base
+        std::uint64_t base_number = 0; // the writer's last entry that a reset has cancelled; 0: none
         std::int64_t base_sum = 0;
         bool cancelled() const { return base_number == at.number(); }
     };
@@ -89,8 +89,8 @@ private:
     static constexpr std::int64_t near_max = std::int64_t(1) << 61;
     struct body {
         std::vector<slot> slots; // sorted by writer
-        wide_int pending = 0;    // this turn's additions, while wide_ is set
-        std::int64_t reach = 0;  // bounds the magnitude of any partial sum of the slots; unused if wide_
+        wide_int pending = 0;    // sum of this turn's additions; used only if wide_ is set
+        std::int64_t reach = 0;  // no partial sum of the slots is further from 0 than this; unused if wide_
     };
     struct single {
         dot at;
@@ -100,13 +100,13 @@ private:
 
     static constexpr std::uint32_t nobody = (1u << 19) - 1;
     std::uint32_t many_ : 1 = 0;       // slots in body_, not inline
-    std::uint32_t wide_ : 1 = 0;       // near the ends of 64 bits: exact arithmetic, with `pending` in body_
+    std::uint32_t wide_ : 1 = 0;       // sums may overflow 64 bits, so additions use the 128-bit body_->pending
     std::uint32_t erased_ : 1 = 0;     // reset in this turn
     std::uint32_t marked_ : 1 = 0;     // no slot was cancelled since the last tombstone_walk
     std::uint32_t self_ : 19 = nobody; // this node's writer, once known
     std::int64_t total_ = 0;           // the result of value(); saturated
     union {
-        single one_{}; // if one_.at is none, there is no slot
+        single one_{}; // the only slot, unless many_ is set; there is no slot if one_.at is none
         body* body_;
     };
 

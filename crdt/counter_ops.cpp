@@ -89,7 +89,7 @@ public:
         bool const had_many = c.many_;
         if (head & 1) {
             auto mine = before;
-            bool lied = mine.at.number() >= a.at.number(); // a forged delta or state named this entry too early
+            bool lied = mine.at.number() >= a.at.number(); // only a forged slot can name this entry already
             if ((head & 2) || !mine.at || lied) mine = {a.at, a.at.number(), 0, 0, 0};
             mine.at = a.at;
             mine.sum = a.in.i();
@@ -135,7 +135,8 @@ public:
     /// result is the same whether the runs are folded at once or in several steps.
     void fold(void* v, folded_runs const& d) const override {
         auto& c = at(v);
-        // Other nodes may have freed these tombstones already, and all must get the same sum.
+        // Remove the cancelled slots of these runs first. Other nodes may have freed them already, and all nodes must
+        // get the same sum.
         remove_if(c, [&](auto& s) { return s.cancelled() && d.runs.has(s.at.slot()); });
         std::vector<counter::slot> ended;
         c.each([&](counter::slot const& s) {
@@ -272,7 +273,7 @@ private:
         make_small(c);
         return n;
     }
-    /// Stores a single slot without a base inline again.
+    /// Frees body_ and stores the slot inline, if there is at most one slot and no reset has cancelled any of it.
     static void make_small(counter& c) {
         auto& all = c.body_->slots;
         all.shrink_to_fit();
@@ -282,10 +283,10 @@ private:
         c.many_ = 0;
         c.one_ = one;
     }
-    /// Applies a reset: cancels the additions of one run that the reset has seen. If s is folded, this covers the
-    /// earlier runs of its node too. If the run is folded here but not in s, the author of the reset did not know of
-    /// the folding. That author had seen all entries of these runs, and the runs that it does not name were already
-    /// cancelled.
+    /// Applies a reset to one run; `s` is the run's slot as the reset saw it. If `s` is folded (a sum of several runs),
+    /// the earlier runs of its node are cancelled too. If `s` is not folded but our slot is, the author of the reset
+    /// did not know of the folding. Our whole slot is still cancelled: the author had seen all entries of the folded
+    /// runs, and any of these runs that its reset does not name was already cancelled.
     static void cancel(counter& c, counter::slot const& s, writers const& table) {
         auto here = c.find(s.at.slot());
         if (here.at && !is_folded(here) && !is_folded(s)) return cancel_run(c, s);
@@ -300,9 +301,9 @@ private:
             x.base_sum = x.sum;
         }
     }
-    /// If the run has no slot here, another reset has cancelled it and the tombstone was freed. A reset that saw the
-    /// whole slot applies even if the epochs differ, because a log that is replayed on an erased object may begin in
-    /// the middle of an epoch.
+    /// Applies a reset to one run that is not folded; `s` is the run's slot as the reset saw it. If the run has no slot
+    /// here, another reset has cancelled it and the tombstone was freed. A reset that saw the whole slot applies even
+    /// if the epochs differ, because a log that is replayed on an erased object may begin in the middle of an epoch.
     static void cancel_run(counter& c, counter::slot const& s) {
         auto here = c.find(s.at.slot());
         if (here.at) here.at == s.at ? c.put(s) : raise_in(c, s);

@@ -16,8 +16,8 @@ void ephemeral_body::check_path(std::size_t bytes) {
         throw_out_of_bound("a key above an ephemeral, with those above it, is at most 16 KiB");
 }
 
-/// Checks the size of the map keys on the path to this field. Elements that do not use an ephemeral may have longer
-/// keys.
+/// Throws if the map keys on the path to this field are too long for an ephemeral. The limit applies only when an
+/// ephemeral is written, so other elements of the same map may have longer keys.
 void ephemeral_body::check_place() { check_path(head().up->path_bytes(head())); }
 
 void ephemeral_ops::show(void* v, showing const& s) const {

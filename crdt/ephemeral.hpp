@@ -44,7 +44,7 @@ struct ephemeral_access {
     void (*destroy)(void* v);
     void (*put)(void const* v, encoder& out);
     fit (*get)(void* v, bytes_view bytes);
-    void (*clear)(void* v);  // T()
+    void (*clear)(void* v);  // sets the value to T(); this is not a change of the turn
     void (*drop)(void* v);   // resets the ephemeral, as a change of the turn; called by an erase
     bool is_declared = true; // false: a raw_value, of a type that this program does not know
 };
@@ -93,7 +93,8 @@ protected:
         change_to(value, T(), change::said);
         held_ = false;
     }
-    template <class T> void drop(T& value) { // even without a value, so that an undo returns to this state
+    /// Called by an erase. Records a change even if there is no value, so that an undo restores that state.
+    template <class T> void drop(T& value) {
         change_to(value, T(), held_ ? change::dropped : change_);
         held_ = false;
     }

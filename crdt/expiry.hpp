@@ -33,7 +33,9 @@ class expiry : public register_body {
     std::int64_t value_ = 0; // the deadline, in milliseconds since 1970
 
     std::int64_t now_ms() const { return is_attached() ? head().up->now_ms(head()) : 0; }
-    void reset(); // keeps value_: if the program does not declare this field, no undo log holds the old value
+    /// Removes the deadline, but leaves value_ unchanged. A rollback may need the old value, and no undo log holds it
+    /// if the program does not declare this field.
+    void reset();
 
 public:
     expiry() = default;

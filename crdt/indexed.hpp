@@ -32,7 +32,7 @@ template <class F> using value_of_field = typename field_value<F>::type;
 class expiry;
 template <class T> class present;
 template <class T> class ephemeral;
-/// These fields can change without an entry, but only entries update an index.
+/// True for fields whose value can change without an entry. They cannot be indexed: only entries update an index.
 template <class F> constexpr bool changes_by_itself = std::same_as<F, expiry>;
 template <class T> constexpr bool changes_by_itself<present<T>> = true;
 template <class T> constexpr bool changes_by_itself<ephemeral<T>> = true;

@@ -138,7 +138,7 @@ public:
     void attach(void* v, header& h, unsigned member) const override { at(v).attach(h, member); }
     bool live(void const* v) const override { return in(v) && in(v)->order.size() != 0; }
     bool vacant(void const* v) const override { return !in(v) || in(v)->is_vacant(); }
-    /// Elements that have expired are still elements, so `shows` does not differ from `live`.
+    /// True if the elements can expire. They are shown until they are erased, so a list need not override `shows`.
     bool may_end() const override { return child_ && child_->may_end(); }
     void end(void* v, expiry_walk& e) const override {
         if (in(v) && may_end() && at(v).is_attached()) at(v).elements_->end(e);
@@ -186,7 +186,8 @@ public:
     }
     void drop(void*, removal const&) const override {}
     void join(void* v, void const* other, join_context const& j) const override {
-        if (!other || !in(other)) return; // if the other side has freed elements, all nodes have erased them
+        // An empty other side has nothing to add. It frees erased elements only after all nodes have erased them.
+        if (!other || !in(other)) return;
         make_in(v).join(*in(other), j);
         free_if_vacant(v);
     }

@@ -51,8 +51,9 @@ namespace dunlin {
 /// A place in a list that stays beside its element, also when others insert, erase or move.
 class list_cursor {
     friend class list_body;
-    dot author_;                            // the first entry of the element's author in this list
-    std::shared_ptr<dot const> next_entry_; // replaces author_ if the author's first entry was not sealed yet
+    dot author_; // the first entry of the element's author in this list
+    /// Used instead of author_ if the author's first entry was not sealed yet. Sealing stores that entry's dot here.
+    std::shared_ptr<dot const> next_entry_;
     std::uint32_t n_ = 0;
     bool at_end_ = true;
 
@@ -78,7 +79,7 @@ public:
     /// Erases `count` elements from `at` on.
     void erase(std::size_t at, std::size_t count = 1);
     void clear() { erase(0, size()); }
-    /// Afterwards the element is at position `to`.
+    /// Moves the element at position `from`, so that it is at position `to` afterwards.
     void move(std::size_t from, std::size_t to);
 
     /// Returns a cursor for the element at this position. If `at` is size(), the cursor stands for the end of the list.
@@ -104,9 +105,9 @@ protected:
     /// `kind` is the kind of the values. If the elements are fields, `child` is their type and `kind` is 0.
     void insert_cells(std::size_t at, std::span<sequence::cell const> cells, char kind, type_ops const* child);
     void set_bytes(std::size_t at, bytes_view value);
-    /// Valid until the next change.
+    /// The encoded value of the element at this position. Valid until the next change.
     bytes_view bytes(std::size_t at) const;
-    /// Null if nothing was ever written to the element.
+    /// In a list of fields: the field at this position, or null if nothing was ever written to it.
     void const* child(std::size_t at) const;
     void* make_child(std::size_t at);
     void check_position(std::size_t at, std::size_t count) const;

@@ -31,9 +31,9 @@ struct list_body::elements::id_writer {
     }
 };
 
-/// Each delta of a turn repeats `seen_`. If `seen_` names too many writers, parts of it are sent first, in deltas of
-/// their own. These only list the erased elements that lose the changes in that part. Returns false, and writes
-/// nothing, if `seen_` is small enough.
+/// Every delta of a turn repeats `seen_`, the dots that the turn's erases and moves remove. If `seen_` names too many
+/// writers, this function first sends a part of it in a separate delta, which lists only the erased elements that lose
+/// those dots. Returns false, and writes nothing, if `seen_` is small enough.
 bool list_body::elements::flush_part_of_seen(delta_writer& f) {
     auto const most = std::max<std::size_t>(f.full_at_writers / 2, 1); // the other half is for the ids of elements
     for (; seen_.size() > most; seen_.drop_first(most)) {
@@ -126,14 +126,15 @@ bool list_body::elements::write_change(step& s, id_writer& ids, delta_writer& f)
         r.moved_at = s.moved_at.next(f.stamp);
         ids.put(r.place);
         ids.put(r.moved_at);
-        if (kind) how |= record::set; // a node that has erased the element no longer has its value
+        if (kind) how |= record::set; // send the value too: a node that erased the element has freed it
     }
     if (how & record::set) {
         if (r.marks & record::set) r.set_at = s.set_at.next(f.stamp);
         ids.put(r.set_at);
         f.out.bytes(r.value);
     }
-    r.marks &= ~unsigned(record::moved | record::set); // a next entry has only the child's remaining changes
+    // If the change continues in another entry, that entry must not repeat the move or the set.
+    r.marks &= ~unsigned(record::moved | record::set);
     if (r.marks & record::changed) {
         if (flush_child(r, f)) how |= record::changed;
         if (!f.more) r.child->dirty = 0;
@@ -149,7 +150,8 @@ bool list_body::elements::write_change(step& s, id_writer& ids, delta_writer& f)
     return true;
 }
 
-/// Ends the turn. Drops the same data that other nodes drop when they see that the first unit of an element is erased.
+/// Ends the turn. When other nodes learn that the first unit of an element is erased, they drop data of that element.
+/// This function drops the same data on this node.
 void list_body::elements::end_turn() {
     for (auto& s : steps) {
         auto& r = *s.of;
@@ -177,7 +179,7 @@ void list_body::elements::check_delta(delta_validator& c, char kind, type_ops co
         c.pairs(m);
     }
     if (head & 2) body::check_delta(c, kind);
-    std::uint64_t last = 0; // writer + 1
+    std::uint64_t last = 0; // the writer of the previous id, plus 1; 0: there was no id yet
     auto id = [&] {
         auto writer = c.in.u();
         auto number = writer ? c.in.u() : 0;

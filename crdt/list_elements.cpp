@@ -142,7 +142,7 @@ void list_body::elements::move(std::size_t from, std::size_t to) {
 }
 
 void list_body::elements::set(std::size_t at, bytes_view value) {
-    std::string copy(value); // `value` may be this element's own, which reach() frees
+    std::string copy(value); // `value` may point into this element's old value, which reach() frees
     bool is_new = false;
     auto& r = reach(order.at(std::uint32_t(at)), &is_new);
     note(r, record::set, is_new);

@@ -74,13 +74,13 @@ public:
     using unit_id = sequence::unit_id;
     using body = sequence::body<sequence::cells>;
 
-    /// A record before its first change in this turn.
+    /// A copy of a record as it was before its first change in this turn.
     struct step {
         record* of;
         unit_id place;
         list_version moved_at, set_at;
         std::string value;
-        bool is_new; // there was no record
+        bool is_new; // the element had no record before this turn
     };
 
     list_body* list;
@@ -88,7 +88,8 @@ public:
     type_ops const* const child;
     body order;
     std::vector<step> steps;
-    /// Shared with cursors whose element's author has no entry in this list yet. `flush` stores that entry's dot here.
+    /// A cursor identifies an element by its author's first entry in this list. If that entry is not sealed yet, the
+    /// cursor shares this pointer instead, and `flush` stores the entry's dot here.
     std::shared_ptr<dot> next_entry;
 
     elements(list_body& l, char k, type_ops const* c) : list(&l), kind(k), child(c) {}
@@ -120,7 +121,8 @@ public:
     void fold(folded_runs const& d);
     void sweep(tombstone_walk& w);
     void forget(version_vector const& stable, version_vector const& settled);
-    /// Erases each expired element when the time from `e.goes_at_ms` has come. The walk goes on in the other elements.
+    /// Erases each expired element once the time that `e.goes_at_ms` returns for it has come. In elements that have not
+    /// expired, looks for nested ones that have.
     void end(expiry_walk& e);
 
     // ---- ephemerals in the elements (list_ephemerals.cpp)
@@ -147,8 +149,8 @@ public:
     }
 
 private:
-    boost::unordered_flat_map<std::uint64_t, std::unique_ptr<record>> records_; // by the first unit
-    boost::unordered_flat_map<std::uint64_t, record*> moved_;                   // by the unit where they are shown
+    boost::unordered_flat_map<std::uint64_t, std::unique_ptr<record>> records_; // key: the element's first unit
+    boost::unordered_flat_map<std::uint64_t, record*> moved_;                   // moved elements, by their new unit
     removal seen_;            // the changes in `lives` of the elements that this turn has erased or moved
     std::size_t written_ = 0; // how many of `steps` the entries of this turn have written so far
 
@@ -166,7 +168,7 @@ private:
         std::uint64_t stamp;
         std::int64_t told_ms;
     };
-    std::map<std::string, early, std::less<>> early_; // by its path
+    std::map<std::string, early, std::less<>> early_; // key: the path from this list to the ephemeral
     bool flush_child(record& r, delta_writer& f);
     std::optional<unit_id> read_name(decoder& path) const;
     void show(unit_id element, showing const& s);

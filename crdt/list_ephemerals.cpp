@@ -45,7 +45,7 @@ ephemeral_ops const* list_body::elements::ephemeral_at(decoder& below, unsigned 
     return is_name ? child.ephemeral_at(below, depth + 1) : nullptr;
 }
 
-/// The unit with this name, if this node knows its author's entry.
+/// Reads an element's name from the path. Returns the element's first unit, or nullopt if this node does not have it.
 std::optional<sequence::unit_id> list_body::elements::read_name(decoder& path) const {
     auto writer = take_writer(path);
     auto number = path.u64();
@@ -84,16 +84,16 @@ void list_body::elements::show(showing const& s) {
         early_.erase(path);
 }
 
-/// An erased element keeps the value until its marker is freed, because a change by another node may bring the element
-/// back.
+/// Passes a received ephemeral value to its element. An erased element keeps the value until its marker is freed,
+/// because a change by another node may bring the element back.
 void list_body::elements::show(unit_id element, showing const& s) {
     bool has_record = records_.contains(key(element));
     bool may_have_one = s.value && !moved_.contains(key(element)) && order.is_there(element);
     if (has_record || may_have_one) child->show(record_of(element).make_child(), s);
 }
 
-/// Shows the values that arrived before their elements. If only one entry was added, only elements of its author can be
-/// new.
+/// Passes on the ephemeral values that arrived before their elements, if these elements exist now. After a single
+/// entry, pass its `author`: only that writer's elements can be new.
 void list_body::elements::show_early(std::uint32_t author) {
     if (early_.empty()) return;
     encoder of;

@@ -123,7 +123,8 @@ void list_body::elements::decode(state_reader& l) {
             place(r, *unit);
         }
         decode_content(r, how & record::changed, l);
-        bool says_something = !r.is_blank() || l.is_copy; // a copy lacks undeclared fields
+        // A blank record is malformed, except in a copy for the program: such a copy skips undeclared fields.
+        bool says_something = !r.is_blank() || l.is_copy;
         if (!says_something || !order.is_there(r.place) || order.is_shown(r.place) == r.lives.empty()) l.in.fail();
     }
     --l.depth;
@@ -153,8 +154,10 @@ void list_body::elements::join_missing_records(elements const& other, join_conte
         auto theirs = element ? other.records_.find(key(*element)) : other.records_.end();
         if (r->is_blank() || (theirs != other.records_.end() && !theirs->second->is_blank())) continue;
         r->lives.join(nullptr, j.mine, j.theirs);
-        bool stays = element && other.order.is_shown(*element);   // a crash interrupted an erase of several entries
-        if (!stays && order.is_there(r->place)) show_or_hide(*r); // before the record becomes blank
+        // The other side can still show the element if a crash interrupted an erase that needed several entries.
+        bool stays = element && other.order.is_shown(*element);
+        // This must precede the join of the child: that may make the record blank, and blank ones are not hidden.
+        if (!stays && order.is_there(r->place)) show_or_hide(*r);
         if (r->child) child->join(r->child_value(), nullptr, j);
     }
 }

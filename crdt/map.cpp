@@ -58,7 +58,7 @@ bool map_body::erase_key(bytes_view key) {
     bool was_there = false;
     rows_->table_.each_alike(key, [&](std::uint32_t at) {
         check_erase(at);
-        was_there = was_there || rows_->shows(at); // a hidden row has only tombstones to erase
+        was_there = was_there || rows_->shows(at); // a row with only tombstones counts as absent
         rows_->change(at);
         rows_->child.erase(rows_->value(at));
         rows_->keep(at);

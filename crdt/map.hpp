@@ -59,7 +59,7 @@ protected:
 
 public:
     void clear();
-    /// O(1), or O(n) if the elements have deadlines (expiry.hpp).
+    /// The number of keys. O(1), or O(n) if the elements have deadlines (expiry.hpp).
     std::size_t size() const;
     bool empty() const { return size() == 0; }
 
@@ -78,15 +78,16 @@ std::unique_ptr<type_ops const> make_map_ops(char key_kind, type_ops const& chil
 
 template <class K, class V> class map;
 
-/// g++ prints this name in its error for `avatars["ada"].name`: members of a struct need the arrow,
-/// avatars["ada"]->name.
+/// The name of this namespace is a hint to the user. g++ prints it in its error for `avatars["ada"].name`, which must
+/// be written with an arrow: avatars["ada"]->name.
 inline namespace members_by_arrow {
 
-/// The name of an element: the outermost map and a path. Valid as long as the object is, whatever is erased meanwhile.
+/// The result of map[key]. It refers to an element by the outermost map and the keys that lead from there to the
+/// element. So it stays valid as long as the object does, even if elements are erased meanwhile.
 template <class V> class element
     : public std::conditional_t<std::derived_from<V, field>, dot_calls<element<V>, V>, any_element> {
     map_body* map_;
-    type_ops const* child_; // of that map
+    type_ops const* child_; // the type of map_'s children
     std::string path_;
 
     V& reach() const { return *static_cast<V*>(map_->reach_path(*child_, path_)); }
@@ -164,7 +165,7 @@ public:
     }
     element(element const&) = default;
     element(element&&) = default;
-    element& operator=(element const&) & = default; // a variable then names another element
+    element& operator=(element const&) & = default; // rebinds this variable; writes nothing to the map
     element& operator=(element&&) & = default;
     /// scores["ann"] = scores["bob"] writes the value.
     void operator=(element const& other) const&&
@@ -261,8 +262,8 @@ public:
     iterator begin() const { return {*this, 0}; }
     iterator end() const { return {*this, row_count()}; }
 
-    /// Returns the least bytes of a key equal to k. For 0.0, returns the bytes of -0.0: older releases may have stored
-    /// that key, and it sorts before 0.0.
+    /// Encodes k as a bound of a range of keys. For 0.0, returns the bytes of -0.0: older releases may have stored that
+    /// key, and it sorts before 0.0.
     static std::string bound(argument k) {
         if constexpr (std::floating_point<K>)
             if (k == 0) {

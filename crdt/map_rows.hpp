@@ -1,5 +1,6 @@
 // Rows of a map: its children by key, the changes of this turn, and the fields that this program does not declare.
 //
+// Each row has one of three marks:
 //   hidden    nothing in the child is live: it has only a tombstone, or was created but not written
 //   counted   the child was live when it was last settled, and is counted in size_
 //   changed   changed in this turn: the child itself says whether it is live
@@ -24,7 +25,7 @@ public:
     boost::unordered_flat_map<header*, std::unique_ptr<undeclared_fields>> unknown_;
     struct before_it_began {
         undo_log log;
-        bool kept = false; // the element was erased: that counts as a change, even if nothing is written
+        bool kept = false; // the program has erased the element, so its old content is not restored
     };
     /// Elements that had expired when this turn began to use them. They were emptied. If nothing is written to them,
     /// their old content is restored.

@@ -36,10 +36,12 @@ public:
     using argument = typename set<T>::argument;
     static constexpr std::chrono::milliseconds keep = Unit(Count);
     static constexpr std::int64_t slice_ms = keep.count() < 8 ? 1 : keep.count() / 8;
-    /// Older slices are expired: 8 slices are the declared time, and 1 more allows for clocks that differ.
+    /// A slice expires when it is more than this many slices old: 8 make up the declared time, and 1 more allows for
+    /// clocks that differ.
     static constexpr std::int64_t slices_kept = 9;
 
-    /// Returns true if this node knows of no earlier accept of this id within the time. Otherwise nothing changes.
+    /// Records the id and returns true, unless this node still remembers an earlier accept of it. In that case, returns
+    /// false and changes nothing.
     bool accept(argument id) {
         if (contains(id)) return false;
         auto now = slice();

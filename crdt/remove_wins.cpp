@@ -10,7 +10,7 @@ bool remove_wins_body::shown(std::uint32_t at) const {
     return row.key.mark() == settled ? row.payload.in() : row.key.mark() == added;
 }
 
-/// Returns true if the element was in the set.
+/// Inserts or erases the element, as `to` says. Returns true if the element was in the set before.
 bool remove_wins_body::change(bytes_view element, mark to) {
     if (element.size() > value_bytes_max) throw_out_of_bound("set: an element is at most 1 MiB");
     touch();
@@ -220,7 +220,8 @@ public:
 
     void each_slot(void const* v, slot_set& s) const override {
         auto r = at(v).rows_.get();
-        for (auto some : {r, r ? r->before.get() : nullptr}) // the next delta names writers of both tables
+        // Include the rows from before a reset in this turn: the next delta names their writers too.
+        for (auto some : {r, r ? r->before.get() : nullptr})
             for (std::uint32_t p = 0; some && p < some->elements.size(); ++p)
                 some->elements[p].payload.each([&](dot d) { s.add(d.slot()); });
     }

@@ -1,6 +1,6 @@
 // Remove wins: a set in which an erase wins over a concurrent insert. Base of set<T, remove_wins>.
 //
-//   row    element -> dots of inserts, dots of erases            in: an insert and no erase
+//   row    element -> dots of inserts, dots of erases            present if it has an insert and no erase
 //
 //   delta := u 2 * n + cleared | [removal] | n x {element, u 2 * removed + inserted, removed x dot}
 //   state := u n, n x {element, dots of inserts, dots of erases}, by element
@@ -37,7 +37,7 @@ class remove_wins_body : public field {
     };
     struct rows {
         table<dots> elements;
-        std::vector<std::uint32_t> changed; // positions marked in this turn
+        std::vector<std::uint32_t> changed; // positions of the elements that this turn has inserted or erased
         std::unique_ptr<rows> before;       // the rows before a reset in this turn
         bool forgotten = false;
     };

@@ -76,7 +76,7 @@ class set_ops final : public type_ops {
         x.settle();
         return written;
     }
-    /// The settled rows. After a clear in this turn, these are the rows from before it.
+    /// The rows that hold the dots from before this turn. If this turn has cleared the set, these are the old rows.
     static rows const* settled(body const& x) {
         return x.rows_ && x.rows_->cleared ? x.rows_->before.get() : x.rows_.get();
     }
@@ -103,8 +103,8 @@ public:
         r.cleared = false;
         std::vector<std::uint32_t> sweep;
         std::uint64_t written = 0;
-        // The head contains the number of elements, so it is written at the end. Most turns change few elements, so one
-        // byte is reserved for it.
+        // The delta's first number includes the count of elements, so it is filled in at the end. Most turns change few
+        // elements, so one byte is reserved for it.
         f.out.u8(0);
         if (!gone.empty()) {
             f.out.u(gone.size());
@@ -121,7 +121,9 @@ public:
         }
         f.more = done < r.changed.size();
         drop_positions(r.changed, done);
-        if (f.more) { // positions must stay valid: removed rows are deleted with the last entry, and write nothing more
+        if (f.more) {
+            // Another entry follows and needs the same positions, so removed rows are not deleted yet. Clearing their
+            // dots makes sure that they are not written again.
             for (auto p : sweep) {
                 r.elements[p].payload.clear();
                 r.changed.push_back(p);
@@ -231,7 +233,8 @@ public:
 
     void each_slot(void const* v, slot_set& s) const override {
         auto r = at(v).rows_.get();
-        for (auto some : {r, r ? r->before.get() : nullptr}) // the next delta names writers of both tables
+        // Include the rows from before a clear in this turn: the next delta names their writers too.
+        for (auto some : {r, r ? r->before.get() : nullptr})
             for (std::uint32_t p = 0; some && p < some->elements.size(); ++p)
                 some->elements[p].payload.each([&](dot d) { s.add(d.slot()); });
     }

@@ -31,7 +31,7 @@ class set_body : public field {
     enum mark : unsigned { settled, added, removed };
     struct rows {
         table<dot_set> elements;
-        std::vector<std::uint32_t> changed; // positions marked in this turn
+        std::vector<std::uint32_t> changed; // positions of the elements that this turn has inserted or erased
         std::unique_ptr<rows> before;       // the rows before a clear in this turn
         bool cleared = false;
     };
@@ -59,7 +59,7 @@ public:
 };
 static_assert(sizeof(set_body) == 16);
 
-/// `letter`: S or G.
+/// `letter` is the kind of the set: S for add_wins, G for grow_only.
 std::unique_ptr<type_ops const> make_set_ops(char letter, char element_kind);
 std::unique_ptr<type_ops const> make_remove_wins_ops(char element_kind);
 

@@ -91,7 +91,7 @@ void text::replace(std::size_t at, std::size_t count, std::string_view what) {
     if (count == 0 && what.empty()) return;
     touch_sequence();
     if (!body_) body_ = std::make_unique<body>();
-    auto change = [&](char const* copy) { // `what` may be a piece of this text, and the change moves pieces
+    auto change = [&](char const* copy) { // takes a copy, because `what` may point into this text
         if (count) body_->erase(std::uint32_t(at), std::uint32_t(count));
         if (!what.empty()) body_->insert(std::uint32_t(at), copy, what.size());
     };
@@ -210,7 +210,8 @@ public:
     }
     void drop(void*, removal const&) const override {}
     void join(void* v, void const* other, join_context const& j) const override {
-        if (!other || !at(other).body_) return; // if the other side has freed text, all nodes have erased it
+        // An empty other side has nothing to add. It frees erased text only after all nodes have erased it.
+        if (!other || !at(other).body_) return;
         body_of(v).join(*at(other).body_, j.mine, j.table);
         free_if_vacant(v);
     }

@@ -97,8 +97,9 @@ public:
     /// Makes a change whose positions refer to version `in`. Erases those of the `count` characters that still exist,
     /// and inserts after the character that preceded them in that version. Returns the position of the inserted text.
     std::size_t replace(version const& in, std::size_t at, std::size_t count, std::string_view what);
-    /// Returns version `in` with one replace() applied, but without the changes of others. The `count` characters at
-    /// `at` are replaced by those that are now in [from, from + inserted). Call it after the turn of that change.
+    /// Returns what an editor shows after its own replace(): version `in` with that change, but without the changes of
+    /// others. `at` and `count` are as given to replace(), `from` is its result, and `inserted` is the number of new
+    /// code points. Call it after the turn of that change.
     version seen_after(version const& in, std::size_t at, std::size_t count, std::size_t from,
                        std::size_t inserted) const {
         return in.after({at, count, inserted}, seen(), from);

@@ -20,7 +20,7 @@ std::size_t text::position(cursor const& c) const {
     sequence::unit_id beside{c.author_, c.n_};
     if (beside != sequence::edge) {
         bool is_same = beside.author < body_->author_count() &&
-                       (!c.first_ || body_->name(beside).first == c.first_); // else the text was loaded anew
+                       (!c.first_ || body_->name(beside).first == c.first_); // false if a reload renumbered authors
         auto found = is_same ? beside : c.first_ ? body_->find(c.first_, c.n_) : std::nullopt;
         if (!found) return c.last_ = std::min(c.last_, size());
         beside = *found;
@@ -107,7 +107,8 @@ std::size_t text::replace(version const& in, std::size_t at, std::size_t count, 
     auto edits = edits_since(in);
     edits.push_back({size(), 0, 0});
     std::vector<std::pair<std::size_t, std::size_t>> left; // the ranges to erase, as (position, count)
-    std::size_t place = 0, then = 0, now = 0;              // position `then` in `in` is `now` in the current text
+    // Position `then` in the old version is position `now` in the current text. `place` is where to insert.
+    std::size_t place = 0, then = 0, now = 0;
     for (auto& e : edits) {
         auto end = then + (e.at - now); // the version and the text are equal up to here
         if (at > then) place = now + std::min(at, end) - then;

@@ -1,6 +1,7 @@
 // Time span: a duration that a user gives, in any unit.
 //
-//   copies(2, std::chrono::hours::max())     std::chrono would overflow: to a few nanoseconds, or to a negative time
+// In a call such as copies(2, std::chrono::hours::max()), the conversion of std::chrono would overflow. The result
+// would be a few nanoseconds, or a negative time.
 //
 // A duration that is too long for the unit becomes Unit::max(), which means "forever".
 #pragma once

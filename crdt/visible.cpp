@@ -30,7 +30,8 @@ break_class class_of(char32_t c) {
     return next == std::begin(break_table) ? break_class::other : break_class(next[-1] & 15);
 }
 
-/// The rules that need only two code points: GB3 to GB9b.
+/// True if no visible character ends between a and b, by rules GB3 to GB9b of Unicode Annex #29. These rules look at
+/// only two code points.
 bool belong_together(break_class a, break_class b) {
     auto ends = [](break_class s) { return s == break_class::cr || s == break_class::lf || s == break_class::control; };
     if (ends(a) || ends(b)) return a == break_class::cr && b == break_class::lf;

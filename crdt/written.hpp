@@ -13,7 +13,7 @@
 namespace dunlin {
 
 struct written_value {
-    std::vector<std::string> path; // the keys and fields below the field itself
+    std::vector<std::string> path; // the map keys and member names that lead from the field to this value
     dot at;
     std::uint64_t stamp = 0; // 0 if this kind of field has no stamps
     char kind = 0;           // of the value, see value.hpp
@@ -21,7 +21,7 @@ struct written_value {
     bool is_shown = false;
 };
 
-/// Reads at most `most` values. Call it between two turns.
+/// Returns the writes that the field holds, at most `most` of them. Call it between two turns.
 std::vector<written_value> written_in(type_ops const& type, void const* field, kind_registry const& kinds,
                                       std::size_t most);
 

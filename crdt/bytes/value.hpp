@@ -49,7 +49,8 @@ bytes_view cut_value(decoder& in, char kind);
 bool check_value(char kind, bytes_view value, unsigned depth = 0);
 void value_to_json(char kind, bytes_view value, boost::json::value& out, unsigned depth = 0);
 std::string value_to_key(char kind, bytes_view value); // name in a JSON object: strings as they are, numbers in digits
-/// A name for JSON, which is UTF-8: the name itself, or "$bytes:" and base64. Different names stay different.
+/// Makes a name valid for JSON, which needs UTF-8. Returns the name itself, or "$bytes:" and the name in base64.
+/// Different names stay different.
 std::string json_name(bytes_view name);
 
 /// Well-formed UTF-8: no surrogates, no overlong encodings, nothing above U+10FFFF.
@@ -151,7 +152,7 @@ template <> struct value_codec<double> {
 
 /// The double with the same digits: 0.1f becomes 0.1, not 0.10000000149011612. It reads back as the same float.
 double widened(float x);
-float narrowed(double d); // the nearest
+float narrowed(double d); // the float that is nearest to d
 
 template <> struct value_codec<float> {
     static constexpr char kind = 'd';

@@ -49,7 +49,7 @@ struct value_codec<std::vector<T>> {
             return fit::none;
         }
         if (worst != fit::exact) return std::min(worst, fit::nearest);
-        encoder again; // an element that is not canonical is kept as it came
+        encoder again; // if encoding gives other bytes, fit::part makes the caller keep the original ones
         put(again, x);
         return again.view() == b ? fit::exact : fit::part;
     }

@@ -53,7 +53,7 @@ public:
         for (std::uint32_t s = 0; s < other.size(); ++s)
             if (other[s]) raise(s, other[s]);
     }
-    /// One past the greatest slot that may have a number.
+    /// The number of slots in this vector. For all later slots, the entry number is 0.
     std::uint32_t size() const { return std::uint32_t(numbers_.size()); }
     bool operator==(version_vector const& other) const { return covers(other) && other.covers(*this); }
 };

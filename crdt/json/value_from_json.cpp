@@ -337,7 +337,7 @@ std::string short_json(boost::json::value const& v) {
     auto text = json_text(v);
     if (text.size() <= most) return text;
     auto end = most;
-    while (end && (std::uint8_t(text[end]) & 0xC0) == 0x80) --end; // not within a character
+    while (end && (std::uint8_t(text[end]) & 0xC0) == 0x80) --end; // do not cut inside a UTF-8 character
     return text.substr(0, end) + "...";
 }
 
