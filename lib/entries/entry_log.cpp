@@ -39,7 +39,7 @@ void entry_log::reopened(std::vector<file_row> const& rows) {
         for (auto& x : r.spans) held.raise(x.slot, x.last);
     }
     while (!row_of_.empty() && row_of_.back().position >= first_position_) row_of_.pop_back();
-    auto const before = saved_; // a saved entry still counts as saved, even if its row was cut since
+    auto const before = saved_; // entries before this position stay saved, even if their rows were deleted since
     saved_ = first_position_;
     unsaved_bytes_ = tail_bytes_;
     auto holds = [](row const& r, dot d) {
@@ -125,7 +125,7 @@ std::vector<entry_log::numbers_held> entry_log::held_by_rows() const {
         for (auto& x : r.spans) {
             if (x.slot >= all.size()) all.resize(x.slot + 1);
             auto& h = all[x.slot];
-            if (x.first > h.last + 1 || !h.first) h.first = x.first; // a gap: those entries came in a state
+            if (x.first > h.last + 1 || !h.first) h.first = x.first; // the entries in a gap arrived as part of a state
             h.last = std::max(h.last, x.last);
         }
     return all;

@@ -1,11 +1,11 @@
 // Entry log: the entries that this space can still send to its peers, and the last ones that it has dropped.
 //
-//   on disk:  row, row, row ... | in memory:  entry, entry, entry        in the order in which they were applied
-//                               ^ saved_                                 last_dropped: the entries up to here are gone
+// The entries are kept in the order in which they were applied. Older ones are in rows of the file, and the latest ones
+// are in memory (the tail). last_dropped() gives, for each writer, the last entry that the log no longer has.
 //
 // With a file, the tail in memory has the entries that are not saved yet, and up to 256 KiB of saved ones. Without a
-// file, the tail is the whole log. Each appended entry gets the next position; positions are never reused. The member
-// `since` of an object is such a position.
+// file, the tail is the whole log. Each appended entry gets the next position; positions are never reused. An object
+// uses a position (object::since) to record the first entry that its stored state lacks.
 // Size    the tail's bytes; about 80 bytes a row on disk.   Threads  the executor of its space.
 //
 // Folder lib/entries/: entries that peers may still need. Read next: entry_delta.hpp (what is in an entry) and
@@ -51,15 +51,17 @@ public:
     void lost(std::uint64_t first, std::uint64_t last);
     /// The row of an appended entry; 0 if it is not saved yet.
     std::uint64_t row_of(std::uint64_t position) const;
-    /// Forgets the row numbers of the entries before this position. All stored objects must include these entries.
+    /// After this call, row_of() may no longer know the entries before `position`. Call it only when the stored states
+    /// of all objects include these entries.
     void forget_rows_before(std::uint64_t position);
     /// The first row with an entry that `have` lacks; 0: there is none.
     std::uint64_t first_row_above(version_vector const& have) const;
     /// The stamp of the first entry that `have` lacks, given how many entries it lacks. Stamps are not known for rows
     /// that were found at start: for an entry in these rows, returns the stamp of the first entry after them.
     std::uint64_t oldest_stamp_above(version_vector const& have, std::uint64_t lacking) const;
-    /// Called when all rows were found. Drops entries above these heads, because they follow a gap. For each writer,
-    /// only the last range of entries without a gap is kept: earlier entries count as dropped.
+    /// Called at start, after row_found() for all rows. `heads`: the last applied entry of each writer. Later entries
+    /// in the rows follow a gap and are ignored. For each writer, only the last range of entries without a gap is kept:
+    /// earlier entries count as dropped.
     void begin(version_vector const& heads);
     std::uint64_t last_row() const { return rows_.empty() ? 0 : rows_.back().id; }
 
@@ -75,7 +77,7 @@ public:
     static void add(std::vector<series>& out, writer_id const& w, item const& e);
 
     version_vector const& last_dropped() const { return last_dropped_; }
-    /// Entries that came as part of a state are not in the log.
+    /// Counts a writer's entries up to `number` as dropped. Used after joining a state, whose entries are not logged.
     void raise_last_dropped(std::uint32_t slot, std::uint64_t number) { last_dropped_.raise(slot, number); }
     std::size_t tail_bytes() const { return tail_bytes_; }
     std::size_t unsaved_bytes() const { return unsaved_bytes_; }

@@ -1,4 +1,5 @@
-// Log row: series of several spaces, one after another. The spans of the row name their spaces, in the same order.
+// Log row: a row of the log in the file. Its bytes are series (consecutive entries of one writer), possibly from
+// several spaces. The row's spans list the space, writer and entry numbers of these series, in the same order.
 #pragma once
 #include "../../net/wire/entry.hpp"
 #include "../store/store_rows.hpp"

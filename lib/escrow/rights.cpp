@@ -155,12 +155,12 @@ bool rights::settle(account& a) {
         ~scope() { on = false; }
     } stepping(stepping_);
     a.missed = std::max(a.missed, c.take_missed());
-    if (a.missed > c.value()) a.missed = 0; // the failed spend exceeds the value of the whole counter
+    if (a.missed > c.value()) a.missed = 0; // no node has enough rights for the failed spend: do not ask for them
     check_move(a);
     serve(a);
     auto lacking = note_demand(a);
     begin_move(a, lacking, greatest_wish(c) - c.available());
-    serve(a); // the move may be valid at once
+    serve(a); // the new move may be confirmed already, so waiting spends may succeed now
     wish(a, lacking);
     give(a);
     bool quiet =
@@ -173,7 +173,8 @@ bool rights::settle(account& a) {
     return !quiet || a.early || a.busy;
 }
 
-/// Notes how much the program wants to spend. Returns how many rights the pocket lacks for that, or to be filled again.
+/// Records the largest spend that was refused or waits. Returns how many more rights the pocket needs, either for such
+/// a spend or because it has run low.
 std::int64_t rights::note_demand(account& a) {
     auto available = a.counter->available();
     std::int64_t lacking = std::max<std::int64_t>(0, a.missed - available);
@@ -187,8 +188,8 @@ std::int64_t rights::note_demand(account& a) {
     return lacking;
 }
 
-/// The counter is idle. Withdraws our wish, and returns rights to the reserve so that a crash strands few of them.
-/// Enough rights for the largest recent spend stay in the pocket.
+/// Called when the counter is idle. Withdraws our wish, and returns rights to the reserve, because a crash would make
+/// the rights in the pocket unusable. Enough rights for the largest recent spend stay in the pocket.
 void rights::rest(account& a) {
     auto& c = *a.counter;
     auto here = saturated(wide_int(c.available()) + std::max<std::int64_t>(0, reserve(a)));
@@ -233,8 +234,8 @@ rights::instant rights::due(account const& a) const {
     return at;
 }
 
-/// Makes sure that the timer is due at `at` or earlier. due() rounds quiet accounts to tenths of a second, so that many
-/// are checked together.
+/// Makes the timer fire at `at` or earlier. For idle accounts, due() rounds the time up to a tenth of a second, so that
+/// one firing handles many of them.
 void rights::wake_at(instant at) {
     if (stopped_ || at >= timer_at_) return;
     auto now = time_.steady_now();
@@ -339,7 +340,7 @@ void rights::forget(object_type& type) {
             continue;
         }
         auto gone = a.of;
-        // The new object would not know that this move was not confirmed.
+        // Undo an unconfirmed move. The object that replaces this one would treat it as confirmed.
         if (auto n = a.under_way.amount) a.counter->give_up(n);
         waiting_.erase(it->first);
         std::erase_if(busy_, [&](auto& name) { return name.of == gone; });

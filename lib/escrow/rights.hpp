@@ -1,6 +1,7 @@
 // Rights: moves the spending rights of bounded counters to the nodes that need them. No right is granted twice.
 //
-//   failed try_spend(), low pocket, wish of another node, spend()  ->  account (its object is pinned)  ->  settle():
+// A counter gets an account when it needs attention: try_spend() has failed, spend() waits, the pocket runs low, or
+// another node asks for rights. The account keeps the object in memory. settle() takes these steps for an account:
 //
 //   check_move()   confirms the pending move, or gives it up
 //   serve()        carries out the waiting spends, if there are enough rights now
@@ -52,7 +53,7 @@
 
 namespace dunlin {
 
-/// Receives the dot of the spend. A null dot means that the counter is too low.
+/// Receives the dot of the entry that records the spend. A null dot without an error: the counter is too low.
 using spend_handler = boost::asio::any_completion_handler<void(boost::system::error_code, dot)>;
 
 /// What the rights need from their space.
@@ -76,7 +77,8 @@ protected:
     ~rights_host() = default;
 };
 
-/// The members that witness moves of rights. Only a node with a file needs them.
+/// The other members, which must have a move from the reserve to the pocket on disk before its rights can be spent.
+/// Only a node with a file needs such witnesses.
 class move_witnesses {
 public:
     virtual bool knows_witnesses() const = 0;
@@ -105,12 +107,13 @@ public:
     /// Changes of other nodes were joined into this object. `wish`: they may contain a wish for rights.
     void changed_by_peer(object& o, bool wish);
     void spend(object& o, bounded_counter& c, std::int64_t n, std::chrono::nanoseconds deadline, spend_handler handler);
-    /// Checks the pending moves again. Called when more nodes have copies, the roster changes, or something is saved.
+    /// Checks again whether the pending moves are confirmed. Called when more peers have stored our entries, when the
+    /// roster changes, and when entries are saved here.
     void look_again();
     bool has_pocket(object& o) const;
     /// Puts all rights in the pocket back into the reserve, in the running turn.
     void put_back(object& o);
-    /// Gives up all pending moves. Call it before stop() if entries can still be made.
+    /// Undoes all unconfirmed moves from the reserve. Call it before stop(), if the space can still make entries.
     void give_up_moves();
     void stop();
 
@@ -120,24 +123,26 @@ public:
     std::int64_t stranded(bounded_counter const& c) const;
     /// True if a delta for an object that is not in memory contains a wish for rights.
     static bool wishes(object_type const& type, kind_registry const& kinds, bytes_view delta);
-    /// The program has registered the struct of this type, and new objects replace the old ones. Drops their accounts.
+    /// Drops the accounts of all objects of this type. Called when the program registers a struct for the type, because
+    /// the objects in memory are then replaced by new ones.
     void forget(object_type& type);
 
 private:
     using instant = std::chrono::nanoseconds;
-    static constexpr std::chrono::milliseconds rank_pause{200}; // delay between one giving node and the next in rank
+    static constexpr std::chrono::milliseconds rank_pause{200}; // a node delays its gift by this much per richer node
     struct spender {
         std::int64_t amount;
         std::shared_ptr<spend_handler> handler;
         instant deadline;
     };
     struct move {
-        std::int64_t amount = 0; // 0: none
+        std::int64_t amount = 0; // the rights being moved from the reserve to the pocket; 0: no move is pending
         bool own = false;        // this node needs the rights itself, not only to give them away
         std::uint64_t number = 0;
         std::vector<std::pair<std::uint32_t, std::uint64_t>> seen; // last entries of our other runs when the move began
     };
-    struct counter_name { // ordered by names, not by address, so that equal runs have the same order
+    /// Identifies a counter. Sorted by type name and key, not by address, so that the order is deterministic.
+    struct counter_name {
         object* of;
         std::uint64_t place; // offset of the counter in the struct; for an undeclared field, a number that names it
         friend bool operator<(counter_name const& a, counter_name const& b) {
@@ -154,9 +159,11 @@ private:
         std::int64_t asked = 0;  // the largest spend that was refused or had to wait
         bool busy = false;       // the account is in busy_
         bool has_wished = false; // this run has a wish that it has not withdrawn
-        bool early = false;      // the counter is idle, but the witnesses are not known yet
-        instant touched{}, settled{}, wished{}, retry{}, wish_seen{}; // 0: never
-        std::chrono::milliseconds pause{0};                           // between two wishes
+        bool early = false;      // idle, but rights cannot go back to the reserve until the witnesses are known
+        /// The times of the last use by the program, the last settle() and our last wish; the earliest time for the
+        /// next move; the time when an open wish of another node was first seen. 0: not set.
+        instant touched{}, settled{}, wished{}, retry{}, wish_seen{};
+        std::chrono::milliseconds pause{0}; // how long to wait after a wish before the next one
     };
 
     rights_host& host_;
@@ -174,7 +181,7 @@ private:
     std::unique_ptr<timer> timer_;
     instant timer_at_ = instant::max(); // when the timer fires
     bool posted_ = false, stopped_ = false, stepping_ = false;
-    std::shared_ptr<void> alive_ = std::make_shared<int>(); // for handlers that are cancelled after the space is gone
+    std::shared_ptr<void> alive_ = std::make_shared<int>(); // tells a cancellation whether this object still exists
 
     template <class F> static void each_counter(object& o, F f); // f(counter, place)
     account* find_or_make(object& o, bounded_counter& c, std::uint64_t place);

@@ -47,7 +47,7 @@ std::int64_t rights::wished_by(bounded_counter const& c, bounded_counter::share 
     return saturated(std::max<wide_int>(0, left));
 }
 
-/// True if another node still wishes for rights, and this node can reach it.
+/// True if the writer of `s` belongs to another node, still wishes for rights, and can be reached from here.
 bool rights::is_wished(bounded_counter const& c, bounded_counter::share const& s) const {
     if (!s.wanted || is_ours(s.at.slot())) return false;
     return witnesses_.is_near(table_.id(s.at.slot()).node) && wished_by(c, s) > 0;
@@ -93,7 +93,9 @@ void rights::give(account& a) {
     auto now = time_.steady_now();
     bool open = false;
     std::vector<std::pair<std::uint32_t, std::int64_t>> gifts;
-    std::int64_t left = c.available(), kept = 0; // if two nodes wait for each other's rights, the lesser id gets them
+    // `kept` is what our own waiting spends need. Only a node with a smaller id gets these rights too, so that two
+    // nodes never wait for each other.
+    std::int64_t left = c.available(), kept = 0;
     for (auto& s : a.spenders) kept = std::max(kept, s.amount);
     for (auto& s : c.shares()) {
         if (!is_wished(c, s)) continue;
@@ -108,8 +110,8 @@ void rights::give(account& a) {
         if (n > 0) gifts.emplace_back(s.at.slot(), n);
     }
     for (auto& [to, n] : gifts) c.give(to, n);
-    // A gift does not set a.touched. Otherwise two nodes that need the same rights would pass them back and forth for
-    // ever.
+    // A gift does not count as a use of the counter (a.touched). Otherwise two nodes that need the same rights would
+    // pass them back and forth for ever.
     if (!gifts.empty()) {
         a.level = std::min(a.level, c.available());
         host_.seal();
@@ -129,7 +131,7 @@ bool rights::wishes(object_type const& type, kind_registry const& kinds, bytes_v
     for (auto n = head / 2; n && in.ok(); --n) {
         auto id = in.u32();
         decoder one(in.bytes());
-        auto line = kinds.find(type.name, id); // also for types of the program: the schema lists all fields
+        auto line = kinds.find(type.name, id); // finds declared fields too, because the schema lists all fields
         if (line && line->type == &bounded_counter::of() && bounded_counter::says_wish(one.u())) return true;
     }
     return false;

@@ -21,7 +21,7 @@ void rights::begin_move(account& a, std::int64_t own, std::int64_t others) {
     host_.seal();
     made.amount = a.counter->pocket(std::min(all, std::max(lacking, all / 4)));
     a.retry = now + 1ms;
-    if (!made.amount) return; // this writer has reached the limit of what it can ever pocket
+    if (!made.amount) return; // the total that one writer may move to its pocket is limited, and is used up
     made.number = host_.seal();
     require(made.number, "a move of rights said nothing");
     m = std::move(made);

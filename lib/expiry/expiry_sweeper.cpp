@@ -9,8 +9,8 @@ using namespace std::chrono_literals;
 
 namespace {
 constexpr std::size_t visits_max = 256, elements_max = 1024, page_max = 64;
-// Clocks may differ by the ahead_max of the hybrid clock. A change that a node made before its clock passed the
-// deadline has five seconds more to arrive here.
+// How long after its deadline an object may be erased. Clocks may differ by up to ahead_max. Five seconds are added, so
+// that a change that another node made just before the deadline can arrive here.
 constexpr std::int64_t grace_ms = hybrid_clock::ahead_max.count() + 5'000;
 constexpr std::int64_t patience_ms = 3'600'000, takeover_ms = 10'000, linked_ms = 600'000, contact_settles_ms = 5'000;
 constexpr std::size_t ranks_max = 1'000, ranks_a_second = 16;
@@ -24,7 +24,8 @@ std::int64_t later(std::int64_t at, std::int64_t by) { return at > never_ms - by
 std::int64_t expiry_sweeper::first_deadline_ms(object const& o) {
     if (!o.type->may_end) return 0;
     expiry_walk e{0, std::numeric_limits<std::int64_t>::min(), {}, 0};
-    e.leases_from_ms = o.now_ms() + blind_ms; // leases are renewed every 20 s: no reason to load the object
+    // Leases are normally renewed. To avoid needless loads, assume that each lasts at least blind_ms from now.
+    e.leases_from_ms = o.now_ms() + blind_ms;
     o.fields().end(const_cast<object&>(o).value(), e);
     auto first = std::min(o.fields().deadline_ms(o.value()), e.next_ms);
     return first == never_ms ? 0 : std::max<std::int64_t>(first, 1);
@@ -86,7 +87,7 @@ void expiry_sweeper::leases_changed(std::int64_t ended_ms, bool came_back) {
     auto now = now_ms();
     for (auto o : all) {
         auto& x = all_.find(o)->second;
-        x.scanned_ms = std::min(x.scanned_ms, ended_ms - 1); // so that the scan notifies the watches
+        x.scanned_ms = std::min(x.scanned_ms, ended_ms - 1); // so that the next scan reports what expired at ended_ms
         x.scan_ms = now;
         set_due(*o, x, std::min(x.due_ms, now));
         if (came_back) host_.notify_expired(*o);
@@ -98,7 +99,7 @@ void expiry_sweeper::contact_changed() {
     note_contact();
 }
 
-/// Called before anything may be erased, and when a link is made or broken.
+/// Records the time if this node has no contact with its peers. Called before erasing, and when a link changes.
 void expiry_sweeper::note_contact() {
     if (!contacts_.hears_somebody()) deaf_ = time_.steady_now();
 }
@@ -204,7 +205,8 @@ void expiry_sweeper::visit(object& o, std::int64_t now) {
     }
     if (!std::exchange(x.expired, true)) host_.notify_expired(o);
     auto goes = goes_at(o, deadline, set_by, false, now);
-    if (goes <= now) goes = take_away(o) ? now + 1'000 : now + 60'000; // sealing the erase will remove it from due_
+    // Schedule another check. If the erase succeeds, sealing it removes the object from due_ before then.
+    if (goes <= now) goes = take_away(o) ? now + 1'000 : now + 60'000;
     set_due(o, x, goes);
 }
 
@@ -212,7 +214,7 @@ bool expiry_sweeper::take_away(object& o) {
     if (!o.fields().may_erase(o.value()) || has_too_many_writers(o.fields(), o.value())) return false;
     try {
         host_.erase(o);
-    } catch (boost::system::system_error const&) { return false; } // an older node could not read its text
+    } catch (boost::system::system_error const&) { return false; } // an older node cannot read its texts or lists
     return true;
 }
 
@@ -254,8 +256,8 @@ std::int64_t expiry_sweeper::free_at(object const& o, std::int64_t deadline, boo
     if (contacts_.reaches_members()) return std::max<std::int64_t>(first, ago(contact_) + contact_settles_ms);
     if ((by_lease && contacts_.has_members()) || !contacts_.hears_somebody()) return std::max(first, wait);
     auto at = std::max<std::int64_t>(ago(deaf_), first) + patience_ms;
-    return at > now && !contacts_.has_members() ? std::max(first, wait)
-                                             : at; // a node without a file may connect earlier
+    // If all other nodes are without a file, one of them may connect before `at`. So check again soon.
+    return at > now && !contacts_.has_members() ? std::max(first, wait) : at;
 }
 
 std::int64_t expiry_sweeper::goes_at(object const& o, std::int64_t deadline, deadline_setters const& set_by,
@@ -264,7 +266,9 @@ std::int64_t expiry_sweeper::goes_at(object const& o, std::int64_t deadline, dea
     auto& who = whose(set_by).node;
     auto& us = table_.id(self_).node;
     if (who == us) return at;
-    encoder names; // the rank depends only on the two node ids, so the same node erases all objects of `who`
+    // Each of the other nodes waits for a different time, given by its rank. The rank depends only on the two node ids,
+    // so the same node takes over all objects whose deadline `who` has set.
+    encoder names;
     names.raw(view_of(us));
     names.raw(view_of(who));
     auto ranks = std::clamp<std::size_t>(contacts_.members(), 1, ranks_max) * ranks_a_second;
@@ -290,7 +294,7 @@ void expiry_sweeper::sweep() {
     host_.find_due({0, never_ms, swept_, page_max}, [this](std::vector<due_item> const* page) {
         if (stopped_) return;
         if (page) return swept(*page);
-        pass_has_loaded_ = true; // so that another pass follows
+        pass_has_loaded_ = true; // the file could not be read: this makes end_pass() schedule another pass
         end_pass(never_ms);
     });
 }

@@ -38,7 +38,8 @@ public:
     virtual bool has_members() const = 0;
     /// True if this node is linked to all members, and has all their entries.
     virtual bool reaches_members() const = 0;
-    /// True if this node has all entries that its linked peers have, or if there are no other members.
+    /// True if this node is linked to at least one peer and has all entries of its linked peers. Also true if there are
+    /// no other members.
     virtual bool hears_somebody() const = 0;
     virtual bool is_linked(node_id const& node) const = 0;
 
@@ -65,7 +66,8 @@ public:
 
     // ---- objects that are not in memory
     virtual bool has_file() const = 0;
-    /// Passes null to `done` if the file cannot be read at the moment.
+    /// Reads a page of the stored objects that have deadlines, earliest first. Passes null to `done` if the file cannot
+    /// be read at the moment.
     virtual void find_due(due_query query, std::function<void(std::vector<due_item> const*)> done) = 0;
     /// Loads an object and calls look_at() for it.
     virtual void load_due(due_item const& item, std::function<void()> done) = 0;
@@ -79,11 +81,13 @@ protected:
 
 class expiry_sweeper {
 public:
-    static constexpr std::int64_t blind_ms = 3'600'000; // after this time, objects with unread deltas are checked
+    /// Deltas for a cold object are not decoded, but may set a deadline. So the object is checked after this time.
+    static constexpr std::int64_t blind_ms = 3'600'000;
 
     /// The earliest deadline in the object, to be stored in its row; 0: none.
     static std::int64_t first_deadline_ms(object const& o);
-    /// The deadline to store in a row whose deltas were not decoded: the time at which the object must be checked.
+    /// The deadline to store when deltas are added to the row of an object without being decoded. The real deadline is
+    /// unknown then, so this is the time at which the object must be loaded and checked. 0: the type has no deadlines.
     static std::int64_t look_at_row_ms(object_type const& type, std::int64_t now_ms) {
         return type.may_end ? now_ms + blind_ms : 0;
     }
@@ -104,13 +108,14 @@ public:
     /// Checks all elements that depend on leases. Called when a lease has ended early, at `ended_ms`, or when a run
     /// whose lease had ended came back.
     void leases_changed(std::int64_t ended_ms, bool came_back);
-    /// A link was made or broken. The entries of the peer may have to arrive before anything is erased.
+    /// Called when a link is made or broken. Erasing pauses, because the peer may have extended a deadline.
     void contact_changed();
-    /// A row with this first deadline was queued for the file.
+    /// Called when an object's row is queued for the file. Schedules a check after `ends_ms`, its earliest deadline.
     void row_ends(std::int64_t ends_ms);
-    /// A delta waits for an object that is not in memory. It may contain another deadline.
+    /// Called when a delta arrives for an object that is not in memory. Schedules a check, because the delta may change
+    /// the object's deadline.
     void cold_waits();
-    /// `waits`: deltas from earlier runs wait for objects that are not in memory.
+    /// Starts the sweeper. `waits` is true if the log had deltas for objects that have not been loaded yet.
     void start(bool waits);
     /// The program has registered a type. Objects of it that are only in the file may have expired long ago.
     void type_known();
@@ -119,12 +124,13 @@ public:
 
 private:
     struct one {
-        std::int64_t due_ms = never_ms;  // the next visit, as in due_
+        std::int64_t due_ms = never_ms;  // when the object is checked next; its sort key in due_
         std::int64_t scan_ms = never_ms; // when the elements of the object's maps are scanned next
         std::int64_t scanned_ms = 0, pause_ms = 0;
         bool expired = false; // watches were notified that the object has expired
     };
-    using place = std::tuple<std::int64_t, std::uint64_t, object*>; // by time, then hash: the same order in equal runs
+    /// (time of the next check, hash of the object, object). The hash makes the order deterministic if times are equal.
+    using place = std::tuple<std::int64_t, std::uint64_t, object*>;
 
     expiry_host& host_;
     member_contact const& contacts_;
@@ -134,8 +140,10 @@ private:
     boost::unordered_flat_map<object*, one> all_;
     std::set<place> due_;
     std::unique_ptr<timer> timer_;
+    /// timer_at_: when timer_ fires. contact_: when a link was last made or broken. deaf_: when hears_somebody() was
+    /// last found to be false.
     std::chrono::nanoseconds timer_at_ = std::chrono::nanoseconds::max(), contact_{},
-                             deaf_{}; // when timer_ fires; the last change of a link; the last time without contact
+                             deaf_{};
     std::int64_t sweep_ms_ = never_ms, cold_ms_ = never_ms;
     std::vector<type_and_key> cold_names_; // objects that this pass has to load
     due_place swept_;                      // the last row that this pass has loaded

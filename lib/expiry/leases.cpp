@@ -38,7 +38,7 @@ void leases::wake_in(std::chrono::milliseconds in) {
     });
 }
 
-/// If an atomic announced something and was undone, this run has no lease, and there is nothing to renew.
+/// Renews the lease of this run. There may be none to renew, if the atomic that created the lease was rolled back.
 void leases::renew() {
     using namespace std::chrono_literals;
     if (ended_ || (!line(self_) && !wanted_)) return;

@@ -1,7 +1,7 @@
 // Leases: which runs of nodes still exist. When the lease of a run ends, everything that it has announced
 // (crdt/presence.hpp) disappears.
 //
-//   dunlin.runs "runs"   writer -> expiry        one object in each space; a run writes only its own lease
+// Each space has one object of type dunlin.runs, which maps each writer to its lease. A run writes only its own lease.
 //
 // A run gets a lease when it first announces something. The lease lasts 90 seconds and is renewed every 20 seconds, so
 // it is valid on every node whose clock differs by less than a minute. stop() ends it. If a run has no lease (yet), its
@@ -57,7 +57,7 @@ public:
         std::int64_t ended_ms = never_ms; // a lease ended early, at this time; never_ms: no lease did
         bool came_back = false;           // a run whose lease had ended has a lease again
     };
-    /// The object with the leases has changed.
+    /// Called when the object with the leases has changed. Reports leases that ended early or came back.
     news changed();
     /// The time at which an announcement expires, given the slot of its writer and its stamp.
     std::int64_t of(std::uint32_t slot, std::uint64_t stamp) const;

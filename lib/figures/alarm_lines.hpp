@@ -21,7 +21,7 @@ namespace dunlin {
 
 /// What an alarm is about. See docs/monitoring.md.
 enum class alarm_kind : std::uint8_t { file, link, clock, entry, membership, setting, event };
-/// An event does not count as an alarm. Only a handler set with on_log receives events.
+/// The number of kinds, without `event`: an event is no alarm, and only a handler set with on_log receives it.
 constexpr std::size_t alarm_kinds = std::size_t(alarm_kind::event);
 char const* name_of(alarm_kind k);
 
@@ -31,7 +31,7 @@ struct node_alarm {
     std::string cause = {};           // alarms with the same cause are counted together; empty: `text` is the cause
     std::chrono::seconds patience{0}; // the alarm is not written before its cause has lasted so long
     alarm_kind kind = alarm_kind::file;
-    log_fields fields = {}; // of an event
+    log_fields fields = {}; // names and values that describe an event, for the on_log handler
 
     node_alarm() = default;
     node_alarm(std::string t, dunlin::severity s = dunlin::severity::warning, std::string c = {},
@@ -43,15 +43,15 @@ struct node_alarm {
     operator std::string const&() const { return text; } // for a handler that takes only the text
 };
 
-/// 2026-12-18T19:32:07Z
+/// Formats a time like this: 2026-12-18T19:32:07Z
 std::string time_text(std::chrono::milliseconds since_1970);
 
-/// 2026-12-18T19:32:07Z dunlin 127.0.0.1:7700 warning: TEXT (60 times in 60 s)
+/// Formats a line like this: 2026-12-18T19:32:07Z dunlin 127.0.0.1:7700 warning: TEXT (60 times in 60 s)
 std::string log_line(severity s, std::string const& text, log_fields const& fields);
 
 class alarm_lines {
 public:
-    /// The fields of `alarm` at `node`, see log.hpp; nothing if it is not to be written now.
+    /// Counts the alarm and returns its log fields (log.hpp). Returns nothing if the alarm must not be written now.
     std::optional<log_fields> fields(node_alarm const& alarm, std::string const& node, std::chrono::nanoseconds now,
                                      std::chrono::milliseconds since_1970);
     /// The line for `alarm`; empty if it is not to be written now.
@@ -66,7 +66,7 @@ private:
     };
     std::map<std::uint64_t, cause> causes_; // by hash of the cause, because a text from a peer may be long
     std::chrono::nanoseconds minute_began_{};
-    std::array<unsigned, 3> lines_{}; // in this minute, by severity
+    std::array<unsigned, 3> lines_{}; // how many lines were written in the current minute, for each severity
     std::uint64_t left_out_ = 0;
 
     cause& seen(std::string const& what, std::chrono::nanoseconds now);

@@ -36,7 +36,7 @@ public:
 
 struct space_counts {
     std::uint64_t made = 0, opens = 0, loads = 0;
-    std::uint64_t first_stamp = 0; // of the first change of this run
+    std::uint64_t first_stamp = 0; // the time stamp of the first change that this run made
     save_times saves;
 };
 
@@ -46,14 +46,14 @@ struct space_figures {
         std::uint64_t oldest_stamp = 0;
     };
     space_stats shown;
-    std::map<node_id, lag> lags; // of the peers that were linked in this run
-    lag lag_of_others;           // the minimum lag of any peer that was never linked in this run
+    std::map<node_id, lag> lags; // how far each peer is behind; only peers that were linked in this run
+    lag lag_of_others;           // assumed for all other peers: they lack every change that this run made
 };
 
 struct node_figures {
     std::array<std::uint64_t, alarm_kinds> alarms{};
     recent_alarms recent;
-    std::map<std::string, space_figures> elsewhere; // of the spaces on other executors, as they have last sent them
+    std::map<std::string, space_figures> elsewhere; // the latest figures sent by each space on another executor
     std::chrono::nanoseconds started{};
 };
 

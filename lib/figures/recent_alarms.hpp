@@ -12,7 +12,7 @@ struct recent_alarm {
     dunlin::severity severity = dunlin::severity::warning;
     std::string kind, text; // `text` is from the latest alarm with this kind and cause
     std::string cause;
-    std::chrono::milliseconds first{}, last{}; // since 1970
+    std::chrono::milliseconds first{}, last{}; // when the alarm was first and last raised, since 1970
     std::uint64_t times = 0;
 };
 

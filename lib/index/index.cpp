@@ -17,7 +17,7 @@ struct object_index::rows {
         std::int64_t ends_ms;
         bool surely, held;
     };
-    struct place_in_order { // the place before all rows with that value, or behind them
+    struct place_in_order { // a search key that sorts before all rows with `value`, or after them if `behind`
         bytes_view value;
         bool behind;
     };

@@ -1,6 +1,6 @@
 // Index: the objects of a type, ordered by one value, and by their keys if values are equal. It does no I/O.
 //
-//   key ──hash──▶ row (value, key) ◀──rank── tree in the order of (value, key), which counts its rows
+// Each object has one row (value, key). A hash table finds a row by its key, and a sorted tree finds it by position.
 //
 // Values are stored as bytes that sort in the same order as the values (crdt/bytes/value.hpp). Rows do not expire by
 // themselves: before a query, the caller erases or updates the rows that expired() returns.
@@ -40,19 +40,20 @@ public:
     ~object_index();
 
     /// Adds or updates the row of an object. If `surely` is true, the object expires at `ends_ms`. Otherwise it may
-    /// cease to exist at that time, and must be checked again. `held`: the indexed field alone is enough for the object
-    /// to exist. Returns true if the row is new or has moved.
+    /// cease to exist at that time, and must be checked again. `held`: the indexed field is live, so changes to other
+    /// fields cannot make the object vanish. Returns true if the row is new or has moved.
     bool put(bytes_view key, bytes_view value, std::int64_t ends_ms, bool surely, bool held);
     bool erase(bytes_view key);
     void clear();
-    /// True if the object has a row, and its indexed field alone is enough for it to exist.
+    /// True if the object is in the index and its indexed field is live. Changes to other fields then cannot make it
+    /// vanish.
     bool is_held(bytes_view key) const;
     bool ends_surely(bytes_view key) const;
     /// The rows whose `ends_ms` has passed: that time, and the key.
     std::vector<std::pair<std::int64_t, std::string>> expired(std::int64_t now_ms) const;
     /// The earliest `ends_ms` of all rows, or never_ms.
     std::int64_t first_end_ms() const;
-    /// Removes the `ends_ms` of a row, until the next put().
+    /// Clears the expiry time of a row, so that expired() does not return the row again. The next put() sets a new one.
     void forget_end(bytes_view key);
     index_page page(index_range const& range) const;
     /// The place of an object in the range, from 0, without regard to skip and limit.

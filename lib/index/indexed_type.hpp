@@ -10,7 +10,7 @@ struct indexes::question {
     std::uint64_t until;   // the number of the last load that was queued when the question was asked
     page_handler handler;
     bool given_up = false;
-    bool looks_anyway = false;                    // the index changed before the question: any row may have moved
+    bool looks_anyway = false;                    // `version` was already old when asked: any row may have moved
     std::pair<std::size_t, std::size_t> window{}; // the places that `range` selected at the last check
 };
 
@@ -19,13 +19,13 @@ struct indexes::one {
     indexed_field field;
     object_index rows{};
     enum { none, reading, whole } is = none;
-    bool wanted = false;     // read() was called
+    bool wanted = false;     // read() was called at least once, so page() and rank() may rebuild the index
     bool lacks = false;      // some objects are unknown, because their rows are damaged
     std::uint64_t round = 0; // counts the reads of the whole index; answers for an earlier round are ignored
     std::uint64_t version = 1;
     std::int64_t hidden_ms =
         std::numeric_limits<std::int64_t>::min(); // the latest deadline of the objects left out as expired
-    std::size_t moved_from = all, moved_to = 0;   // the places whose rows have changed since the last answers
+    std::size_t moved_from = all, moved_to = 0;   // the range of positions that changed since the last answers
     std::vector<std::shared_ptr<question>> waiting{};
     static constexpr std::size_t all = ~std::size_t(0);
 

@@ -1,4 +1,4 @@
-// How the rows of the indexes follow the objects. indexes_queries.cpp answers the queries.
+// Keeps the indexes up to date when objects change. indexes_queries.cpp answers the queries.
 #include "../call/while_alive.hpp"
 #include "../error.hpp"
 #include "../expiry/expiry_sweeper.hpp"
@@ -31,8 +31,8 @@ indexes::one* indexes::find(object_type const& type, std::string_view field) con
 
 // ---- rows
 
-/// Changes a row, and notes for the waiting questions which places have changed. If a row is added or removed, all rows
-/// behind it move too.
+/// Calls f to change a row, and records which positions have changed, for the waiting queries. If a row is added or
+/// removed, the positions of all later rows change too.
 template <class Change> void indexes::change(one& x, bytes_view key, Change f) {
     auto place = [&] { return x.waiting.empty() ? one::all : x.rows.place(key).value_or(one::all); };
     auto before = x.rows.bytes(), from = place();
@@ -75,8 +75,8 @@ void indexes::take(one& x, object const& o) {
     if (bytes_ > bytes_max_) give_up_memory(x);
 }
 
-/// Drops an index that is still being read, if there is one, because the complete indexes are in use. Otherwise drops
-/// `x`.
+/// Drops one index, because the memory limit is exceeded. Prefers an index that is still being built, because the
+/// complete ones are in use. If there is none, drops `x`.
 void indexes::give_up_memory(one& x) {
     auto victim = &x;
     for (auto& t : all_)
@@ -103,7 +103,7 @@ void indexes::look_at_ends(one& x) {
         else if (x.rows.ends_surely(key)) {
             x.hidden_ms = std::max(x.hidden_ms, ends_ms);
             change(x, key, [&](object_index& rows) { return rows.erase(key); });
-        } else { // only the object itself knows whether it still exists
+        } else { // the object may still exist: load it to find out
             change(x, key, [&](object_index& rows) {
                 rows.forget_end(key);
                 return false;
@@ -137,11 +137,12 @@ void indexes::read_on(one& x, std::int64_t after) {
     auto arrived = [this, &x, round = x.round](auto ec, auto const& objects, std::int64_t last, bool end) {
         if (!host_.stopped() && x.round == round) page_arrived(x, ec, objects, last, end);
     };
-    // An answer caused by stop() may come after the space is gone.
+    // while_alive is needed because stop() may make the page arrive after the space was destroyed.
     host_.each_object(&x.of.type, after, page_objects, while_alive(host_.life(), arrived));
 }
 
-/// An object may have changed since the page was read. In that case it comes from memory, or it is queued for loading.
+/// Adds a page of objects to the index that is being built. If an object has changed since the page was read from the
+/// file, the page has the version from memory, or the object is already queued for loading.
 void indexes::page_arrived(one& x, boost::system::error_code ec, std::vector<std::shared_ptr<object>> const& objects,
                            std::int64_t last, bool end) {
     auto const round = x.round;
@@ -221,7 +222,7 @@ void indexes::loaded(indexed_type& t, load_queue::load const& l, boost::system::
     if (o) changed(*o);
     if (!t.loads.is_under_way(l) || host_.stopped()) return;
     if (ec && ec != node_errc::object_unknown) {
-        t.loads.fail(l); // the next question tries again
+        t.loads.fail(l); // the next query repeats the load
         hold_no_more();
         for (auto& x : t.all) refuse(*x, ec, false);
         return;

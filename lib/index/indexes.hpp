@@ -46,7 +46,7 @@ using object_page = std::function<void(boost::system::error_code, std::vector<st
 class index_host {
 public:
     virtual bool stopped() const = 0;
-    /// For functions that may be called when the space is gone (while_alive.hpp).
+    /// Expires when the space is destroyed. Callbacks that may run later check it first (while_alive.hpp).
     virtual std::weak_ptr<void const> life() const = 0;
     /// Ends the running turn, so that a query sees its changes. Inside an atomic, a query sees the state from before
     /// the atomic.
@@ -66,7 +66,7 @@ public:
     virtual void each_object(object_type* type, std::int64_t after, std::size_t limit, object_page done) = 0;
     /// True while the rows of the file change, because a state is being joined or the file is being read again.
     virtual bool rebuilding() const = 0;
-    /// True if no object can be loaded until a peer has sent a state.
+    /// True if the stored objects do not match the version vector. None can be loaded until a peer has sent its state.
     virtual bool rows_mislead() const = 0;
 
 protected:
@@ -85,7 +85,8 @@ public:
     one& of(object_type& type, indexed_field const& field);
     /// The index on the field with this name; null: no query has asked for this index.
     one* find(object_type const& type, std::string_view field) const;
-    /// Returns nothing if objects must be read or loaded first. If read() was called before, this starts to load them.
+    /// The rows in the range, without waiting. Returns nothing if objects must first be read from the file. In that
+    /// case it starts to build a missing index, but only if read() has been called for that index before.
     std::optional<index_page> page(one& x, index_range const& range);
     std::optional<std::size_t> rank(one& x, bytes_view key, index_range const& range);
     /// Calls the handler when the index includes everything that is applied now, and the rows in the range differ from
@@ -94,9 +95,10 @@ public:
 
     /// An object in memory has changed: updates its rows.
     void changed(object const& o);
-    /// An entry has changed these members of an object that is not in memory.
+    /// Called when an entry changes an object that is not in memory. Loads the object if its row may change. `members`
+    /// has a bit for each changed field.
     void waits(object_type& type, bytes_view key, std::uint64_t members);
-    /// The row of an object of this type is damaged in the file.
+    /// Called when an object of this type is damaged in the file. Answers for the type are then marked as not exact.
     void unknown(object_type& type);
     /// The rows in the file may differ from those that were read: all indexes must be read again.
     void outdated();

@@ -48,7 +48,7 @@ void indexes::read(one& x, index_range const& range, std::uint64_t version, page
         slot.assign(while_alive(host_.life(), [this, &x, weak = std::weak_ptr(q)](boost::asio::cancellation_type type) {
             auto asked = weak.lock();
             if (!asked || type == boost::asio::cancellation_type::none) return;
-            asked->given_up = true; // the answer may be posted already
+            asked->given_up = true; // if the answer is already posted, this turns it into operation_aborted
             if (!std::erase(x.waiting, asked)) return;
             boost::asio::post(
                 executor_, [asked] { std::move(asked->handler)(boost::asio::error::operation_aborted, index_page()); });

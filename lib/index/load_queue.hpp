@@ -24,7 +24,7 @@ public:
 
     explicit load_queue(std::size_t under_way_max) : under_way_max_(under_way_max) {}
 
-    /// The next three functions count the loads that are due and those that are under way.
+    /// contains(), size() and empty() cover both the loads that have not started and those that are under way.
     bool contains(std::string_view key) const { return keys_.contains(key); }
     std::size_t size() const { return keys_.size(); }
     bool empty() const { return keys_.empty(); }

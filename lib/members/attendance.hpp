@@ -33,26 +33,28 @@ public:
 
     void linked(node_id const& n, ms now);
     void unlinked(node_id const& n, ms last_heard);
-    /// The wall clock was set: every silence counts from now on.
+    /// Called when the wall clock has jumped. All nodes that are not linked count as last heard at `now`.
     void clock_was_set(ms now);
-    /// The roster and its lines were read.
+    /// Takes over the nodes of the roster, and the records of silent nodes (`lines`) that the roster holds.
     void read_roster(std::set<node_id> const& roster, std::map<node_id, line> const& lines, ms now);
 
     /// The last contact with `n`: as this node saw it or as the roster records it, whichever is later. 0: unknown.
     ms last_heard(node_id const& n, ms now) const;
     bool all_there() const;
-    /// The lines that this node must write now. If `since` is 0, it must erase the line.
+    /// The records of silent nodes that this node must write to the roster now. If `since` is 0, it must erase the
+    /// record instead.
     std::map<node_id, line> news(ms now) const;
     /// The nodes from which nobody has heard for at least `for_so_long`.
     std::set<node_id> silent(ms now, ms for_so_long) const;
-    /// The nodes that were silent for `most` or longer and must be removed by this side, as described above.
+    /// The nodes that have been silent for at least `most`, and that this node must remove now. If the network may be
+    /// cut, only the larger side removes nodes.
     std::set<node_id> gone(ms now, ms most) const;
 
 private:
     struct presence {
         bool linked = false;
         ms heard{0};         // the last contact; 0: none since this node started
-        ms patience{60'000}; // how long the peer must be silent before this node writes a `line`
+        ms patience{60'000}; // how long the peer must be silent before this node records that in the roster
         line in_roster;
     };
     static constexpr ms patience_max{3'600'000}, together{30'000};
@@ -61,7 +63,7 @@ private:
     std::map<node_id, presence> all_;
 
     std::uint64_t here() const; // the number of linked nodes, plus this one
-    int rank() const;           // how many linked nodes must write before this one
+    int rank() const;           // the number of linked nodes with a smaller id; they get to write first
 };
 
 } // namespace dunlin

@@ -5,8 +5,10 @@
 namespace dunlin {
 
 namespace {
-constexpr std::size_t runs_most = 8192; // in one call, because a call must fit into an entry
-constexpr std::uint64_t entries_of_one_alone = 100'000; // with this many, a lone node closes to free markers
+/// The most runs that one call may name, because a call must fit into an entry.
+constexpr std::size_t runs_most = 8192;
+/// A node without peers makes its first closing when the space has this many entries, if there are markers to free.
+constexpr std::uint64_t entries_of_one_alone = 100'000;
 
 void write_node(encoder& out, node_id const& n) { out.raw({reinterpret_cast<char const*>(n.data()), n.size()}); }
 node_id read_node(decoder& in) {
@@ -48,7 +50,7 @@ id_vector ended_runs(closing_view const& v) {
             all.push_back({w, v.known[s].number});
     std::sort(all.begin(), all.end());
     // If a linked node has later entries of an ended run, the run may have been cloned, and its entries may differ from
-    // ours. Then no run of that node can be closed.
+    // ours. Then neither that run nor a later run of the same node is closed.
     node_id doubtful{};
     std::erase_if(all, [&](auto& x) {
         if (v.claimed_above(x.writer, x.number)) doubtful = x.writer.node;
@@ -111,7 +113,7 @@ bool agrees(closing_view const& v, closing_call const& c) {
     return true;
 }
 
-/// The open call. Nothing if there is none, or if its caller is gone and will never close it.
+/// The proposed closing that awaits answers. Nothing if there is none, or if the node that proposed it is gone.
 std::optional<closing_call> open_call(closing_view const& v, closing_object const& o) {
     closing_call c;
     bool is = c.read(o.call.value()) && c.closing == v.known.closed().closing() + 1 && !is_gone(v, c.caller);
@@ -165,8 +167,8 @@ bool closing_call::read(bytes_view text) {
     return in.finished();
 }
 
-/// True if there are enough runs to close. While a node without a file is not linked, the closing waits for `every` (a
-/// day): the node may only be cut off, and may still come back.
+/// True if there are enough runs to close. While a node without a file is not linked, a closing waits for the interval
+/// `every` (a day), because that node may only be cut off and may still come back.
 bool closing::has_enough(closing_view const& v, id_vector const& ended) const {
     if (ended.empty() && !v.has_markers) return false;
     auto& closed = v.known.closed();

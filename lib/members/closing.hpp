@@ -1,6 +1,8 @@
 // Closing: how the nodes of a space agree that some runs have ended for good. After that no entry or state needs to
 // name these runs as writers (net/gossip/closed_runs.hpp).
 //
+// One node, the caller, proposes a closing. The proposal is named a call. The agreement has three steps:
+//
 //   caller      call      "These runs have ended, each with this last entry. Of all others I have these entries. I ask
 //                         these nodes."
 //   each asked  answer    "I have exactly these entries of ended runs on disk, and at least these of others. Every
@@ -38,7 +40,7 @@ namespace dunlin {
 
 struct closing_object {
     latest<std::int64_t> begins_ms;                 // no run is closed before this time
-    latest<std::string> call;                       // the open call; empty: there is none
+    latest<std::string> call;                       // the proposed closing that awaits answers; empty: there is none
     map<std::string, latest<std::string>> answers;  // node id -> id of the call that it has answered
     map<std::string, latest<std::string>> closings; // number -> call, for the last three closings
 };
@@ -50,9 +52,9 @@ struct closing_call {
     std::chrono::milliseconds at{0};
     node_id caller{};
     std::set<node_id> asked;
-    id_vector runs; // sorted by writer
-    /// The last entries of all other runs (common_entries.hpp). Empty if a node without a file was away: that node may
-    /// come back without these entries.
+    id_vector runs; // the runs to close, each with its last entry; sorted by writer
+    /// The caller's last entry of each run that stays open (for common_entries.hpp). Empty if a node without a file was
+    /// not linked, because that node may come back without these entries.
     id_vector others;
 
     std::string write() const;
@@ -72,20 +74,21 @@ struct cluster_view {
 struct closing_pace {
     std::size_t runs = 64;                                   // close runs when this many have ended
     std::chrono::milliseconds every{std::chrono::hours(24)}; // after this time, fewer ended runs are enough
-    std::size_t hurry = 1024;                                // if this many have ended, ignore the announced time
+    std::size_t hurry = 1024;                                // with so many ended runs, do not wait for begins_ms
 };
 
 /// What a node knows when it decides about the next step.
 struct closing_view {
     heads const& known;
-    version_vector const* durable; // null: this node has no file
+    version_vector const* durable; // the entries that are on disk here; null: this node has no file
     writer_id own;
     std::set<node_id> linked; // nodes that are linked to this one in this space
     cluster_view const& cluster;
     std::chrono::milliseconds now;
-    bool is_new;   // this node has just started and may stop soon: it makes no call merely because `every` has passed
+    bool is_new;   // this node has just started and may stop soon, so it closes runs only if many have ended
     bool is_level; // this node has everything that the linked nodes have
-    std::function<bool(writer_id const&, std::uint64_t)> claimed_above; // a linked node has later entries of that run
+    /// True if a linked node reports entries of this writer above this number.
+    std::function<bool(writer_id const&, std::uint64_t)> claimed_above;
     bool has_markers = false; // texts or lists have markers of erases: a closing frees them, even if no run has ended
 };
 
@@ -95,7 +98,7 @@ public:
 
     explicit closing(closing_pace const& pace) : pace_(pace) {}
     step next(closing_view const& v, closing_object const& o) const;
-    /// Writes the step into the object. `id` is a random number for a call.
+    /// Carries out the step `what` by changing `o`. If the step is a call, the random number `id` becomes its id.
     void take(step what, closing_view const& v, closing_object& o, std::uint64_t id) const;
     /// True if a call is open or there are runs to close: then call next() again soon.
     bool is_wanted(closing_view const& v, closing_object const& o) const;

@@ -18,7 +18,7 @@ class common_entries {
 public:
     explicit common_entries(writers const& table) : table_(table) {}
 
-    /// Reads the calls again if there was a closing, and handles the writers that are new in the table.
+    /// Brings stable() and settled() up to date after a new closing, or after writers were added to the table.
     void look(closed_runs const& closed, closing_object const& o) {
         if (std::exchange(closing_, closed.closing()) != closed.closing()) {
             looked_at_ = 0;
@@ -28,7 +28,7 @@ public:
         }
         for (; looked_at_ < table_.size(); ++looked_at_) {
             auto& w = table_.id(looked_at_);
-            bool closed_before = closed.is_retired(w); // not in calls: every node has all their entries
+            bool closed_before = closed.is_retired(w); // calls omit such runs; every node has all their entries
             stable_.raise(looked_at_, number_of(last_, w, closed_before));
             settled_.raise(looked_at_, number_of(before_, w, closed_before && !number_in(last_.runs, w)));
         }

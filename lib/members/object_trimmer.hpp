@@ -1,7 +1,7 @@
-// Object trimmer: removes data from objects that no node needs any more after a closing (closing.hpp).
+// Object trimmer: after a closing (closing.hpp), removes data that no node needs any more from the objects.
 //
-//   texts and lists   markers of erased elements (common_entries.hpp)
-//   counters          one sum for all retired runs of a node (folding.hpp)
+//   texts and lists   the markers of erased elements are freed (common_entries.hpp)
+//   counters          the sums of all retired runs of a node are merged into one (folding.hpp)
 //
 // All nodes trim in the same way, because they have the same closings.
 // Threads  the executor of the space.

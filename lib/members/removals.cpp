@@ -9,8 +9,8 @@ std::vector<node_id> removals::all() const {
     return list;
 }
 
-/// Usually one heir ends a removal. Two heirs can end it if the first heir was removed before the others had received
-/// its end record. Then the record of the later heir counts.
+/// Usually only one heir writes the record that completes a removal. But that heir may itself be removed before the
+/// others receive its record. Then its own heir writes a second record, and the second one counts.
 std::optional<node_id> removals::ended_by(node_id const& n) const {
     auto it = all_.find(n);
     if (it == all_.end() || it->second.ends.empty()) return {};

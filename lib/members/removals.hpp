@@ -39,16 +39,19 @@ public:
     bool contains(node_id const& n) const { return all_.contains(n); }
     std::size_t size() const { return all_.size(); }
     std::vector<node_id> all() const;
-    /// The heir that has ended the removal. It has the removed node's rights to spend. Nothing if it is not ended.
+    /// The heir that completed the removal of `n`, and so owns its spending rights. Nothing if the removal is not
+    /// complete.
     std::optional<node_id> ended_by(node_id const& n) const;
     /// What the node `self` must write for the removal of `n` now. `roster`: all nodes that are not removed.
     step next(node_id const& n, node_id const& self, std::set<node_id> const& roster) const;
     /// The nodes of the roster for which the removal of `n` waits.
     std::vector<node_id> missing(node_id const& n, std::set<node_id> const& roster) const;
-    /// True if `by` has reported its entries of `n`. Then it takes only the entries in has_been_told().
+    /// True if the node `by` has reported which entries of the removed node `n` it has. From then on, `by` accepts only
+    /// those entries of `n` that some node has reported (has_been_told()).
     bool has_told(node_id const& n, node_id const& by) const;
     node_holdings has_been_told(node_id const& n) const;
-    /// The entries of `n` that count for ever. Empty until the removal is ended.
+    /// The final list of the entries of `n` that stay valid; all others are refused. Empty until the removal is
+    /// complete.
     node_holdings end(node_id const& n) const;
 
     static constexpr char const *known = "k", *told = "t";
@@ -62,7 +65,7 @@ private:
     std::optional<node_id> present_heir(node_id n) const;
 };
 
-/// Keeps the greater number of each run.
+/// Merges `more` into `to`, keeping the higher entry number for each run.
 void join(node_holdings& to, node_holdings const& more);
 bool covers(node_holdings const& all, node_holdings const& some);
 

@@ -30,9 +30,10 @@ public:
 
 private:
     struct removed {
-        std::map<std::pair<std::uint32_t, std::uint32_t>, std::uint64_t> most; // (run, nonce) -> number
+        /// For each run of the node, identified by (run, nonce): the highest entry number that is accepted.
+        std::map<std::pair<std::uint32_t, std::uint32_t>, std::uint64_t> most;
         bool closed = false;
-        bool complete = false; // this space has all of these entries
+        bool complete = false; // this space has all entries up to the numbers in `most`
         node_id heir{};
     };
     std::map<node_id, removed> all_;

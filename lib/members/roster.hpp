@@ -29,12 +29,12 @@ DUNLIN_OBJECT_AS("dunlin.node", roster_entry, name, address, member)
 
 /// The kinds of fields that the program of a node can read. A node of the first release has no such entry.
 struct reader_entry {            // object key: the node id in hex
-    latest<std::uint64_t> kinds; // as in `hello` (net/wire/message.hpp)
+    latest<std::uint64_t> kinds; // 0: the kinds of the first release; 1: also texts and lists (net/wire/message.hpp)
 };
 DUNLIN_OBJECT_AS("dunlin.reader", reader_entry, kinds)
 
-/// A node that has no file writes this about itself. A new node is neither a guest nor a member until it has recorded
-/// whether it has a file.
+/// Marks a guest: a node without a file. The node writes this object itself. A new node is neither a guest nor a member
+/// until it has recorded whether it has a file.
 struct guest_entry { // object key: the node id in hex
     flag here;
 };
@@ -42,8 +42,8 @@ DUNLIN_OBJECT_AS("dunlin.guest", guest_entry, here)
 
 struct removed_entry {                             // object key: the id of the removed node in hex
     latest<std::string> heir;                      // hex id of the node that gets the removed node's rights to spend
-    map<std::string, latest<std::string>> answers; // node id in hex -> answer, until the removal is complete
-    map<std::string, latest<std::string>> ends;    // written by the heir when it completes the removal
+    map<std::string, latest<std::string>> answers; // node id in hex -> its progress in this removal (removals.hpp)
+    map<std::string, latest<std::string>> ends;    // id of the heir -> final list of the removed node's entries
 };
 DUNLIN_OBJECT_AS("dunlin.removed", removed_entry, heir, answers, ends)
 

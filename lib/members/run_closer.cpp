@@ -50,7 +50,7 @@ void run_closer::apply() {
     }
     if (known_.closed().closing() != before) {
         host_.runs_are_closed();
-        due_ = time_.steady_now() + look_again; // the next closing waits until all nodes know this one
+        due_ = time_.steady_now() + look_again; // give this closing time to reach all nodes before the next one
     }
     promised_ = closing::promised(view(), agreement());
 }

@@ -1,9 +1,9 @@
 // Run closer: decides when this node takes each step of closing the runs that have ended (closing.hpp).
 //
-//   look()   a step is due ─▶ an entry of its own, sent when it is on disk
-//   apply()  the object with the closings has changed ─▶ the space closes these runs
+// look() takes the next step if one is due. Each step is a separate entry, which is sent only when it is on disk.
+// apply() runs when the object with the closings has changed. It makes the space close the runs of each new closing.
 //
-// It looks at most once a second, and once a minute if there is nothing to close.
+// look() checks at most once a second, and once a minute if there is nothing to close.
 // Threads  the executor of the space.
 #pragma once
 #include "../../net/system/seams.hpp"
@@ -15,7 +15,7 @@ namespace dunlin {
 /// What the closer needs from its space.
 class closing_host {
 public:
-    /// What this node knows now.
+    /// Collects what this node knows now about entries and links, to decide on the next step of a closing.
     virtual closing_view view_of_closing(cluster_view const& cluster, bool is_new) const = 0;
     /// True if a change would be accepted now, and this node can read the calls and answers of the other nodes.
     virtual bool may_close_runs() const = 0;
@@ -25,8 +25,8 @@ public:
     virtual void close_runs(closed_runs const& then) = 0;
     /// Called after all new closings were applied.
     virtual void runs_are_closed() = 0;
-    /// An earlier run of this node has a higher run number, because its clock was ahead. The next run needs a greater
-    /// number.
+    /// Called if an earlier run of this node has a higher run number than the present run, because the clock was ahead
+    /// then. The next run must get a number above `run`.
     virtual void later_run_found(std::uint32_t run) = 0;
 
 protected:
@@ -59,7 +59,7 @@ public:
 
     void cluster_is(cluster_view view);
     cluster_view const& cluster() const { return cluster_; }
-    /// The nodes that must be linked before runs can be closed.
+    /// The nodes for which the next closing waits: they are not linked, or have not taken their step yet.
     std::set<node_id> waits_for() const;
     /// If this node has agreed to close the run `w`, returns the last entry of `w` that it may accept. Otherwise
     /// returns nothing.

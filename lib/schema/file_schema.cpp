@@ -17,7 +17,8 @@ namespace dunlin {
 namespace {
 constexpr char const *schema_type = "dunlin.schema", *schema_object_key = "schema";
 
-/// The functions of a struct expect a header before it. This header belongs to no object.
+/// A schema that is not part of an object. The code of a struct expects a header in memory just before the struct, so
+/// `above` provides one.
 struct lone_schema {
     header above;
     schema_object content;
@@ -27,7 +28,7 @@ class schema_reader final : public store_sink {
     writers table_;
     kind_registry none_;
     std::map<std::uint32_t, std::string> spaces_;
-    std::map<std::uint32_t, std::uint32_t> slots_; // by a writer's number in the file
+    std::map<std::uint32_t, std::uint32_t> slots_; // a writer's number in the file -> its slot in table_
     std::uint32_t type_ = 0;
     std::map<std::uint32_t, lone_schema> schemas_; // by space
 
@@ -77,8 +78,8 @@ public:
             }
         });
     }
-    /// Merges the row of a schema object. Called after the log was read; lines that are in both count once. False: the
-    /// row is damaged.
+    /// Merges the stored schema object into the schema that was read from the log. A field that is in both counts once.
+    /// Returns false if the row is damaged.
     bool row(std::uint32_t space, object_state const& row) {
         if (row.is == row_presence::damaged) return false;
         if (!row.state.empty()) {

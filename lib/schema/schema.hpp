@@ -22,19 +22,19 @@ struct schema_object {
 };
 DUNLIN_OBJECT_AS("dunlin.schema", schema_object, lines)
 
-/// The lines of a struct and of all structs below it.
+/// One schema line (type, field name, kind) for each field of a struct, and of all structs nested in it.
 std::vector<std::string> schema_lines(struct_ops const& ops);
 
 struct schema_line {
     std::string_view type, name, kind;
 };
-/// False if the text is not a line.
+/// Splits a schema line into type, field name and kind. Returns false if the text is malformed.
 bool read_line(std::string_view text, schema_line& line);
 
 /// (type, field) -> kind -> the node that declared it; empty if that is not known.
 using kinds_of_fields = std::map<std::pair<std::string, std::string>, std::map<std::string, std::string>>;
 kinds_of_fields kinds_of(set<std::string> const& lines, writers const& table);
-/// {"player":{"score":{"C":"<node>"}}}: if a field name has two kinds, both are listed.
+/// Writes `all` as JSON, such as {"player":{"score":{"C":"<node>"}}}. If a field name has two kinds, both are listed.
 void kinds_json(kinds_of_fields const& all, boost::json::object& out);
 /// The schema of each space in the file of a node that is not running, as `dunlin schema` prints it. Opens the file as
 /// the node would at its start. Throws system_error.

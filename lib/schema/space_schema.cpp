@@ -10,7 +10,7 @@ namespace dunlin {
 namespace {
 set<std::string> const& lines_of(object const& o) { return static_cast<schema_object const*>(o.value())->lines; }
 
-/// Adds the lines of all fields that this node knows of a type, also in structs below maps, if they are not there yet.
+/// Adds a schema line to `lines` for each known field of `type` and of its nested structs, without duplicates.
 void add_known(kind_registry const& kinds, std::string const& type, std::vector<std::string>& lines,
                unsigned depth = 0) {
     kinds.each_field(type, [&](auto, kind_registry::line const& l) {
@@ -58,7 +58,7 @@ void space_schema::describe(object_type& type, node_id const& self) {
     if (&type == object_->type) return;
     auto& lines = static_cast<schema_object*>(object_->value())->lines;
     auto all = schema_lines(*type.ops);
-    add_known(types_.kinds(), type.name, all); // operations by name can change undeclared fields too
+    add_known(types_.kinds(), type.name, all); // undeclared fields too: they can be changed by their names
     for (auto& l : all) {
         if (lines.contains(l)) continue;
         warn_of_two_kinds(l, self);

@@ -19,13 +19,15 @@ public:
     /// The schema object; null if it was not read yet.
     object* get() const { return object_; }
 
-    /// Adds the lines of this type that the object lacks. They are sent in the same entry, before the change.
+    /// Adds the fields of `type` to the schema object, if they are missing there. They travel in the same entry as the
+    /// first change to an object of that type, and before it.
     void describe(object_type& type, node_id const& self);
-    /// Learns the lines in a delta of the schema object before the delta is joined, because the rest of the entry needs
-    /// them. The lines stay even if the entry is refused: they are only names, and their number is bounded. False: the
-    /// delta removes a line. No correct node does that: after a restart, nodes could not read that field.
+    /// Registers the fields that a delta of the schema object declares. This is done before the delta is joined,
+    /// because the rest of the entry needs them. They stay registered even if the entry is refused: they are only
+    /// names, and their number is bounded. Returns false if the delta removes a field from the schema. No correct node
+    /// does that: after a restart, nodes could not read that field.
     bool learn(bytes_view delta, node_id const& by);
-    /// Learns all lines of a schema object: our own, or a copy that a peer has sent.
+    /// Registers all fields that a schema object declares. `o` is our own schema object, or a copy from a peer.
     void learn_all(object const& o);
     void to_json(boost::json::object& out) const;
 
