@@ -23,7 +23,7 @@ class answers {
 public:
     using run_there = std::function<void(std::function<void()>)>;
 
-    /// `on_executor` runs a function on the host's executor. Empty: the store has the same executor.
+    /// `on_executor` runs a function on the host's executor. Leave it empty if the store uses that executor too.
     answers(answer_host const& host, run_there on_executor) : host_(host), on_executor_(std::move(on_executor)) {}
 
     /// Returns a callback for the store, which passes the answer to `f` on the host's executor.

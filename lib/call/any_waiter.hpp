@@ -48,8 +48,8 @@ template <class Value> typename any_handler_of<Value>::type handler_of(std::uniq
     auto one = std::make_shared<single_answer<Value>>(std::move(who));
     typename any_handler_of<Value>::type handler(
         boost::asio::bind_cancellation_slot(slot, any_handler_of<Value>::answer(one)));
-    // The handler has a cancellation slot of its own. A class that keeps many waiting handlers may assign this slot
-    // again, to remove a cancelled one from its list.
+    // When the call is cancelled, answer with operation_aborted. The callback is put into the slot of `handler` itself.
+    // A class that keeps many waiting handlers may replace it, to remove a cancelled handler from its list.
     if (auto own = boost::asio::get_associated_cancellation_slot(handler); own.is_connected())
         own.assign([weak = std::weak_ptr(one)](boost::asio::cancellation_type type) {
             auto o = weak.lock();

@@ -25,7 +25,7 @@ class thread_check {
     }
 
 public:
-    /// For functions that are too short to hold a scope: stops the program if another thread is inside.
+    /// Stops the program if another thread is inside the node. Unlike a `scope`, it sets no mark, so it is cheaper.
     void look() const {
         auto other = inside_.load(std::memory_order_relaxed);
         if (other && other != this_thread()) [[unlikely]]
@@ -36,7 +36,7 @@ public:
     /// one sets the mark. All atomic operations are relaxed. Otherwise ThreadSanitizer would treat the check as a lock,
     /// and miss data races.
     class scope {
-        thread_check* entered_ = nullptr; // null: this thread was inside already
+        thread_check* entered_ = nullptr; // the check that this scope has marked; null in a nested scope
 
     public:
         explicit scope(thread_check& check) {

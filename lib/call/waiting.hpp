@@ -30,7 +30,7 @@ struct answered_waiter;
 /// A handler that waits for the answer of a call. This base class hides the type of the handler.
 class waiter {
 public:
-    boost::system::error_code error; // part of the answer
+    boost::system::error_code error; // the error that call() passes to the handler
     boost::asio::cancellation_slot slot;
 
     waiter() = default;
@@ -38,7 +38,8 @@ public:
     virtual ~waiter();
     /// Calls the handler with the answer. Call it once, on the handler's executor.
     virtual void call() = 0;
-    /// Calls `who` on the handler's executor: within this function if `now` is true and the executor allows it.
+    /// Runs call() on the handler's executor. `who` owns this waiter. If `now` is true, the call is dispatched and may
+    /// run before finish() returns. Otherwise it is posted.
     virtual void finish(answered_waiter who, bool now) = 0;
 };
 struct answered_waiter {
@@ -60,7 +61,8 @@ template <class Executor> void run_on(Executor const& executor, answered_waiter 
     else
         boost::asio::post(executor, std::move(who));
 }
-void run_on(boost::asio::any_io_executor const& executor, answered_waiter who, bool now); // the common case
+/// An overload for the most common executor, so that it is compiled only once.
+void run_on(boost::asio::any_io_executor const& executor, answered_waiter who, bool now);
 
 template <class Handler, class Value, class... Result> class waiter_with final : public waiter_for<Value> {
     boost::asio::associated_executor_t<Handler> executor_;

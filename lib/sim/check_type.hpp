@@ -55,7 +55,7 @@ public:
         step_count = n;
         return *this;
     }
-    /// Limits the size of a state: `n` is the most bytes that a T may have, plus 6 for the object around it. The table
+    /// Limits the size of a state to `n` bytes. The size includes 6 bytes for the object that contains the T. The table
     /// with the ids of the writers does not count.
     checks& state_bytes(std::size_t n) {
         most_state_bytes = n;
@@ -106,17 +106,18 @@ public:
         Op const* operator->() const { return what_; }
     };
     struct record {
-        std::optional<Op> what; // empty: an erase of everything
+        std::optional<Op> what; // the operation; empty if it erased the whole object
         sim::rig::moment past;    // the operations that its author had seen
-        sim::rig::moment carried; // this operation, plus `carried` of each unerased operation that its author saw
+        sim::rig::moment carried; // this operation, and the earlier ones that it keeps alive (see carried())
     };
 
     done(std::vector<record> const& all, sim::rig::moment const& seen) : all_(all), seen_(seen) {}
 
     /// The operations that were not erased, as far as this replica has seen.
     std::vector<operation> standing() const { return listed(standing_numbers()); }
-    /// The operations of standing(), and those that their authors saw. These count too, because a join in a lattice
-    /// writes the whole value that its author saw.
+    /// The operations of standing(), plus the unerased operations that their authors had seen, recursively. A change of
+    /// a lattice writes the whole value that its author saw. So it keeps those earlier operations alive, even if a
+    /// concurrent erase removes them.
     std::vector<operation> carried() const {
         sim::rig::moment all;
         for (auto n : standing_numbers()) all.add(all_[n].carried);
@@ -180,7 +181,7 @@ template <class T> std::string text(T const& x) {
 /// Checks the laws of a lattice with the values that occur in a history.
 template <class L> class lattice_laws {
     std::vector<L> met_;  // the last few values
-    std::vector<L> some_; // some values from all histories
+    std::vector<L> some_; // up to 64 distinct values from all histories, for damaged()
 
     static L join(L a, L const& b) {
         a.join(b);
@@ -247,7 +248,8 @@ public:
         met_.push_back(a);
         if (some_.size() < 64 && std::find(some_.begin(), some_.end(), a) == some_.end()) some_.push_back(a);
     }
-    /// Call this when all other laws hold. If decode accepts damaged bytes, their value must obey the laws too.
+    /// Decodes damaged encodings of some values. If decode accepts such bytes, the result must obey the laws too. Call
+    /// this only when all other laws hold.
     std::optional<failure> damaged() const {
         try {
             for (auto& a : some_) damage(a);

@@ -13,7 +13,7 @@ struct cluster::member {
     identity own;
     std::uint64_t runs = 0;
     std::string chance_of;      // the node whose random numbers the next run uses; empty: this node
-    std::uint32_t same_run = 0; // the number of its next run; 0: the clock decides
+    std::uint32_t same_run = 0; // the number to give to the next run (see twin()); 0: the clock decides
     process* run = nullptr;
     std::unique_ptr<generator> chance; // the random numbers of the present run
     std::unique_ptr<dunlin::node> node;
@@ -212,7 +212,7 @@ std::string cluster::describe() {
             out += "n" + std::to_string(whose) + "/" + std::to_string(id.run) + "=" + std::to_string(number) + " ";
         }
         try {
-            out += held(i) ? "held" : digest(i).substr(0, 12); // a held node cannot answer
+            out += held(i) ? "held" : digest(i).substr(0, 12); // a node that hold() has paused cannot answer
         } catch (boost::system::system_error const& e) { out += e.what(); }
         out += std::string(node(i).body()->spaces().at("main")->synced() ? "" : " not synced");
         for (auto& a : members_[i]->alarms) out += "\n    " + a;

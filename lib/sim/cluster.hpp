@@ -91,7 +91,8 @@ public:
     void heal() { network_.heal(); }
     void crash(std::size_t i, cut_style style = {}) { down(i, death::power, style); }
     void kill(std::size_t i) { down(i, death::process); }
-    /// Starts a node that does not run. Returns false if it has not started within `limit`; the node goes on trying.
+    /// Starts a node that is down. The overload with `limit` returns false if the node has not started within that
+    /// time. The node then goes on trying.
     void restart(std::size_t i) { restart(i, run_limit); }
     bool restart(std::size_t i, nanoseconds limit);
     /// Makes nodes close ended runs (closing.hpp) much sooner than usual: when `over` runs have ended, or when one of
@@ -124,7 +125,7 @@ public:
     std::map<std::string, std::uint64_t> vector(std::size_t i, std::string const& space = "main");
     /// True if all running nodes have the same vector and the same digest.
     bool converged();
-    /// Runs the world until the nodes have converged. Returns false if they have not by the deadline.
+    /// Runs the world until the nodes have converged. Returns false if that takes longer than the duration `deadline`.
     bool settle(nanoseconds deadline);
     /// One line for each node with its vector and digest: for the message of a failed test.
     std::string describe();

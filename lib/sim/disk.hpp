@@ -128,17 +128,19 @@ public:
     void set_room(std::uint64_t bytes) { room_bytes_ = bytes; }
     std::uint64_t used_bytes() const { return model_.used_bytes(); }
     void flip_at_rest(std::string_view file, std::uint64_t bit);
-    /// Flips one bit in the result of the n-th read from now; or, with this probability, in the result of each read.
+    /// Flips one bit in the result of the n-th read from now. set_read_flips() does so for each read, with the given
+    /// probability.
     void flip_read(std::uint64_t n) { flip_at_read_ = counts.reads + n; }
     void set_read_flips(double probability) { read_flips_ = probability; }
 
-    /// The `changes`-th change from now fails, and every call after it, until lose_power() or load().
+    /// Cuts the power during the n-th change of the disk from now, where n is `changes`. That call and all later calls
+    /// fail, until lose_power() or load().
     void cut_power_after(std::uint64_t changes) { dies_at_ = counts.changes + changes; }
     bool dead() const { return dies_at_ && counts.changes >= dies_at_; }
     void lose_power(cut_style style = {}) { load(model_.cut(chance_, style)); }
     void leave() { ++generation_; }
 
-    /// Copies of the files: as a process reads them now, and as a power cut would leave them.
+    /// contents() copies the files as a process reads them now. cut() copies them as a power cut would leave them.
     image contents() const { return model_.contents(); }
     image cut(generator& chance, cut_style style = {}) const { return model_.cut(chance, style); }
     /// Replaces all files. Open handles become invalid. Faults that were added stay active.

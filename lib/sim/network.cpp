@@ -19,7 +19,7 @@ awaitable<std::size_t> read_end(std::shared_ptr<connection> c, int side, boost::
     end& e = c->ends[side];
     pipe& p = c->pipes[1 - side];
     if (into.size() == 0) co_return 0;
-    // A real read never completes inside its own call.
+    // If the result is ready, yield to the executor first, because a real asynchronous read never completes at once.
     if (p.arrived || p.ended || !e.open()) co_await boost::asio::post(boost::asio::use_awaitable);
     for (;;) {
         if (!e.open()) throw system_error(e.error);

@@ -70,7 +70,8 @@ public:
     /// Makes `name` an address that leads to these hosts in turn, like a service in Kubernetes: each new connection
     /// goes to the next host.
     void set_front(std::string const& name, std::vector<std::string> hosts);
-    /// How long a lookup of a name from set_name() takes from now on, for example because a name server is down.
+    /// Sets how long it takes to look up a name that set_name() has defined. A long time simulates a name server that
+    /// is down.
     void set_lookup_time(nanoseconds duration);
 
     void set_faults(faults f);
@@ -83,11 +84,11 @@ public:
     void partition(std::vector<std::vector<std::string>> const& groups);
     /// Opens all paths again.
     void heal();
-    /// Stops the path in this direction for `duration`.
+    /// Delays all data from `from` to `to` until `duration` has passed.
     void clog(std::string const& from, std::string const& to, nanoseconds duration);
     /// Breaks every connection between two hosts. Both sides notice after a delay.
     void reset(std::string const& a, std::string const& b);
-    /// Breaks the connections only for `a`. `b` notices when it sends something.
+    /// Breaks the connections between the two hosts, but only at the end of `a`. `b` notices when it sends something.
     void half_open(std::string const& a, std::string const& b);
 
     void crash(std::string const& name, death how);

@@ -135,8 +135,8 @@ class run {
         must(j(x, y) == j(y, x), "join is not commutative");
         must(j(j(x, y), z) == j(x, j(y, z)), "join is not associative");
     }
-    /// x and y change the object without seeing each other, and x erases its own change. After a join only the change
-    /// of y must be left.
+    /// Checks that an erase keeps concurrent changes. Two replicas, x and y, change the object concurrently, and then x
+    /// erases it. After y has joined the state of x, only the change of y must be left.
     void unseen(chance& c) {
         one x{"x", std::make_unique<replica>(writer(60), p_.types, 0, p_.kinds), nullptr, {}};
         one y{"y", std::make_unique<replica>(writer(61), p_.types, 1, p_.kinds), nullptr, {}};

@@ -23,7 +23,7 @@ namespace dunlin::sim::rig {
 
 using chance = sim::generator;
 
-/// A set of operations, as bits.
+/// A set of operations, such as those that a replica has seen. Bit n stands for operation number n.
 class moment {
     std::vector<std::uint64_t> bits_;
 
@@ -60,9 +60,9 @@ struct subject {
     /// Erases the first object, as an operation. If this is empty, only `act` can erase objects.
     std::function<void(replica&, doing&)> erase{};
     kind_registry const* kinds = nullptr;
-    bool clocks = true; // clocks show random times
+    bool clocks = true; // if true, the clocks of the replicas show random times
     unsigned steps = 60, shorter = 300;
-    std::size_t state_bytes = ~std::size_t(0), delta_bytes = ~std::size_t(0); // limits
+    std::size_t state_bytes = ~std::size_t(0), delta_bytes = ~std::size_t(0); // the greatest allowed sizes
 };
 
 struct failure {

@@ -30,7 +30,7 @@ inline void must(bool holds, std::string const& law, std::string const& detail =
     if (!holds) throw broken(law, detail);
 }
 
-/// The id of the n-th writer. The ids are not in the order of n.
+/// Makes the id of test writer number `n`. A greater `n` does not always give a greater id.
 inline writer_id writer(unsigned n) {
     writer_id w;
     w.node[0] = std::uint8_t(n * 151 + 17);
@@ -45,7 +45,7 @@ using ids = std::map<writer_id, std::uint64_t>;
 struct entry {
     writer_id author;
     std::uint64_t number = 0, stamp = 0;
-    std::vector<writer_id> table; // the first one is the author
+    std::vector<writer_id> table; // the writers that the deltas refer to; the first is the author
     ids seen;                     // the author's version vector before this entry
     std::vector<std::pair<std::size_t, std::string>> deltas;
     std::size_t bytes() const {
@@ -57,7 +57,7 @@ struct entry {
 
 struct state {
     ids seen;
-    std::vector<writer_id> table; // sorted
+    std::vector<writer_id> table; // the writers that the objects refer to, sorted
     std::vector<std::string> objects, live;
     std::vector<std::uint64_t> vector_bytes() const {
         std::vector<std::uint64_t> v;
@@ -99,7 +99,7 @@ class object final : public owner {
     std::unique_ptr<std::max_align_t[]> memory_;
 
 public:
-    bool refuses = false;                   // the first change in a turn throws, like `overloaded` in a node
+    bool refuses = false;                   // if true, a turn's first change throws, as in an overloaded node
     static inline std::int64_t wall_ms = 0; // the time that all clocks show
     static inline std::map<writer_id, std::int64_t>
         leases; // when the lease of a writer ends; never, if the writer is not listed
@@ -152,7 +152,8 @@ class replica {
 public:
     std::uint64_t clock = 1; // the stamp of the next entry; tests may set any value
 
-    /// `mixed` is the number of other writers that are interned first, so that replicas give a writer different slots.
+    /// The replica first interns `mixed` dummy writers. So different replicas can give the same writer different slots
+    /// (local numbers), as real nodes do.
     replica(writer_id self, std::vector<struct_ops const*> types, unsigned mixed = 0,
             kind_registry const* kinds = nullptr)
         : kinds_(kinds) {
@@ -229,7 +230,7 @@ private:
     }
 };
 
-/// Joins two states in a new replica. `mixed`: see replica.
+/// Joins two states in a new replica. `mixed` is passed to the constructor of that replica.
 state join_states(state const& x, state const& y, std::vector<struct_ops const*> const& types, unsigned mixed = 3,
                   kind_registry const* kinds = nullptr);
 

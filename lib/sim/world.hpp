@@ -98,8 +98,8 @@ public:
     ~alarm() { cancel(); }
     alarm(alarm const&) = delete;
 
-    /// Replaces the earlier setting. If `at` has passed, `handler` is called now, after all alarms that are already
-    /// due.
+    /// Sets the alarm to call `handler` at time `at`, and cancels any earlier setting. If `at` has passed, the alarm is
+    /// due at the present time, after all alarms that are already due.
     void set(nanoseconds at, std::function<void()> handler);
     void cancel();
     bool is_set() const { return is_linked(); }
@@ -124,7 +124,7 @@ public:
     ~pause() { resume(boost::asio::error::operation_aborted); }
     pause(pause const&) = delete;
 
-    /// Waits for resume(), and throws its error if it has one. The pause must live until then.
+    /// Waits for resume(). If resume() is given an error, this throws it. The pause must live until then.
     awaitable<void> wait();
     bool waiting() const { return handler_.has_value(); }
     /// Posts the waiting coroutine to its executor. Does nothing if none waits.
@@ -238,7 +238,7 @@ public:
     std::uint64_t advance(nanoseconds duration);
     /// Like advance(), but if nothing is left to run, time stays at the last event.
     std::uint64_t run_for(nanoseconds duration);
-    /// Steps until `yes` returns true. Returns false if time has moved by the limit, or if nothing is left to run.
+    /// Calls step() until `yes` returns true. Returns false if `limit` passes first, or if nothing is left to run.
     template <class F> bool run_until(F&& yes, nanoseconds limit);
     /// Runs a coroutine until it ends, and returns its result. Throws std::logic_error if it does not end in time.
     template <class T> T run(executor where, awaitable<T> work, nanoseconds limit = std::chrono::hours(1));

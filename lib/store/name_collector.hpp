@@ -20,7 +20,7 @@ class name_collector {
 public:
     using writer_numbers = boost::unordered_flat_set<std::uint32_t>;
 
-    /// `kept`: how many writers the file had after the last collection.
+    /// True if a new collection should begin. The file has `writers` writers now, and had `kept` after the last one.
     static bool is_due(std::uint64_t writers, std::uint64_t kept) {
         return writers >= kept + std::max<std::uint64_t>(1024, kept / 4);
     }

@@ -13,7 +13,7 @@ void may_be_packed(std::string& state) {
 /// zstd gives each block its own entropy code. Small blocks compress a state well, because the columns of a state
 /// contain very different data.
 static constexpr std::size_t block_bytes = std::size_t(16) << 10;
-static constexpr int level = 5; // 7 ms for a megabyte
+static constexpr int level = 5; // zstd's compression level; it takes 7 ms for a megabyte
 
 /// Returns false if zstd runs out of memory.
 static bool compress(bytes_view from, std::string& to) {

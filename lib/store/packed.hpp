@@ -12,9 +12,9 @@
 
 namespace dunlin {
 
-constexpr std::size_t packed_bytes_min = 4096; // a row needs a page of the file anyway
+constexpr std::size_t packed_bytes_min = 4096; // smaller states are not packed: a row needs a page anyway
 
-/// Allows the store to pack a state.
+/// Marks a state as one that the store may compress, by putting the byte 255 before it. Small states get no mark.
 void may_be_packed(std::string& state);
 
 /// Returns the bytes to write into the row for this state. The result may point into `packed`.

@@ -27,7 +27,8 @@ template <class Levels> bool is_in(Levels const& levels, std::uint64_t hash) {
 bool row_filter::may_have(std::uint64_t object) const { return state_ != state::whole || is_in(levels_, object); }
 
 void row_filter::add(std::uint64_t object) {
-    if (state_ == state::given_up || is_in(levels_, object)) return; // an object is added each time it is saved
+    // Every save of an object calls add(), so the object is often in the filter already.
+    if (state_ == state::given_up || is_in(levels_, object)) return;
     if (levels_.empty() || levels_.back().objects >= levels_.back().blocks.size() * objects_a_block) {
         auto blocks = levels_.empty() ? 32 : levels_.back().blocks.size() * 2;
         if (bytes() + blocks * sizeof(block) > bytes_max) return give_up();

@@ -49,7 +49,7 @@ public:
     static constexpr int wal_frames_max = 1000;
     static constexpr std::chrono::nanoseconds idle_before_checkpoint = std::chrono::seconds(1);
     static constexpr std::chrono::nanoseconds full_retry = std::chrono::seconds(1);
-    static constexpr std::chrono::nanoseconds look_every = std::chrono::seconds(5); // checks for a deleted file
+    static constexpr std::chrono::nanoseconds look_every = std::chrono::seconds(5); // between checks for a deleted file
 
     /// Starts a storage thread. The other constructor runs the work on `runner`.
     store(any_io_executor executor, clock& clock, std::size_t queue_bytes_max = std::size_t(64) << 20);
@@ -59,7 +59,7 @@ public:
     store(store const&) = delete;
     store& operator=(store const&) = delete;
 
-    /// Sets the handler for changes of the state and their reasons. Call it before open().
+    /// Sets the handler that is called with the new store_state and the reason for the change. Call it before open().
     void on_state(std::function<void(store_state, error_code)> handler);
     /// Opens, checks and scans the file. Also used after `broken`. If it fails, the owner calls it again after a while.
     void open(store_options options, std::shared_ptr<store_sink> sink,
@@ -89,7 +89,7 @@ public:
     std::size_t queued_bytes() const;
     /// The first row that is left in the log, as of the last commit.
     std::uint64_t first_row() const;
-    /// A start replays only the rows of the log above this one.
+    /// The checkpoint row of the file. The next start replays only the log rows above it.
     std::uint64_t checkpoint_row() const;
     /// The size of the file with its WAL, and of the log in it, as of the last commit or checkpoint.
     std::uint64_t file_bytes() const;
@@ -98,7 +98,7 @@ public:
 private:
     class core;
     std::size_t queue_bytes_max_;
-    unsigned forks_; // forks() when the store was created
+    unsigned forks_; // the count of fork() calls at construction; it differs in a child process
     std::shared_ptr<core> core_;
     std::unique_ptr<store_runner> runner_;
 };

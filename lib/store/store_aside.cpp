@@ -92,7 +92,7 @@ boost::system::error_code store_file::move_aside(store_options const& options, s
 }
 
 boost::system::error_code store_file::put_back(store_options const& options) {
-    constexpr int looked_at_least = 16; // the numbers may have gaps: a person may have deleted some files
+    constexpr int looked_at_least = 16; // always try N = 1 to 16: somebody may have deleted some of the moved files
     auto vfs = vfs_of(options);
     for (auto why : {"damaged", "removed", "outdated"})
         for (int n = 1; n < 1000; ++n) {

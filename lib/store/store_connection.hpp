@@ -58,7 +58,7 @@ public:
     };
 };
 
-/// The current row of object_read, object_at or list_all.
+/// Returns the current row of `q`, which must run one of the statements object_read, object_at or list_all.
 inline object_row object_of(store_statement::use& q) {
     return {q.integer(0), std::uint32_t(q.integer(1)), q.blob(2), std::uint64_t(q.integer(3)), q.blob(5), q.blob(6),
             q.blob(7)};

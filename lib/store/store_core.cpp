@@ -39,7 +39,7 @@ bool store::core::run_reads() {
     std::vector<completion> done;
     done.reserve(jobs.size());
     auto now = clock_.steady_now(), end = now + loads_time_max;
-    if (file_.is_open() && now >= read_until_) { // never read from a file that has replaced ours
+    if (file_.is_open() && now >= read_until_) { // check the path: another file may have replaced ours
         read_until_ = now + std::chrono::milliseconds(50);
         keep_place();
     }
@@ -98,13 +98,15 @@ store::core::nanoseconds store::core::run_writes() {
             make_room();
             if (!file_.is_open()) return nanoseconds(0);
         }
-        read_in_background(); // also between commits, because a busy node needs the row filter most
+        read_in_background(); // not only when idle: a busy node gains most from a complete row filter
         if (!file_.is_open()) return nanoseconds(0);
         bool full = !commit_some();
         gives_up_ = full && stopping;
         return nanoseconds(0);
     }
-    if (stopping) { // let the name collector go on first, or a node with only short runs would never erase a name
+    // Before the stop, the name collector may read a few more pages. Otherwise a node that only runs for short times
+    // would never erase a name.
+    if (stopping) {
         collector_.is_reading() && last_pages_-- > 0 ? collect_names() : finish_stop();
         return nanoseconds(0);
     }
@@ -223,7 +225,7 @@ void store::core::note_sizes() {
     log_bytes_ = file_.log_bytes();
 }
 
-/// Each of these steps may free some room: pages in the database, or a WAL that can be overwritten.
+/// Tries to free room on a full disk. A checkpoint lets SQLite overwrite the WAL, and cutting the log frees pages.
 void store::core::make_room() {
     checkpoint();
     if (!file_.is_open()) return;
@@ -233,7 +235,7 @@ void store::core::make_room() {
 }
 
 void store::core::checkpoint(bool resting) {
-    bool ours = keep_place(); // never write to a file that has replaced ours
+    bool ours = keep_place(); // check the path first: if another file has replaced ours, write nothing
     if (ours && (resting ? file_.check_in() : file_.checkpoint())) return note_sizes();
     checkpoint_at_ = clock_.steady_now() + full_retry;
     if (file_.is_open() && file_.broken()) give_up(file_.broken_reason());
@@ -258,7 +260,7 @@ void store::core::finish_stop() {
     }
     if (!done) return;
     bool wrote_anew = false;
-    if (file_.is_open()) file_.keep_place(wrote_anew); // tried once: stop() does not wait for room
+    if (file_.is_open()) file_.keep_place(wrote_anew); // no retry: stop() does not wait for free disk space
     if (file_.is_open() && !file_.broken()) file_.checkpoint();
     file_.close();
     set_state(store_state::stopped, store_errc::stopped);

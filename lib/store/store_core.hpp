@@ -19,7 +19,7 @@ class store::core : public std::enable_shared_from_this<store::core> {
 public:
     using nanoseconds = std::chrono::nanoseconds;
     using completion = std::function<void()>;
-    /// Runs in a step. `file` is null if no file is open; then `error` says why.
+    /// A queued read, which step() runs. `file` is null if no file is open; then `error` says why.
     using read_job = std::function<completion(store_file* file, error_code error)>;
     struct queued {
         store_write write;
@@ -58,7 +58,7 @@ public:
 
     store_runner* runner = nullptr;
     std::function<void(store_state, error_code)> on_state;
-    std::atomic<bool> alive = true; // false: answers are dropped
+    std::atomic<bool> alive = true; // false after the store was destroyed: no more callbacks are called
 
 private:
     struct opening {
@@ -97,33 +97,33 @@ private:
     clock& clock_;
 
     mutable std::mutex mutex_;
-    std::deque<queued> arrived_;     // under mutex_
-    std::vector<queued> refused_;    // under mutex_: queued before open(), to be answered reopen_needed
-    std::deque<read_job> reads_;     // under mutex_
-    std::optional<opening> opening_; // under mutex_
-    std::function<void()> stopping_; // under mutex_
+    std::deque<queued> arrived_;     // under mutex_: queued writes that no step has taken yet
+    std::vector<queued> refused_;    // under mutex_: writes queued before open(); they will fail with reopen_needed
+    std::deque<read_job> reads_;     // under mutex_: queued reads
+    std::optional<opening> opening_; // under mutex_: the arguments of open(), until a step takes them
+    std::function<void()> stopping_; // under mutex_: the callback of a pending stop()
     store_names names_;              // under mutex_
     bool named_ = false;             // under mutex_: the file was opened once, so its names are known
     bool scanning_ = false;          // under mutex_: open() is running, and has read all names of the file
     static constexpr auto all_learnt = std::numeric_limits<std::int64_t>::max();
     row_filter rows_;                     // under mutex_
     std::int64_t learnt_ = -1;            // used by steps: the last object row that was added to rows_
-    std::size_t answers_due_ = 0;         // under mutex_
+    std::size_t answers_due_ = 0;         // under mutex_: how many callbacks have not been called yet
     std::optional<any_io_executor> work_; // under mutex_: keeps the executor running while answers_due_ > 0
     std::atomic<store_state> state_ = store_state::closed; // written by steps
     std::atomic<std::size_t> queued_bytes_ = 0;
     std::atomic<std::uint64_t> first_row_ = 0, checkpoint_row_ = 0;
     std::atomic<std::uint64_t> file_bytes_ = 0, log_bytes_ = 0;
 
-    store_file file_; // this member and those below are used by steps only
+    store_file file_; // only step() uses this member and those below, so they need no lock
     store_opener opener_{file_};
     name_collector collector_;
     int last_pages_ = 64; // how many more pages the name collector may read while the store stops
     std::deque<queued> waiting_;
     std::vector<write_result> results_;
     commit_result committed_;    // the result of committing the first `unanswered_` writes in waiting_
-    std::size_t unanswered_ = 0; // number of committed writes that are not answered until keep_place() succeeds
-    bool writes_next_ = false;   // the last step ran loads
+    std::size_t unanswered_ = 0; // committed writes whose answers wait until the file is known to be at its path
+    bool writes_next_ = false;   // the last step ran reads, so the next step runs writes
     bool gives_up_ = false;      // a write hit a full disk during the stop. Later writes may depend on it and fail too
     nanoseconds last_commit_{}, commit_took_{}, retry_at_{}, checkpoint_at_{}, look_at_{}, read_until_{};
 };

@@ -4,7 +4,7 @@
 
 namespace dunlin {
 
-/// Passes everything on to the owner's sink, and keeps the names.
+/// Forwards the contents of the file to the sink that was given to open(), and records the names in names_.
 class store::core::naming_sink final : public passing_sink {
     core& core_;
 
@@ -74,7 +74,8 @@ bool store::core::run_control() {
     } else {
         std::lock_guard lock(mutex_);
         for (auto& row : names_.rows_missing_in(sink.of_file)) waiting_.push_back({std::move(row), {}, 0});
-        bool is_sound = !named_ && !summary.damaged_rows; // after a failure, no collection until the next start
+        // Unused names are collected only after the first opening, and only if no row is damaged.
+        bool is_sound = !named_ && !summary.damaged_rows;
         if (is_sound && name_collector::is_due(names_.count(name_kind::writer), sink.writers_kept))
             collector_.begin(names_.last(name_kind::space));
         first_row_ = file_.first_row();

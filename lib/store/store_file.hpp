@@ -58,7 +58,8 @@ public:
     static constexpr std::size_t part_bytes_max = 1 << 20;
     static constexpr std::size_t cut_rows_max = 100;
     static constexpr std::size_t log_bytes_least = 2 << 20; // the log may be this long even if the objects are small
-    static constexpr std::size_t log_writers_max = 1024;    // limited, because a start reads the name of each one
+    /// The log is cut to the entries of this many writers, because a start reads the name of each writer in the log.
+    static constexpr std::size_t log_writers_max = 1024;
     static constexpr std::size_t page_bytes = 4096;
     static constexpr std::size_t quarantine_rows_max = 1024;
     static constexpr std::size_t quarantine_bytes_max = 1 << 20;
@@ -90,26 +91,27 @@ public:
     commit_result commit();
     /// Frees room in a full file: cuts the log up to the checkpoint row, but at most `rows_max` rows.
     commit_result cut_to_checkpoint(std::size_t rows_max);
-    /// begin, add all, commit.
+    /// Writes all of `writes` in one transaction: calls begin(), add() for each write, and commit().
     commit_result write_batch(std::int64_t now_ms, std::span<store_write const> writes,
                               std::vector<write_result>* results = nullptr);
 
     /// WAL frames that a checkpoint still has to copy into the database, as of the last commit; 0 after check_in().
     int wal_frames() const;
-    /// A PASSIVE checkpoint. False: the disk is full (nothing is lost, try later), or the file is broken().
+    /// Copies the WAL into the database (SQLite's PASSIVE checkpoint). Returns false if the file is broken(), or if the
+    /// disk is full. A full disk loses nothing: try again later.
     bool checkpoint();
-    /// checkpoint() for a file that will not be written for a while. It also starts the WAL anew, so that the next
-    /// opening does not replay old frames.
+    /// Like checkpoint(), but also restarts the WAL, so that the next opening does not replay old frames. Use it when
+    /// the file will not be written for a while.
     bool check_in();
-    /// checkpoint() for a file that was opened again after a failure. It also truncates the WAL. It makes no commit,
-    /// because a commit could fail again.
+    /// Like checkpoint(), but also truncates the WAL. Use it when the file was opened again after a failure. Unlike
+    /// check_in(), it makes no commit, because a commit could fail again.
     bool empty_wal();
 
     // ---- reading
     object_state load(std::uint32_t space, std::uint32_t type, std::uint64_t hash, bytes_view key);
     list_page list(list_query const& query);
     std::vector<due_item> due(due_query const& query);
-    /// The result has row == 0 if there is no such row.
+    /// Reads one log row. If there is no such row, the result has row == 0.
     log_row read_row(std::uint64_t row);
     /// Returns the log rows from `row` on: at least one, if there is one. Together they have at most bytes_max, unless
     /// the first row alone is larger.
@@ -141,7 +143,7 @@ public:
     /// Opens the file and runs quick_check, because a damaged page may only have been read wrongly. Returns no error if
     /// the file is sound. Close the file afterwards.
     boost::system::error_code look_again(store_options const& options);
-    /// Moves the file and its WAL to PATH.damaged-N (or another `why`). The next opening then creates a new file.
+    /// Renames the file and its WAL to PATH.WHY-N, for example game.db.damaged-1. The next opening creates a new file.
     static boost::system::error_code move_aside(store_options const& options, std::string& moved_to,
                                                 char const* why = "damaged");
     /// Repairs a move_aside() that was interrupted. open() calls it first.
@@ -166,7 +168,7 @@ private:
     };
 
     struct file_id {
-        std::uint64_t device = 0, number = 0; // 0: not known
+        std::uint64_t device = 0, number = 0; // the device and the inode; 0: not known
         bool operator==(file_id const&) const = default;
     };
     enum class place { here, nowhere, elsewhere };
@@ -174,7 +176,7 @@ private:
     void note_place();
     boost::system::error_code copy_to_name();
     boost::system::error_code connect_again();
-    std::string name_; // absolute path; empty: the path is not checked
+    std::string name_; // absolute path of the file; empty: keep_place() checks nothing
     file_id file_id_, wal_id_;
     struct content { // describes the database file (not the WAL) after our last write to it
         std::int64_t changed_ns = 0, size = 0;
@@ -253,11 +255,11 @@ private:
     std::unique_ptr<store_connection> connection_;
     store_options options_;
     position now_, before_;
-    std::map<std::int64_t, std::vector<mark>> quarantined_; // by window: (space, hash) without slot
-    std::map<std::uint32_t, std::uint64_t> heads_at_;       // in a scan: the last log row that a space's heads cover
+    std::map<std::int64_t, std::vector<mark>> quarantined_; // key: the row's id without its slot bits
+    std::map<std::uint32_t, std::uint64_t> heads_at_;       // for each space: the last log row in its stored heads
     bool quarantine_changed_ = false;
     bool index_is_wrong_ = false; // the SQLite index object_type has rows that the table lacks
-    std::uint64_t first_row_wanted_ = 0; // earlier rows are cut, to keep only the last `log_writers_max` writers
+    std::uint64_t first_row_wanted_ = 0; // log rows before this one are cut, to stay within log_writers_max
     std::int64_t next_mark_ = 1;
     std::int64_t now_ms_ = 0;
     bool in_batch_ = false, scanned_ = false, fresh_ = false;
@@ -270,8 +272,8 @@ private:
     std::string message_;
     std::string row_bytes_;        // the log row being filled
     unsigned taken_ = 0;           // bit mask: the slots in which find_slot found a row
-    std::string row_parts_;        // directory of the object that find_slot found
-    std::int64_t row_ends_ms_ = 0; // the earliest deadline of that object; 0: none
+    std::string row_parts_;        // the encoded list of parts of the object that find_slot() found
+    std::int64_t row_ends_ms_ = 0; // the earliest deadline of the object that find_slot() found; 0: none
     std::vector<entry_span> row_spans_;
 };
 

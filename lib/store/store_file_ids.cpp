@@ -13,7 +13,7 @@ bool store_file::next_windows(std::int64_t& after, std::uint32_t types, std::vec
     BOOST_ASSERT(connection_ && !in_batch_);
     using use = store_statement::use;
     constexpr std::size_t rows_max = 512;
-    constexpr std::uint32_t types_max = 4096; // each type costs one search in the index
+    constexpr std::uint32_t types_max = 4096; // with more types, give up: each type costs one search in the index
     if (types > types_max) return false;
     constexpr auto last = std::numeric_limits<std::int64_t>::max();
     std::vector<std::int64_t> of_table, of_index;

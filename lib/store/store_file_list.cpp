@@ -21,7 +21,9 @@ std::vector<due_item> store_file::due(due_query const& query) {
     int rc;
     while ((rc = q.step()) == SQLITE_ROW) all.push_back({{q.integer(0), q.integer(1)}, 0, {}});
     if (rc != SQLITE_DONE) return break_with(rc), all;
-    for (auto& item : all) { // a row that is only in the index gets no type and key; list() and load() report it
+    // Read the type and key of each item. They stay empty if the row is in the index but missing from the table. list()
+    // and load() report such damage.
+    for (auto& item : all) {
         use at(connection_->object_at);
         rc = at.bind(1, item.at.h).step();
         if (rc == SQLITE_ROW) {
@@ -106,7 +108,8 @@ list_page store_file::list_type(list_query const& query, std::vector<object_copy
     return page;
 }
 
-/// A flipped bit in an id can hide rows of the table. So the rows are also counted in the index.
+/// Lists one page of objects of all types. A flipped bit in an id can hide rows of the table. So the rows are also
+/// counted in the index on type. If the counts differ, the index is listed too.
 list_page store_file::list_all(list_query const& query, std::vector<object_copy>& damaged) {
     std::vector<std::uint32_t> types;
     bool alike = false;

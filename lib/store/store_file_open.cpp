@@ -229,7 +229,8 @@ boost::system::error_code store_file::set_up() {
     return {};
 }
 
-/// Finds the next free ids. Even if the stored checkpoint row is damaged, new log rows get ids above every `upto`.
+/// Finds the next free ids in the tables `log` and `part`. Even if the stored checkpoint row is damaged, a new log row
+/// gets a higher id than any row that a stored state includes.
 boost::system::error_code store_file::read_positions() {
     auto& c = *connection_;
     now_ = {};

@@ -43,7 +43,8 @@ object_state store_file::read_object(std::int64_t window, std::uint32_t type, by
             auto row = object_of(q);
             seen |= 1u << (row.h & 3);
             bool ours = row.type == type && row.key == key;
-            if (!is_whole(row, q)) { // may be the row that we look for, with a damaged key
+            // A damaged row may be the wanted one even if its key differs, because the damage may be in the key.
+            if (!is_whole(row, q)) {
                 damaged.push_back(row.copy());
                 continue;
             }
@@ -90,7 +91,7 @@ void store_file::find_unsound(std::int64_t window, std::vector<object_copy>& dam
         if (auto row = object_of(q); !is_whole(row, q)) damaged.push_back(row.copy());
 }
 
-/// Reads the base state and the deltas from the table `part`, and unpacks the base state. Returns false if a part is
+/// Reads an object's state and later deltas from the table `part`, and unpacks the state. Returns false if a part is
 /// missing or damaged, or if the file is broken.
 bool store_file::read_parts(object_row const& row, object_state& into) {
     if (row.parts.empty()) return unpack(into.state);
@@ -234,14 +235,15 @@ bool store_file::checkpoint() {
     BOOST_ASSERT_MSG(none_open(connection_->db), "an open statement blocks every checkpoint");
     int frames = 0, copied = 0;
     int rc = checked(sqlite3_wal_checkpoint_v2(connection_->db, nullptr, SQLITE_CHECKPOINT_PASSIVE, &frames, &copied));
-    note_content(); // also if the disk was full: some pages may have been written
+    note_content(); // even a checkpoint that hit a full disk may have changed the database file
     if ((rc & 0xFF) == SQLITE_FULL) return false;
     if (rc) {
         break_with(rc);
         return false;
     }
     connection_->wal_frames = frames - copied;
-    if (frames < sure_frames_) is_short_ = true; // SQLite reads a WAL only up to the first damaged frame
+    // If confirmed frames are missing, the WAL is damaged: SQLite reads it only up to the first damaged frame.
+    if (frames < sure_frames_) is_short_ = true;
     if (frames == copied) sure_frames_ = 0;
     return true;
 }
@@ -280,7 +282,7 @@ bool store_file::empty_wal() {
     if (is_short_) return true;
     if (int rc = checked(
             sqlite3_wal_checkpoint_v2(connection_->db, nullptr, SQLITE_CHECKPOINT_TRUNCATE, nullptr, nullptr))) {
-        sure_frames_ = sure; // the WAL still has its frames
+        sure_frames_ = sure; // the truncation failed, so the WAL still has its frames
         break_with(rc);
         return false;
     }

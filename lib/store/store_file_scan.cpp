@@ -115,8 +115,8 @@ bool store_file::scan_old_log(store_sink& sink, store_summary& summary, std::vec
     return ok;
 }
 
-/// Reads the rows above the checkpoint row. A damaged row stays, and is reported. If its heads cannot be read, its id
-/// may be wrong too: then it counts as a missing row at its place in the log.
+/// Reads the log rows above the checkpoint row. A damaged row is reported, but not deleted. If its column `heads`
+/// cannot be read, its id may be wrong too. Then it is reported as a gap after the previous readable row.
 bool store_file::scan_new_log(store_sink& sink, store_summary& summary) {
     auto damaged = [&](store_damage::place where, std::uint64_t row, std::vector<entry_span> const& of = {}) {
         ++summary.damaged_rows;
@@ -124,7 +124,7 @@ bool store_file::scan_new_log(store_sink& sink, store_summary& summary) {
     };
     std::vector<entry_span> spans;
     std::uint64_t expected = now_.checkpoint_row + 1;
-    bool unreadable = false; // the heads of a row after the last readable one are damaged
+    bool unreadable = false; // true if the latest row that was read has a damaged `heads` column
     auto read = [&](store_statement::use& q, std::uint64_t id) {
         summary.log_bytes += q.blob(2).size() + q.blob(3).size();
         if (!decode_heads(id, q.blob(2), spans)) return void(unreadable = true);

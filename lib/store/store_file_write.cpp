@@ -45,7 +45,7 @@ commit_result store_file::commit() {
     end_row();
     std::int64_t oldest_ms = options_.log_budget_age_ms ? now_ms_ - options_.log_budget_age_ms : INT64_MIN;
     if (scanned_) cut(log_bytes_kept(), oldest_ms, cut_rows_max);
-    connection_->log_frames = 0; // a commit without changes does not update log_frames
+    connection_->log_frames = 0; // stays 0 if the commit writes nothing; otherwise the WAL hook sets it
     step(use(connection_->commit));
     in_batch_ = false;
     if (!failed_) {
@@ -125,7 +125,8 @@ std::uint64_t store_file::insert_part(std::int64_t h, bytes_view bytes) {
     return id;
 }
 
-/// The checksum does not cover `ends`, because a wrong value there only causes an unnecessary load.
+/// Inserts or updates the row of an object. The checksum does not cover the deadline `ends_ms`, because a wrong
+/// deadline only causes an unnecessary load.
 void store_file::put_object(object_row const& row, bool exists, std::int64_t ends_ms) {
     auto sum = row.sum();
     use q(exists ? connection_->object_update : connection_->object_insert);
@@ -225,7 +226,8 @@ write_result store_file::apply(delta_write const& w) {
     if (refused(w.object, w.deltas.size())) return result.error = store_errc::too_large, result;
     end_row();
     auto window = window_of(w.object.space, w.object.hash);
-    if (quarantined_.contains(window)) return result.error = store_errc::object_damaged, result; // no base state
+    // Deltas cannot be appended to an object in quarantine, because its state is unknown.
+    if (quarantined_.contains(window)) return result.error = store_errc::object_damaged, result;
     std::int64_t h = 0;
     bool exists = false;
     if (!find_slot(w.object, h, exists)) return result.error = store_errc::no_slot, result;
@@ -281,8 +283,8 @@ write_result store_file::apply(erase_write const& w) {
     } else if (known)
         make_sure_of_none(w.object);
     lift_quarantine(w.object, exists);
-    // An erase without a type means that all objects of the space are known again, so a wrong index can be rebuilt.
-    // Until now the old index was needed: it may list objects that a damaged page of the table hides.
+    // An erase with type 0 means that the space has recovered all its damaged objects. Only now may a wrong index be
+    // rebuilt. Until now the old index was needed: it may list objects that a damaged page of the table hides.
     bool all_are_there = !w.object.type;
     if (all_are_there && std::exchange(index_is_wrong_, false)) checked(connection_->run("REINDEX object_type"));
     result.row = now_.next_row - 1;

@@ -14,8 +14,8 @@
 
 namespace dunlin {
 
-/// A file gets this format when its heads leave out closed runs, or when it has packed states (packed.hpp). The first
-/// release must refuse such a file.
+/// A file gets this format when its heads leave out closed runs, when it has packed states (packed.hpp), or when a
+/// writer's number exceeds name_number_max. The first release cannot read such a file, and must refuse it.
 constexpr std::int64_t format_2 = 2;
 
 using row_sum = octets<16>;
@@ -51,7 +51,7 @@ struct part_place {
     std::uint64_t bytes = 0;
 };
 struct part_directory {
-    std::size_t base_count = 0; // this many parts hold the base state; the parts after them hold deltas
+    std::size_t base_count = 0; // this many parts hold the last whole state; the rest hold later deltas
     std::vector<part_place> parts;
     std::uint64_t base_bytes() const;
     std::uint64_t delta_bytes() const;
@@ -68,7 +68,7 @@ row_sum sum_of_part(std::uint64_t id, std::int64_t h, bytes_view bytes);
 row_sum sum_of_name(std::uint64_t k, bytes_view bytes);
 row_sum sum_of_meta(std::uint64_t k, bytes_view value);
 constexpr std::uint64_t meta_checkpoint = 1; // the key `k` under which the table `meta` stores the checkpoint row
-constexpr std::uint32_t meta_writers_kept = 2; // see name_collector.hpp
+constexpr std::uint32_t meta_writers_kept = 2; // `meta` key: how many writers the last name collection kept
 row_sum sum_of_space(std::uint64_t n, std::uint64_t at, bytes_view vector, bytes_view heads);
 
 /// A copy of a damaged row, for the quarantine.
@@ -77,16 +77,16 @@ struct object_copy {
     std::uint32_t type = 0;
     std::string key;
     std::string parts;
-    std::string bytes; // all columns
+    std::string bytes; // the columns of the damaged row, in one string
 };
 
-/// A row of the table `object`, as views.
+/// A row of the table `object`. It does not own the bytes that its members point to.
 struct object_row {
     std::int64_t h = 0;
     std::uint32_t type = 0;
     bytes_view key;
     std::uint64_t upto = 0;
-    bytes_view parts; // directory; empty: none
+    bytes_view parts; // the encoded part_directory; empty if the object has no rows in the table `part`
     bytes_view tail;
     bytes_view state;
     row_sum sum() const {

@@ -21,7 +21,7 @@ public:
     void add(name_kind kind, std::uint32_t number, bytes_view bytes);
     /// Keeps the number of a damaged row from being given to a new name.
     void reserve(name_kind kind, std::uint32_t number);
-    /// Returns the number of the name, which is in use from now on. `fresh` is set if its row has to be written.
+    /// Returns the number of the name, and marks the name as used. Sets `fresh` if the name's row must be written.
     std::uint32_t intern(name_kind kind, bytes_view bytes, bool& fresh);
     std::uint32_t find(name_kind kind, bytes_view bytes) const;
     /// Empty if no name has this number, or if its row is damaged.
@@ -29,7 +29,7 @@ public:
     /// The greatest number so far.
     std::uint32_t last(name_kind kind) const { return of(kind).last; }
     std::size_t count(name_kind kind) const { return of(kind).names.size(); }
-    /// Returns the writes for all names that are known here, not erased, and missing in `file`.
+    /// Returns a name_write for each name that this object has and `file` lacks. Erased names are left out.
     std::vector<name_write> rows_missing_in(store_names const& file) const;
 
     /// Marks the writer as used, because a row of the file refers to it.

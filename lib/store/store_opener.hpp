@@ -47,7 +47,7 @@ public:
     /// Opens the file and passes its contents to the sink. If the result is reopen_needed, call open() again. Either
     /// the sink has received only a part of the contents, or the file was moved aside because of `moves_marked`.
     error_code open(store_options const& options, store_sink& sink, store_summary& summary);
-    /// The file was closed because of this error.
+    /// Tells the opener that the file was closed because of the error `why`.
     void failed(error_code why);
 };
 

@@ -103,8 +103,8 @@ void store::core::answer(completion what) {
     });
 }
 
-/// Refuses the writes that are still queued. They were made for the old state of the file, and may depend on earlier
-/// writes that were lost.
+/// Queues the opening of the file. Writes that are still queued are refused: they were made before the file was closed,
+/// and may depend on earlier writes that were lost.
 void store::core::open(store_options options, std::shared_ptr<store_sink> sink,
                        std::function<void(error_code, store_summary)> done) {
     {

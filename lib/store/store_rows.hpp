@@ -82,11 +82,11 @@ struct delta_write {
     object_name object;
     std::string deltas;
     std::uint64_t upto = 0;   // the last log row that the deltas include; 0: all rows that were queued before
-    std::int64_t ends_ms = 0; // the latest time to check the object for expired data; 0: keep the stored time
+    std::int64_t ends_ms = 0; // a deadline; the row keeps the earlier of this and its stored one. 0: none
 };
-/// Deletes the row of an object that has become empty. The entries that emptied it must be queued first.
-/// Type 0 means that all objects of the space are known again. Then the write deletes the quarantined rows with this
-/// hash.
+/// Deletes the row of an object that has become empty. The entries that emptied it must be queued first. With type 0,
+/// the write instead deletes the quarantined rows with this hash. The caller does this when the space has recovered all
+/// its damaged objects.
 struct erase_write {
     object_name object;
 };
@@ -100,7 +100,7 @@ struct space_write {
 struct name_write {
     name_kind kind{};
     std::uint32_t number = 0;
-    std::string bytes; // empty: erases the row
+    std::string bytes; // the name; if empty, the write erases the name's row
 };
 /// A small value that the caller stores under a key of its choice. Keys below 16 are reserved for the store.
 struct meta_write {
@@ -108,14 +108,14 @@ struct meta_write {
     std::string value;
 };
 /// Declares that the stored states of a space include all its entries up to the log row `checkpoint_row`, and that its
-/// heads are stored. The checkpoint row of the file is the lowest checkpoint row among the spaces that have entries
-/// above their own checkpoint row. It only rises, and the log is never cut above it. The store ignores this write if it
-/// has refused writes of the space that the caller has not counted in `refused` yet.
+/// heads are stored. The file's checkpoint row is the lowest of these rows, not counting spaces that have no later
+/// entries. It only rises, and the log is never cut above it. The store counts the writes of each space that it has
+/// refused. If `refused` differs from that count, the caller has missed a refusal, and this write is ignored.
 struct checkpoint_write {
     static constexpr std::uint64_t all_queued = ~std::uint64_t(0);
     std::uint64_t checkpoint_row = 0;
-    std::uint32_t space = 0;   // 0: all spaces
-    std::uint32_t refused = 0; // refused writes that the caller knows of, since the file was opened
+    std::uint32_t space = 0;   // the space to which this write applies; 0: all spaces
+    std::uint32_t refused = 0; // how many refusals of this space's writes the caller has seen since open()
 };
 
 using store_write = std::variant<log_write, state_write, delta_write, erase_write, space_write, name_write, meta_write,
@@ -124,7 +124,7 @@ using store_write = std::variant<log_write, state_write, delta_write, erase_writ
 /// The result of a write whose batch was committed.
 struct write_result {
     boost::system::error_code error; // too_large, no_slot, object_damaged: this write alone was left out
-    std::uint64_t row = 0;           // log_write: the log row that was written; others: the `upto` that was stored
+    std::uint64_t row = 0;           // log_write: the log row written; others: the last log row that they include
     std::uint32_t offset = 0;        // log_write: where in the row its bytes begin
     bool wants_fold = false;         // delta_write: the deltas exceed half the state's size; a state_write is advisable
 };
@@ -144,7 +144,7 @@ struct object_state {
 
 struct list_query {
     std::uint32_t space = 0;
-    std::uint32_t type = 0;  // 0: all types
+    std::uint32_t type = 0;  // the type to list; 0: all types
     std::int64_t after = -1; // greatest hash of the previous page
     std::size_t count_max = 256;
     std::size_t bytes_max = 1 << 20; // limit for keys and states together; a single object may exceed the limit
@@ -154,7 +154,7 @@ struct list_item {
     std::uint32_t type = 0; // 0 and no key: a damaged row whose type and key cannot be read
     std::uint64_t hash = 0;
     std::string key;
-    object_state object; // state and deltas only if asked for
+    object_state object; // its state and deltas are filled in only if list_query::states is set
 };
 /// One page of objects, in hash order. A page never ends between two objects with the same hash, so a hash is enough as
 /// a cursor.
@@ -164,7 +164,8 @@ struct list_page {
     bool end = false;
 };
 
-/// Where an object stands in the order of deadlines. The deadline in a row is only a hint: load the object to be sure.
+/// A position in the list of objects sorted by deadline: the deadline and the row id. The deadline in a row is only a
+/// hint: load the object to be sure.
 struct due_place {
     std::int64_t ends_ms = 0, h = 0;
 };
@@ -206,7 +207,8 @@ public:
     virtual void on_meta(std::uint32_t /*key*/, bytes_view) {}
     /// `vector` and `heads` are as of log row `at`. Later rows add to them.
     virtual void on_space(std::uint32_t /*space*/, std::uint64_t /*at*/, bytes_view /*vector*/, bytes_view /*heads*/) {}
-    /// Called for each log row that can be sent to peers. Up to the checkpoint row, its bytes are not checked yet.
+    /// Called for each log row that can be sent to peers, with the ranges of entries in it. For rows up to the
+    /// checkpoint row, the checksum of the entries has not been verified yet.
     virtual void on_log_heads(std::uint64_t /*row*/, std::vector<entry_span> const&, std::size_t /*bytes*/) {}
     /// Called after on_log_heads for rows that may have to be replayed: those above the checkpoint row, and those that
     /// are newer than the stored heads of one of their spaces.
@@ -229,7 +231,7 @@ struct store_summary {
 
 struct store_options {
     std::string path;
-    std::string vfs;                                           // empty: SQLite's default
+    std::string vfs;                                           // name of the SQLite VFS; empty: the default VFS
     std::uint64_t log_budget_bytes = std::uint64_t(256) << 20; // a longer log is cut, up to the checkpoint row
     std::int64_t log_budget_age_ms = 0; // rows older than this are cut too; 0: age does not count
     std::uint64_t file_bytes_max = 0;   // writes beyond this size fail with disk_full; 0: no limit but the disk
@@ -237,7 +239,7 @@ struct store_options {
     bool moves_damaged = false; // open() moves a file with damaged pages aside
     // Maps `meta` keys to suffixes. If the file has one of these keys, open() moves it to FILE.SUFFIX-N.
     std::map<std::uint32_t, std::string> moves_marked;
-    bool only_existing = false;                        // an empty file is an error, and stays unchanged
+    bool only_existing = false;                        // open() fails on an empty file instead of setting it up
     bool forget_power_loss = false; // tests only: synchronous=NORMAL, so a power loss may undo confirmed commits
 };
 

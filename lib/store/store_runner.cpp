@@ -16,7 +16,8 @@ using std::chrono::nanoseconds;
 /// loading a cold object takes 5 us.
 class store_thread final : public store_runner {
     static constexpr nanoseconds awake_max = std::chrono::microseconds(50);
-    static constexpr nanoseconds rests_at_most = std::chrono::seconds(6); // then a step checks if the file was deleted
+    // The longest sleep. After it a step runs, which checks whether the file was deleted.
+    static constexpr nanoseconds rests_at_most = std::chrono::seconds(6);
     any_io_executor executor_;
     std::mutex mutex_;
     std::condition_variable changed_;
@@ -30,7 +31,9 @@ class store_thread final : public store_runner {
         while (may_spin_ && !due() && std::chrono::steady_clock::now() < until) std::this_thread::yield();
         if (due()) return;
         std::unique_lock lock(mutex_);
-        sleeping_ = true; // set before due() is checked. wake() sets woken_ first, and then checks sleeping_
+        // No wake-up is lost: this thread sets sleeping_ and then reads woken_, while wake() sets woken_ and then reads
+        // sleeping_.
+        sleeping_ = true;
         changed_.wait_for(lock, std::min(wait, rests_at_most), [&] { return due(); });
         sleeping_ = false;
     }
@@ -43,7 +46,9 @@ class store_thread final : public store_runner {
     }
     void notify() {
         if (!sleeping_) return;
-        { std::lock_guard lock(mutex_); } // now the thread is waiting, or has not checked due() yet
+        // After this lock, the storage thread either waits already or has yet to check due(). So it cannot miss the
+        // notification.
+        { std::lock_guard lock(mutex_); }
         changed_.notify_one();
     }
 

@@ -12,8 +12,9 @@
 
 namespace dunlin {
 
-/// Call it after the first read of a file, and before its first commit. It reads the whole WAL. Each commit must have
-/// been synced. Otherwise the effect of a power cut looks like a flipped bit.
+/// Returns true if the database mixes old and new pages. It reads the whole WAL. Call it after the first read of a
+/// file, and before its first commit. Use it only if every commit was synced. Otherwise the effect of a power cut looks
+/// like a flipped bit.
 bool mixes_pages(sqlite3* database);
 
 } // namespace dunlin

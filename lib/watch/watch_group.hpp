@@ -23,12 +23,12 @@ class watch_group : public boost::intrusive_ref_counter<watch_group> {
     static constexpr int notified_at_once = 32;
 
     boost::asio::any_io_executor executor_;
-    bool const of_one_object_;
-    list<&object_watch::in_group> lazy_, with_saved_; // watches that read news_ later; watches with `saved`
-    list<&object_watch::waits> waiting_, ready_;      // watches that wait for a change; watches for notify_some()
+    bool const of_one_object_;                        // if true, each record in news_ also includes all later changes
+    list<&object_watch::in_group> lazy_, with_saved_; // watches of applied changes; watches of saved changes
+    list<&object_watch::waits> waiting_, ready_;      // watches that wait for a change; those to be notified
     std::size_t size_ = 0, up_to_date_ = 0;           // size of lazy_; how many of them have read all of news_
-    std::deque<change_record> news_;                  // if of_one_object_, each record includes all later changes
-    std::uint64_t first_ = 0;                         // the number of news_[0]
+    std::deque<change_record> news_;                  // changes that some watch in lazy_ has not read yet
+    std::uint64_t first_ = 0;                         // changes are numbered in order; this is the number of news_[0]
     bool posted_ = false, touched_ = false;
 
     std::uint64_t end() const { return first_ + news_.size(); }
@@ -46,7 +46,8 @@ public:
     /// Tells all watches that their object was created again at a new address, `to`.
     void moved(object& to);
 
-    /// Returns true for the first change since the last notify(): then the caller must call notify() later.
+    /// Records a change for all watches. Returns true if it is the first change since the last notify(). Then the
+    /// caller must call notify() later.
     bool note(change_record const& c, bool saved);
     void notify();
     /// Gives the watch all stored changes that it has not read.

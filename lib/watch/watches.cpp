@@ -66,7 +66,7 @@ void object_watch::cancel() {
 
 void object_watch::join(change_record& to, change_record const& c) {
     to.members |= c.members;
-    to.erased = c.erased || (to.erased && to.key.empty()); // of several objects, at least one was erased
+    to.erased = c.erased || (to.erased && to.key.empty()); // a record of several objects keeps the flag
     to.remote |= c.remote;
     if (c.last) to.last = c.last;
 }
@@ -126,8 +126,8 @@ void object_watch::deliver() {
     std::move(h)(boost::system::error_code(), std::move(c));
 }
 
-/// Moves the handler into the posted function. If the executor never runs again, both are destroyed together, and with
-/// them the coroutine that owns this watch.
+/// Stops the watch, and posts the waiting handler. The posted function owns the handler. So if the executor never runs
+/// again, it destroys the handler, and with it the coroutine that owns this watch.
 void object_watch::stop() {
     stopped_ = true;
     if (!waiting_) return;

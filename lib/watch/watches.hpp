@@ -34,9 +34,9 @@ struct object_type;
 
 /// What a watch reports: which object was changed, which members, and by whom.
 struct change_record {
-    std::string key; // empty: several objects, more than the watch can list
+    std::string key; // the object's key; empty if the record covers several objects
     std::uint64_t members = 0;
-    bool erased = false; // if the record covers several objects: at least one was erased
+    bool erased = false; // the object was erased; in a record of several objects, at least one was
     bool remote = false;
     dot last;               // the latest entry among these changes; used for the receipt
     bool ephemeral = false; // a change of ephemerals, which are never written to disk
@@ -64,7 +64,7 @@ public:
     void cancel();
 
     void note(change_record change, bool saved);
-    /// `durable` is on disk now: the changes that it covers can be reported.
+    /// Tells the watch that all entries in `durable` are on disk now, so their changes can be reported.
     void saved(version_vector const& durable);
     void stop();
     when reports_when() const { return when_; }
@@ -73,7 +73,7 @@ public:
     // ---- used by watch_group (watch_group.hpp)
     void moved(object& to) { object_ = &to; }
     watch_hook in_group, waits, of_saved;
-    std::uint64_t seen = 0; // the number of the next change to read
+    std::uint64_t seen = 0; // the number of the next change that this watch reads from its watch_group
     bool is_asked() const { return bool(waiting_); }
     bool has_answer() const { return has_news() || stopped_; }
     /// Calls the waiting handler with a change. The handler may destroy this watch.
@@ -89,8 +89,9 @@ private:
     bool stopped_ = false;
     std::map<std::string, change_record> ready_;
     std::deque<change_record> unsaved_;
-    std::optional<version_vector> held_;      // the present state is reported only when these entries are on disk
-    std::shared_ptr<change_handler> waiting_; // the only owner, so a valid weak_ptr shows that this watch still exists
+    std::optional<version_vector> held_; // the present state is reported only when these entries are on disk
+    /// The handler given to next(). Nothing else owns it, so a valid weak_ptr to it shows that this watch still exists.
+    std::shared_ptr<change_handler> waiting_;
 
     void merge(change_record const& c);
     bool has_news() const { return first_ ? !held_ : !ready_.empty(); }
