@@ -30,7 +30,7 @@ public:
 
 /// The id of the category, or 0 if its codes cannot be explained.
 std::uint64_t id_of(system::error_category const& c) {
-    if (c == system::system_category()) return system::detail::system_category_id; // Boost has no other name for it
+    if (c == system::system_category()) return system::detail::system_category_id; // Boost has no public name for it
     auto own = dynamic_cast<explainable_category const*>(&c);
     return own ? own->id : 0;
 }
@@ -152,7 +152,7 @@ files::path folder_of(files::path const& path) {
 }
 std::string quoted(files::path const& path) { return "'" + printable(path.string()) + "'"; }
 
-/// Why a file that does not exist cannot be used.
+/// For a file that is missing from `folder`: why it cannot be read or created. Empty if it can be created.
 std::string folder_problem(files::path const& folder, file_use use) {
     std::error_code no;
     auto at = files::status(folder, no);

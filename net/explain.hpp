@@ -15,7 +15,7 @@
 
 namespace dunlin {
 
-/// A category whose codes can be explained. Categories with the same id are equal.
+/// An error category whose codes explained() can give a longer message. Categories with the same id are equal.
 class explainable_category : public boost::system::error_category {
 public:
     explicit explainable_category(std::uint64_t n) noexcept : error_category(n), id(n) {}
@@ -26,7 +26,8 @@ protected:
 };
 
 constexpr std::size_t explained_most = 256;
-constexpr std::size_t explained_by_others = 128; // for values from clients: leaves room for other texts
+// A lower `most`, for subjects that may come from clients, so that they cannot use up the room for stored texts.
+constexpr std::size_t explained_by_others = 128;
 
 /// Puts `subject` between the name of the error and its text. A code that is explained already stays as it is.
 boost::system::error_code explained(boost::system::error_code ec, std::string const& subject,

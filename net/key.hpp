@@ -31,8 +31,8 @@ public:
     static cluster_key make(chance& source) { return cluster_key(make_secret(source)); }
     /// Reads a line as text() writes it; white space around it is ignored.
     static cluster_key parse(bytes_view text);
-    /// Sets `*exposed` if users outside the file's group still have permissions on it. With `restrict`, these are
-    /// removed first, if this user owns the file.
+    /// Reads the key from a file. With `restrict`, if this user owns the file, it removes the permissions of all users
+    /// outside the file's group. Sets `*exposed` if such users still have permissions.
     static cluster_key read_file(std::string const& file, bool* exposed = nullptr, bool restrict = true);
     /// Makes a file that no other user may read. Fails if it exists already.
     void write_file(std::string const& file, chance& source) const;

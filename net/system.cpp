@@ -11,7 +11,8 @@ namespace dunlin {
 
 namespace {
 
-// When cancel() is called, Asio may have queued the handler already. `alarm` then tells it to do nothing.
+// When cancel() is called, Asio may have queued the handler already. The handler then sees that the counter `alarm` has
+// changed, and does nothing.
 class machine_timer final : public timer {
     struct state {
         boost::asio::steady_timer waiting;

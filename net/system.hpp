@@ -20,7 +20,7 @@ public:
 /// forked process, which does not have its threads.
 unsigned forks();
 
-/// Whether the calling thread is now outside of the executor. False if the type of the executor cannot tell.
+/// True if the calling code is not running on this executor. False also if the executor's type cannot tell that.
 bool runs_elsewhere(any_io_executor const& executor);
 
 } // namespace dunlin

@@ -42,8 +42,8 @@ private:
         std::uint32_t greatest;
     };
     std::uint64_t closing_ = 0, mark_ = 0, origin_ = 0, at_ms_ = 0;
-    std::vector<node_runs> retired_; // by node
-    id_vector latest_;               // by writer
+    std::vector<node_runs> retired_; // the last retired run of each node, sorted by node
+    id_vector latest_;               // the runs of the latest closing, sorted by writer
 
     /// Whether `runs` has this run or a later one of its node.
     static bool is_among(id_vector const& runs, writer_id const& w);

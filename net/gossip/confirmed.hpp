@@ -17,7 +17,7 @@ public:
     struct peer {
         version_vector has;
         std::uint64_t oldest_missing = 0; // stamp of the first entry that the peer lacks; 0: to be looked up
-        std::uint64_t heard = 0;          // orders the peers: the one heard most recently has the greatest
+        std::uint64_t heard = 0;          // sequence number of the peer's latest report, among all peers
     };
 
     explicit confirmed(std::size_t nodes_max) : nodes_max_(nodes_max) {}

@@ -12,7 +12,8 @@ namespace dunlin {
 class durable_copies {
     struct holder {
         bool counted = false;
-        id_vector unknown_runs; // runs of our node that the holder has on disk, and that had no slot here when reported
+        // Runs of our own node that the holder has on disk, but that this space did not know when they were reported.
+        id_vector unknown_runs;
         version_vector durable;
     };
     heads const& known_;
@@ -37,8 +38,8 @@ public:
 
     /// How many counted nodes have the entry on disk.
     std::size_t copies(writer_id const& w, std::uint64_t number) const;
-    /// How many counted nodes have our entry on disk, and have no entries above `seen` from the other runs of our node.
-    /// For a run that is not in `seen`, the limit is 0.
+    /// How many counted nodes are witnesses of the entry `number` of our present run. A witness has that entry on disk,
+    /// and of each other run of our node it has at most the entries in `seen` (none, if the run is not listed).
     std::size_t witnesses(std::uint64_t number, slot_numbers const& seen) const;
 
     /// Two nodes with the same entries on disk have the same digest. Closed runs do not count.

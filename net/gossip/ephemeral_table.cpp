@@ -73,8 +73,8 @@ bool ephemeral_table::take(ephemeral_value&& c, peer_number from, std::int64_t n
     }
     if (c.field == erased) drop_older({c.type, c.key, 0, {}}, v, dropped);
     place at{std::move(c.type), std::move(c.key), c.field, std::move(c.below)};
-    // A stamp ahead of our clock counts as new each time it is heard. Nodes with full tables would drop such a value
-    // and send it to each other again, without end.
+    // A full table refuses a new value whose stamp is ahead of our clock. Such a value counts as fresh each time it
+    // arrives, so nodes with full tables would drop it and send it to each other again, without end.
     bool ahead =
         from != here && c.stamp > hybrid_clock::of(std::chrono::milliseconds(now_ms) + hybrid_clock::ahead_max);
     if (ahead && is_full(at, v) && !rows_.contains(at)) return false;

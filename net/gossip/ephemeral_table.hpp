@@ -33,7 +33,7 @@ using peer_number = std::uint32_t;
 struct ephemeral_bounds {
     std::size_t count = 1u << 17;
     std::size_t bytes = 32u << 20;
-    std::size_t frame_bytes = 32u << 10; // of one message; the last value may exceed it
+    std::size_t frame_bytes = 32u << 10; // size limit of one message; its last value may exceed the limit
 };
 
 class ephemeral_table {
@@ -53,8 +53,8 @@ public:
         std::int64_t heard_ms = 0;
     };
     static constexpr std::uint32_t erased = 0; // the field number that marks the erase of a whole object
-    static constexpr std::size_t value_bytes = 400,
-                                 row_bytes = 200; // memory of a value, without strings; extra for a value below a map
+    // Memory estimates, without strings: each value takes value_bytes, and a value in a map or list row_bytes more.
+    static constexpr std::size_t value_bytes = 400, row_bytes = 200;
     static constexpr peer_number here = 0;
     static constexpr std::size_t links_max = 1024;
     static constexpr std::int64_t gone_ages_ms = 60'000;
@@ -68,17 +68,18 @@ public:
 
     /// Notes what a message says about its sender. The caller gives its values to take(), one by one.
     void note_sender(peer_number p, word::ephemerals const& w);
-    /// Keeps the value if it is newer than the known one. It is then due at the other links. The places of values that
-    /// were removed because of it are added to `dropped`.
+    /// Keeps the value if it is newer than the known one. It will then be sent on the other links. The places of
+    /// values that were removed because of it are added to `dropped`.
     bool take(ephemeral_value&& c, peer_number from, std::int64_t now_ms, std::vector<place>& dropped);
     /// Records that an entry has erased the object. Other nodes get that entry too. Returns false if this erase, or a
     /// later one, was already known.
     bool erase(std::string_view type, std::string_view key, std::uint64_t stamp, writer_id const& by,
                std::int64_t now_ms, std::vector<place>& dropped);
 
-    /// Call it about once a second. Values that a link should have got from another node become due.
+    /// Call it about once a second. Releases the values that were held back from a peer because that peer should get
+    /// them from another node.
     void tick();
-    /// Links that have something to send. Each is returned once, and again only after its next().
+    /// The links that have something to send. A link is not returned again until next() was called for it.
     std::vector<peer_number> wanting();
     /// The next message for a link that has nothing else to send.
     std::optional<word::ephemerals> next(peer_number p);
@@ -99,9 +100,9 @@ public:
     std::size_t size() const { return rows_.size(); }
     std::size_t bytes() const { return bytes_; }
     std::vector<peer_number> links() const;
-    /// True if no value is due at any link whose peer accepts values.
+    /// True if no value is ready to be sent to any peer that accepts values.
     bool has_sent_all() const;
-    /// How many fields wait for the link.
+    /// How many values still have to be sent on this link.
     std::size_t due(peer_number p) const;
 
 private:
@@ -119,7 +120,7 @@ private:
         bool operator()(auto const& a, auto const& b) const { return tie(a) < tie(b); }
     };
     struct row {
-        std::uint64_t id = 0; // never reused
+        std::uint64_t id = 0; // names the row in by_id_ and in the links' sets; never reused
         value known;
     };
     using table = std::map<place, row, by_place>;

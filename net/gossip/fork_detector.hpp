@@ -14,7 +14,8 @@ namespace dunlin {
 
 class fork_detector {
     std::set<writer_id> frozen_;
-    std::map<std::uint32_t, std::uint64_t> same_, other_; // by slot; see has_same() and has_other()
+    // For each writer's slot, an entry number at which the writer's own node agreed with us, and one where it did not.
+    std::map<std::uint32_t, std::uint64_t> same_, other_;
 
 public:
     bool is_frozen(writer_id const& w) const { return frozen_.contains(w); }

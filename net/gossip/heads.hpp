@@ -24,12 +24,13 @@ namespace dunlin {
 /// A version vector for a few slots out of many.
 class sparse_vector {
     using item = std::pair<std::uint32_t, std::uint64_t>;
-    std::vector<item> items_; // by slot
+    std::vector<item> items_; // sorted by slot
 
 public:
     std::uint64_t operator[](std::uint32_t slot) const;
     void raise(std::uint32_t slot, std::uint64_t number) { raise({{slot, number}}); }
-    /// `more` may have any order. Cost: linear if slots are new; logarithmic for each slot that is here already.
+    /// Raises each slot in `more` to at least its number. `more` need not be sorted. The cost is logarithmic for each
+    /// slot that is here already, and linear if there are new slots.
     void raise(std::vector<item> more);
     /// Removes the slots for which f(slot) is true.
     template <class F> void drop_if(F f) {
@@ -43,15 +44,15 @@ public:
 struct head {
     std::uint64_t number = 0;
     std::uint64_t stamp = 0;
-    hash16 hash{};              // zero: only the number is known, see heads::assume
-    sparse_vector dependencies; // in the slots of the space
+    hash16 hash{};              // of the entry; zero if only its number is known (see heads::assume)
+    sparse_vector dependencies; // for each other writer, the last entry on which this head depends
     std::uint64_t prior() const { return number ? prior_of(hash) : 0; }
     bool is_assumed() const { return number && hash == hash16{}; }
 };
 
 enum class verdict : std::uint8_t {
     connects,
-    stale,   // at or below the head
+    stale,   // the entry was applied already, or its run is closed
     gap,     // its predecessor is missing
     missing, // a dependency is missing
     forked,  // it follows an entry that differs from our entry with the same number
@@ -90,12 +91,12 @@ public:
     /// name closed runs, which have no head.
     version_vector seen() const;
 
-    /// Whether the entry connects. `prior` comes from its series.
+    /// Whether the entry can be applied now, and if not, why. `prior` is prior_of() the hash of the entry before it.
     verdict check(entry const& e, entry_body const& body, std::uint64_t prior) const;
     /// Whether the table of writers has room for all writers that the entry names. Our own entries name no new ones.
     bool has_room(entry const& e, entry_body const& body) const;
-    /// Makes an applied entry the head of its writer, and returns the writer's slot. The entry must connect. If there
-    /// is no room, it changes nothing and returns writers::none.
+    /// Makes an applied entry the head of its writer, and returns the writer's slot. The entry must have passed
+    /// check(). If has_room() is false, changes nothing and returns writers::none.
     std::uint32_t advance(entry const& e, entry_body const& body);
     /// Takes a head from a state, a file or another node's list, if its number is greater than ours.
     void adopt(std::uint32_t slot, head h);
@@ -109,10 +110,10 @@ public:
 
     /// All heads, sorted by writer: equal heads give equal bytes.
     void write(encoder& out) const;
-    /// Checks all heads before it adopts the first one.
+    /// Reads what write() wrote, and adopts these heads. If any of them is malformed, adopts none and returns false.
     [[nodiscard]] bool read(decoder& in, std::size_t writers_most = writers::writers_max);
     void write_whole(encoder& out) const;
-    /// Nothing may follow in the decoder.
+    /// Like read(), but also reads the closed runs. Returns false if bytes are left in the decoder after them.
     [[nodiscard]] bool read_whole(decoder& in, std::size_t writers_most = writers::writers_max);
 };
 

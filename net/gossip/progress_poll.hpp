@@ -26,15 +26,16 @@ public:
     /// Begins a poll about the entries that this node has now.
     void begin();
     void receive(peer_number from, word::progress const& answer);
-    /// The linked peers that do not count yet.
+    /// The linked peers whose writers are not yet in informed().
     std::vector<peer_number> missing() const;
-    /// The writers that count. They include this run, and closed runs, which write nothing more.
+    /// The writers whose further entries are all made with knowledge of the polled entries. This run is one of them.
+    /// So are closed runs, which write nothing more.
     slot_set informed() const;
 
 private:
     struct peer {
         node_id node;
-        std::optional<writer_number> last; // the peer's last entry at the time when the peer had seen everything
+        std::optional<writer_number> last; // the peer's last entry when it reported having all polled entries
     };
     heads const& known_;
     version_vector const& saved_;

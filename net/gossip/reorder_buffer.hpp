@@ -17,7 +17,7 @@ public:
     reorder_buffer(std::size_t entries_max, std::size_t bytes_max) : entries_max_(entries_max), bytes_max_(bytes_max) {}
 
     void add(series&& s, std::chrono::nanoseconds now);
-    /// Takes out the first series above `after` that leaves no gap behind the applied entries of its writer.
+    /// Removes and returns the first series after the place `after` whose preceding entries are all applied.
     std::optional<series> take_next(place const& after, heads const& applied);
     void clear();
 
@@ -28,7 +28,7 @@ public:
     std::chrono::nanoseconds since() const { return since_; }
 
 private:
-    std::map<place, series> waiting_; // by the first entry
+    std::map<place, series> waiting_; // the key names the first entry of the series
     std::size_t entries_ = 0, bytes_ = 0;
     std::size_t entries_max_, bytes_max_;
     std::chrono::nanoseconds since_{};

@@ -56,13 +56,15 @@ void replication::peer_up(peer_number n, node_id const& node, bool counted, inst
     if (find(n) || peers_.size() >= bounds_.peers) return;
     if (peers_.empty() && first_peer_ == instant{}) {
         first_peer_ = now;
-        // If all nodes start together, ask() declares this node synced, but only after pull_every. So run it then.
+        // If all nodes start together, ask() declares this node synced, but no sooner than pull_every after the first
+        // link. So schedule ask() for that time.
         if (!synced_) next_pull_ = now + std::chrono::duration_cast<instant>(bounds_.pull_every);
     }
     auto& p = peers_.emplace_back();
     p.number = n;
     p.node = node;
-    space_.known().table().each_run(node, [&](std::uint32_t slot) { owe(p, slot); }); // report later saves to the peer
+    // Whenever we save more entries of the peer's own runs, the peer must be told.
+    space_.known().table().each_run(node, [&](std::uint32_t slot) { owe(p, slot); });
     count(node, counted, out);
     if (space_.known().closed().closing()) send_closed(p, out);
     send_heads(p, true, false, out);

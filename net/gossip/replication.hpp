@@ -12,9 +12,9 @@
 // Pushes make replication fast, pulls make it complete. About once a second (+-20 %) the machine sends a digest to one
 // peer, chosen at random. This alone repairs whatever was lost, reordered or dropped. There is no queue for a slow or
 // dead peer: it misses pushes and pulls later. Entries that cannot be applied yet wait in a buffer, which may be
-// dropped. While the disk of a space is behind, the space takes no entries and does not pull; it pulls when it has room
-// again. Every range names its basis, so a late one does no harm. After entries of others were applied, the other peers
-// are told the new heads, at most once in 100 ms.
+// dropped. While too many of its writes wait for the disk, a space takes no entries and does not pull. It pulls when it
+// has room again. A range repeats the vector of its pull (`basis`), so a late range does no harm. After this node has
+// applied entries of other nodes, it sends its new heads to the peers, at most once in 100 ms.
 // An entry whose hash differs from that of ours with the same number is not applied, and there is an alarm. If this
 // proves that two nodes run as the same writer, the writer is frozen (fork_detector.hpp).
 //
@@ -43,7 +43,7 @@ using instant = std::chrono::nanoseconds; // of clock::steady_now()
 struct log_range {
     std::vector<series> list; // entries above the requested vector, in an order in which they can be applied
     bool more = false;
-    bool behind = false;        // the log no longer reaches back that far
+    bool behind = false;        // some of the requested entries were dropped from the log
     bool state_is_less = false; // the state is much smaller than all entries that were asked for
 };
 
@@ -56,32 +56,37 @@ struct state_piece {
 };
 
 /// What the replication machine needs from a space; lib implements it. The space answers each request once, now or
-/// later. To answer, it calls the function of `replication` that is named in the comment after the request.
+/// later, by calling a function of `replication`.
 class replica {
 public:
     virtual ~replica() = default;
     /// The heads of all applied entries. Their numbers are the applied vector.
     virtual heads const& known() const = 0;
-    /// By slot, the last entry that is on disk; all zero without a file.
+    /// For each writer, the number of its last entry that is on disk. All zero if the space has no file.
     virtual version_vector const& durable() const = 0;
-    /// By slot, the greatest number that was removed from the log.
+    /// For each writer, the number of its last entry that was dropped from the log.
     virtual version_vector const& last_dropped() const = 0;
-    /// Applies an entry that connects, and advances known(). False: nothing has changed, and the entry is refused.
-    /// May call sealed().
+    /// Applies an entry that has passed heads::check(), and advances known(). Returns false if it refuses the entry;
+    /// then nothing has changed. May call sealed().
     virtual bool absorb(entry const& e, entry_body const& body) = 0;
-    /// Entries of that writer above this number are not taken: its node was removed from the cluster, or this node has
-    /// answered a closing call with this number as the last one of the run (lib/members/closing.hpp).
+    /// The greatest entry number that this node accepts from the writer. There is a limit if the writer's node was
+    /// removed from the cluster, or if this node has reported the run's last entry so that the run can be closed
+    /// (lib/members/closing.hpp).
     virtual std::uint64_t most_of(writer_id const&) const { return dot::number_max; }
-    /// True while the disk is behind, so that no more entries may come in. The space calls room() when that ends.
+    /// True while the space can take no entries, for example because too many writes wait for the disk. The space
+    /// calls room() when it can take entries again.
     virtual bool full() const = 0;
 
-    virtual void read_log(std::uint64_t request, id_vector const& have, std::size_t budget_bytes) = 0;  // log_read
-    virtual void read_state(std::uint64_t request, std::uint64_t token, std::string const& cursor) = 0; // state_read
+    /// Reads the log entries above `have`. The space answers with log_read().
+    virtual void read_log(std::uint64_t request, id_vector const& have, std::size_t budget_bytes) = 0;
+    /// Reads one piece of the state, for a peer. The space answers with state_read().
+    virtual void read_state(std::uint64_t request, std::uint64_t token, std::string const& cursor) = 0;
     /// The transfer has ended: the space may forget it.
     virtual void drop_state(std::uint64_t) {}
-    virtual void stage_state(std::string bytes) = 0; // state_staged
-    /// All pieces are staged: the space joins the state and its heads.
-    virtual void finish_state() = 0; // state_finished
+    /// Stores one piece of an incoming state. The space answers with state_staged().
+    virtual void stage_state(std::string bytes) = 0;
+    /// Joins the incoming state and its heads, once all pieces are stored. The space answers with state_finished().
+    virtual void finish_state() = 0;
     virtual void abandon_state() = 0;
 };
 
@@ -132,9 +137,10 @@ struct replication_bounds {
     std::chrono::milliseconds pull_every{1000};
     std::chrono::milliseconds heads_every{100};
     std::chrono::milliseconds pull_deadline{5000};
-    std::chrono::milliseconds state_deadline{10000}; // for one chunk
-    std::chrono::milliseconds state_alone{30'000};   // no entries are pulled in this first part of a state transfer
-    std::size_t state_bytes_s = 4096;                // below this rate, a state transfer may be given up
+    std::chrono::milliseconds state_deadline{10000}; // how long to wait for one piece of a state
+    // After an incoming state transfer has begun, no entries are pulled for this long.
+    std::chrono::milliseconds state_alone{30'000};
+    std::size_t state_bytes_s = 4096; // bytes per second; a slower state transfer may be given up
     std::size_t range_bytes = 256 << 10;
     std::size_t buffer_entries = 1024;
     std::size_t buffer_bytes = 1 << 20;
@@ -142,9 +148,9 @@ struct replication_bounds {
     std::size_t peers = 256;
     std::size_t holders = 1024;         // nodes whose durable vectors are kept
     std::size_t reads = 8;              // log reads at a time, to answer pulls
-    std::size_t transfers = 3;          // states sent at a time; the last place is for counted members only
-    unsigned advices = 3;               // how often a peer is advised to take the state before it gets entries
-    std::uint64_t few_entries = 10'000; // up to this many dropped entries: try another peer's log before a state
+    std::size_t transfers = 3;          // states sent at a time; one is reserved for peers that count (see count())
+    unsigned advices = 3;               // how many pulls in a row may be answered with "take the smaller state"
+    std::uint64_t few_entries = 10'000; // if a peer has dropped at most this many that we lack, pull from another
 };
 
 class replication {
@@ -155,29 +161,32 @@ class replication {
         bool heard = false;        // we know all heads of the peer
         bool unknown_more = false; // the peer has entries of a writer that has no slot here
         bool has_refused = false;  // the peer has entries above most_of(), so we do not take its state
-        instant catching_until{};  // until then the peer catches up by pulling; pushes would only fill its buffer
+        instant catching_until{};  // no pushes to the peer before this time: it is catching up by pulling
         instant not_before{};      // no pulls from the peer before this time: it was busy, or its state failed
-        version_vector known, offered, sent_durable; // the peer's entries; what we announced: applied, and on disk
+        // `known`: the entries that the peer has. `offered`: those that we need not announce to it any more.
+        // `sent_durable`: those that we have told it are on our disk.
+        version_vector known, offered, sent_durable;
         std::uint64_t durable_sent = 0;
         std::vector<std::uint32_t> owed; // slots whose durable numbers we still have to send to the peer
         std::vector<bool> owes;
         std::set<writer_id> suspects; // writers ignored on this link: the peer sent a wrong entry of theirs
-        std::uint64_t reading = 0;    // the log read that answers the peer's pull; 0: none
+        std::uint64_t reading = 0;    // id of the running read_log() for the peer's pull; 0: none
         word::pull pulled;
-        unsigned fruitless = 0;                             // pulls in a row that brought nothing
-        unsigned states_advised = 0;                        // advices to take the state, since the last complete pull
-        std::optional<std::uint64_t> closing, told_closing; // closing numbers: received, sent; empty: not yet
+        unsigned fruitless = 0;      // pulls in a row that brought nothing
+        unsigned states_advised = 0; // how often we advised the peer to take the state since it last caught up
+        // The number of closings in the last `closed` message from the peer, and to the peer. Empty before the first.
+        std::optional<std::uint64_t> closing, told_closing;
         bool apart = false;     // we take no entries from the peer: it has missed closings, or is `foreign`
-        bool foreign = false;   // the peer has closed other runs than we have
-        instant silent_since{}; // since when the peer sends messages but no `closed`; max: too_old was reported
+        bool foreign = false;   // the peer's closings differ from ours: it belongs to another cluster
+        instant silent_since{}; // since when we wait for the peer's `closed`; max() once too_old was reported
         unsigned asked = 0;     // digests that the peer has not answered yet
-        unsigned stale = 0;     // unanswered digests that were sent before has_sent_all() asked
+        unsigned stale = 0;     // how many of the `asked` digests were sent before has_sent_all() was called
         bool asked_last = false, answered_last = false;
         std::uint64_t digest_sent = 0; // the digest of our heads that we sent last
     };
     struct pull_under_way {
         peer_number from = 0;
-        std::uint64_t ticket = 0; // 0: none
+        std::uint64_t ticket = 0; // id of the pull, repeated in its answer; 0: no pull is under way
         instant deadline{};
     };
     struct transfer_in {
@@ -191,7 +200,7 @@ class replication {
     };
     struct transfer_out {
         peer_number to = 0;
-        std::uint64_t request = 0; // 0: the peer has to ask for the next piece
+        std::uint64_t request = 0; // id of the running read_state() call; 0: none
         std::uint64_t token = 0;   // names the transfer; chosen by the space
         std::string cursor;        // the cursor that the peer asked for
         instant deadline{};
@@ -228,7 +237,7 @@ public:
 
     void peer_up(peer_number p, node_id const& node, bool counted, instant now, actions& out);
     void peer_down(peer_number p, instant now, actions& out);
-    /// Sets whether the durable copies on `node` count, as the roster says. That node need not be linked.
+    /// Sets whether `node` counts in copies() and witnesses(). The roster decides that. The node need not be linked.
     void count(node_id const& node, bool counted, actions& out);
     /// Sets whether the link has too many unsent bytes.
     void congested(peer_number p, bool is, instant now, actions& out);
@@ -238,8 +247,8 @@ public:
     /// When tick() wants to be called.
     instant next_tick() const;
 
-    /// Sends entries of our own that are already applied. With `hold`, they and later ones
-    /// wait until they are durable.
+    /// Pushes new entries of this node, which it has already applied, to the peers. With `hold`, these entries and all
+    /// later ones are held back until these are on disk.
     void sealed(series const& s, bool hold, actions& out);
     /// Call it when the durable vector has grown.
     void committed(actions& out);
@@ -251,10 +260,10 @@ public:
     void state_staged(bool ok, instant now, actions& out);
     void state_finished(bool ok, instant now, actions& out);
 
-    /// How many nodes have the entry on disk, and how many of them are witnesses: see durable_copies.hpp.
+    /// How many other nodes have the entry on disk. Only counted nodes are included (see count()).
     std::size_t copies(writer_id const& w, std::uint64_t number) const { return copies_.copies(w, number); }
-    /// A peer reports its numbers for all runs of one node as one snapshot. So they are all compared with `seen` at
-    /// once.
+    /// See durable_copies::witnesses(). A peer reports in one message what it has on disk of all runs of our node. So
+    /// the numbers that are compared with `seen` are all from the same moment.
     std::size_t witnesses(std::uint64_t number, durable_copies::slot_numbers const& seen) const {
         return copies_.witnesses(number, seen);
     }
@@ -272,7 +281,8 @@ public:
     /// Whether every peer has all entries of this run. Call it when the run writes no more. The first call asks the
     /// peers, and only their answers to this question count.
     bool has_sent_all(actions& out);
-    /// Whether the node is linked or counted. Rights are given only to such nodes, so none go to a node that is gone.
+    /// Whether the node is linked, or counts (see count()). Only such nodes are given rights of bounded counters, so no
+    /// rights go to a node that is gone.
     bool is_near(node_id const& node) const;
     bool synced() const { return synced_; }
     /// Marks the space as synced. This is for a node that has no peer to ask.
@@ -328,8 +338,8 @@ private:
     void on(peer& p, word::state_pull& w, instant now, actions& out);
     void on(peer& p, word::state_chunk& w, instant now, actions& out);
     void on(peer& p, word::busy& w, instant now, actions& out);
-    void on(peer&, word::ephemerals&, instant, actions&) {} // see ephemeral_table.hpp
-    void on(peer&, word::progress&, instant, actions&) {}   // see progress_poll.hpp
+    void on(peer&, word::ephemerals&, instant, actions&) {} // handled by ephemeral_table instead
+    void on(peer&, word::progress&, instant, actions&) {}   // handled by progress_poll instead
     void on(peer& p, word::closed& w, instant now, actions& out);
     void send_closed(peer& p, actions& out, bool outdated = false);
     bool understands(peer& p, space_message const& content, instant now, actions& out);

@@ -5,8 +5,9 @@
 namespace dunlin {
 
 namespace {
-constexpr std::size_t suspects_max = 64; // for each peer
-constexpr unsigned pieces_max = 4;       // state pieces being written to disk at a time; they share a sync
+// The most writers that are ignored on one link because the peer sent wrong entries of theirs.
+constexpr std::size_t suspects_max = 64;
+constexpr unsigned pieces_max = 4; // state pieces being written to disk at a time; they share one fsync
 } // namespace
 
 replication::absorbed replication::take(peer* from, series const& s, instant now, actions& out) {
@@ -15,8 +16,8 @@ replication::absorbed replication::take(peer* from, series const& s, instant now
     return done;
 }
 
-/// Applies the entries that connect. An entry whose predecessor or dependency is missing waits in the buffer, with the
-/// rest of its series. `from` is null for a series that comes out of the buffer.
+/// Applies the entries of `s` in order. An entry whose predecessor or dependency is missing waits in the buffer, with
+/// the rest of its series. `from` is null for a series that comes out of the buffer.
 replication::absorbed replication::walk(peer* from, series const& s, instant now, actions& out) {
     absorbed done;
     auto& known = space_.known();
@@ -75,8 +76,8 @@ void replication::applied(peer* from, std::uint32_t slot, entry const& e, instan
         owe(*from, slot);
         if (from->node == e.writer.node) forks_.applied(slot, e.number);
     }
-    // A node is told our durable numbers for all its own runs together, as of one moment: the rights of bounded
-    // counters depend on that (see witnesses()).
+    // Tell the entry's author when the entry is on our disk. One message then covers all runs of that node, as of one
+    // moment. The rights of bounded counters depend on that (see witnesses()).
     for (auto& p : peers_)
         if (p.node == e.writer.node) owe(p, slot);
 }

@@ -37,7 +37,8 @@ void replication::on(peer& p, word::closed& w, instant, actions& out) {
     bool differs = w.origin != ours.origin() || (w.closing == ours.closing() && w.mark != ours.mark());
     if (w.closing && ours.closing() && differs && !std::exchange(p.foreign, true))
         out.emplace_back(event::stranger{p.node});
-    // A peer that was linked while runs were closed has not missed the closings: its message is only late.
+    // Only the first `closed` on a link can show that the peer has missed closings. If a later one is behind, the peer
+    // was linked during these closings, and its message is only late.
     p.apart = p.foreign || ((first || p.apart) && w.closing + 2 <= ours.closing());
     if (p.told_closing != ours.closing()) send_closed(p, out);
     if (first && ours.closing()) send_heads(p, true, true, out); // we ignored the peer's earlier messages

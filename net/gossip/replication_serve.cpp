@@ -12,7 +12,7 @@ void replication::on(peer& p, word::pull& w, instant, actions& out) {
     auto& known = space_.known();
     p.known = {};
     for (auto& x : w.have)
-        if (auto slot = known.table().find(x.writer); slot != writers::none) // number_max: "send no more"
+        if (auto slot = known.table().find(x.writer); slot != writers::none) // number_max: the peer wants none
             p.known.raise(slot, x.number == dot::number_max ? known[slot].number : x.number);
     p.offered.join(p.known);
     confirmed_.hear(p.node, p.known);

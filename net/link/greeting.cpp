@@ -299,7 +299,8 @@ struct greeting {
             ended = caller && hung_up(e.code());
             if (!late && !ended) throw;
         }
-        // A silent other side may not be a node at all. Still report a missing key, because the user can correct that.
+        // After a timeout, the other side may not be a node at all. If we dialled another machine without a key, report
+        // the missing key and not the timeout, because the user can correct that.
         bool needs_key = caller && !o.key && !is_loopback(made->remote_address());
         if (late) fail(needs_key ? net_error::insecure_not_loopback : net_error::timed_out, made->remote_address());
         if (ended) fail(net_error::refused, made->remote_address());
@@ -325,7 +326,7 @@ awaitable<std::unique_ptr<link>> dial_one(transport& by, std::string address, li
     auto cancellation = co_await asio::this_coro::cancellation_state;
     auto caller = cancellation.slot();
     stop_signal stop(executor);
-    // The coroutine that connects is cancelled by `stop` only. A cancellation of this coroutine is passed on to it.
+    // Only `stop` can cancel the connect() below. So if dial_one() is cancelled, pass that on to `stop`.
     if (caller.is_connected()) caller.assign([&](asio::cancellation_type how) { stop.emit(how); });
     bool late = false;
     auto limit = options.clock.make_timer(executor);

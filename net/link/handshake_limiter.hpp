@@ -1,9 +1,9 @@
 // Handshake limiter: limits how many unknown callers (strangers) are in a handshake at a time, so that they cannot
 // exhaust a node.
 //
-//   comes_after(now) -> accept -> enter(host, out) -> first frame, with the key's mac -> shows_key(now) -> ...
-//       not yet                   nothing: close it                                      false: close it, before any
-//                                                                                        key is agreed on
+// The listener waits as long as comes_after() says, accepts a connection, and calls enter(). If that returns no pass,
+// it closes the connection. When the first frame has a correct MAC of the cluster key, the stranger has "shown the
+// key", and the listener calls shows_key(). If that returns false, it closes the connection before any key exchange.
 //
 // There are two limits on half-open connections: one for all hosts together, and one for each host. When a limit is
 // reached, the limiter disconnects the oldest stranger that has not shown the key, and lets the new one in. A node that
@@ -76,7 +76,7 @@ class handshake_limiter {
         std::string host;
         std::function<void()> out;
         bool showed_key = false, put_out = false;
-        bool took_token = false; // from handshakes_
+        bool took_token = false; // it took a token from the bucket handshakes_, which completed() returns
     };
     struct acquaintance { // a host with nodes that have completed a handshake
         std::set<node_id> nodes;
@@ -85,7 +85,7 @@ class handshake_limiter {
     static constexpr std::size_t known_most = 1024;
     using place = std::shared_ptr<stranger>;
     handshake_limits limits_;
-    std::list<place> inside_; // in the order in which they came
+    std::list<place> inside_; // the strangers that are in a handshake, oldest first
     bucket handshakes_, looked_at_;
     std::map<std::string, acquaintance, std::less<>> known_;
     std::size_t known_nodes_ = 0;
@@ -150,7 +150,7 @@ public:
         if (known_nodes_ >= known_most) {
             known_.clear();
             known_nodes_ = 0;
-        } // nodes are added again when they reconnect
+        } // the forgotten nodes are added again when they reconnect
         auto it = known_.find(host);
         if (it == known_.end()) it = known_.try_emplace(std::string(host)).first;
         auto& nodes = it->second.nodes;

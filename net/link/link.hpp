@@ -48,8 +48,8 @@ struct link_options {
     dunlin::clock& clock;
     dunlin::chance& chance;
     identity own;
-    std::optional<cluster_key> key; // none: insecure, on loopback only
-    std::string hello;              // opaque; the other node gets it as remote_hello()
+    std::optional<cluster_key> key; // without a key, links are not encrypted and work on loopback only
+    std::string hello;              // any bytes; the handshake sends them to the other node's remote_hello()
     std::uint32_t version_least = 1, version_most = 1;
     std::optional<node_id> expected;                           // if set, any other node is refused
     std::size_t message_max_bytes = (4u << 20) + (256u << 10); // the largest entry, plus the framing around it
@@ -82,8 +82,8 @@ public:
     std::size_t queued_bytes() const { return out_.size() + writing_.size(); }
 
     /// Sends a goodbye, and closes when the other node has read everything and closed too, or after close_time.
-    /// Messages that still arrive are ignored. If a coroutine is in receive(), that coroutine waits for the end of the
-    /// link, and close() returns earlier.
+    /// Messages that still arrive are ignored. If another coroutine is waiting in receive(), close() returns without
+    /// waiting, and that receive() ends when the link does.
     awaitable<void> close();
     /// Closes at once; coroutines that wait for the link get an error. Idempotent.
     void drop();

@@ -22,12 +22,12 @@ constexpr std::size_t message_max_bytes = 65535;
 
 struct pattern {
     std::string_view name;
-    bool caller_known = false, answerer_known = false; // static keys that the other side knows in advance
-    std::array<std::string_view, 3> messages;          // tokens; the caller sends the first and the third
+    bool caller_known = false, answerer_known = false; // whether that side's static key is known in advance
+    std::array<std::string_view, 3> messages;          // the tokens of each message; the caller sends 1st and 3rd
     int psk = -1;                                      // place of the psk token; 0: at the start; n: end of message n
 
     std::size_t size() const { return messages[2].empty() ? 2 : 3; }
-    /// "Noise_XXpsk3_25519_ChaChaPoly_SHA256"
+    /// The protocol name, such as "Noise_XXpsk3_25519_ChaChaPoly_SHA256".
     std::string full_name() const;
 };
 /// Finds a pattern by a name like "XX" or "KKpsk2". Supports NN, KK, IK and XX, with at most one psk.

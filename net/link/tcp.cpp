@@ -29,13 +29,13 @@ std::string text_of(tcp::endpoint const& e) {
     return address_text(ip.to_string(), e.port());
 }
 
-/// Programs that this process starts must not inherit its sockets. Asio does not set this flag.
+/// Programs that this process starts must not inherit its sockets. Asio does not set FD_CLOEXEC.
 void keep_from_programs(int socket) { ::fcntl(socket, F_SETFD, FD_CLOEXEC); }
 
 class tcp_stream final : public stream {
     tcp::socket socket_;
     std::string remote_;
-    unsigned const forks_ = forks(); // forks() when this stream was made
+    unsigned const forks_ = forks(); // differs from forks() in a child process that inherited this stream
 
 public:
     explicit tcp_stream(tcp::socket socket) : socket_(std::move(socket)) {

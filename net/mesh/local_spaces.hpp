@@ -13,7 +13,7 @@ public:
         space_access access_;
         any_io_executor executor_;
         std::shared_ptr<space_side> side_;
-        std::shared_ptr<std::size_t> posted_; // posted calls that have not run; null if on another executor
+        std::shared_ptr<std::size_t> posted_; // number of pending posted calls; null if on another executor
 
     public:
         space(any_io_executor executor, std::shared_ptr<space_side> side, bool here,

@@ -123,12 +123,13 @@ public:
 
     /// From now on, a node for which `is` returns true gets no link, and is told that it was removed.
     void refuse(std::function<bool(node_id const&)> is);
-    /// Ends the links to a node that is refused from now on, and forgets its addresses.
+    /// Tells the node that it was removed, ends its links and forgets its addresses. See refuse() for later links.
     void turn_away(node_id const& n);
     /// The handler is called when another node reports that this node was removed.
     void on_removed(std::function<void(node_id const& by)> handler);
 
-    /// Ends the links made before this time of steady_now(). The nodes link again and repeat all announcements.
+    /// Ends the links that were made before `older_than`, a time of steady_now(). The nodes then link again, and tell
+    /// each other their spaces and known peers anew.
     void renew(std::chrono::nanoseconds older_than);
 
     void learn(known_peer const& p, peers::source from);

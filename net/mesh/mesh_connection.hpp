@@ -31,7 +31,7 @@ struct mesh::connection {
         names.write(said_now..., frame);
         ++messages_out;
         if (over->queue(frame.view())) return true;
-        over->drop(); // the lost frame may have defined names
+        over->drop(); // later frames may need dictionary numbers that the lost frame defined
         return false;
     }
 };

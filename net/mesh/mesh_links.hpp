@@ -1,6 +1,7 @@
 // Inside of the mesh: the life of a link, from handshake to goodbye. Only mesh.cpp includes this.
 //
-//   dial_one, answer_one ──▶ adopt ──▶ introduce ──▶ run (reads) and flush (writes) ──▶ forget ──▶ farewell
+// dial_one() or answer_one() makes a link, and adopt() decides whether to keep it. introduce() announces our spaces and
+// peers. Then run() reads and flush() writes. At the end, forget() unregisters the link and farewell() closes it.
 #pragma once
 #include "../system/address.hpp"
 #include "../system/task_group.hpp"
@@ -25,13 +26,13 @@ public:
     mesh_options options;
     peers whom;
     handshake_limiter strangers;
-    task_group meetings, talks; // handshakes, which stop() cancels; links, which stop() closes
+    task_group meetings, talks; // coroutines of handshakes (stop() cancels them), and of links (it closes them)
     std::unique_ptr<acceptor> door;
     std::unique_ptr<timer> dial_again, accept_again;
     std::map<link_number, connected> links;
     local_spaces spaces;
     std::set<node_id> registered;
-    std::shared_ptr<void const> owner_of_world;    // owns what the seams refer to
+    std::shared_ptr<void const> owner_of_world;    // keeps the clock, chance and transport of `world` alive
     std::shared_ptr<link_options const> answering; // options for incoming connections; set by start()
     link_number last_link = 0;
     nanoseconds strange_again{};
@@ -200,7 +201,7 @@ public:
         go(talks, run(c));
     }
 
-    /// The text is for older programs: they do not know the reason `removed`, and show the text.
+    /// Tells the peer that it was removed. Older releases do not know the reason `removed`, and show the text instead.
     void send_removed(connection& c) {
         send(c, word::close{word::reason::removed,
                             "this node was removed from the cluster for good: stop it, move its data file and the file "
@@ -359,7 +360,7 @@ public:
         if (!c.congested && c.over->queued_bytes() > options.congested_bytes) congest(c, true);
         if (c.flushing) return;
         auto it = links.find(c.number);
-        if (it == links.end()) return; // the link is ending: farewell() writes this
+        if (it == links.end()) return; // the link is ending: farewell() writes the queued bytes
         c.flushing = true;
         go(talks, flush(it->second));
     }

@@ -142,7 +142,8 @@ void peers::leads_to(std::string const& name, std::vector<std::string> const& ad
     ended(from);
     if (!std::exchange(from.leads_on, true) && from.from == source::seed) from.node.reset();
     rest(from, now, random);
-    from.failures += from.failures < bounds_.failures; // the first lookups repeat soon: nodes may be starting
+    // The pause between lookups grows as after a failure. It is short at first, because nodes may still be starting.
+    from.failures += from.failures < bounds_.failures;
     for (auto& [address, p] : places_)
         if (p.found_by == name && std::ranges::find(addresses, address) == addresses.end()) p.found_by.clear();
     auto turn = now;

@@ -31,11 +31,12 @@ using link_number = std::uint32_t;
 struct peers_bounds {
     std::chrono::milliseconds back_off_least{100};
     std::chrono::milliseconds back_off_most{30'000};
-    std::chrono::seconds race{10};       // two links of a pair count as dialled at the same time if they are this close
+    std::chrono::seconds race{10};       // two links to one node that are made within this time count as simultaneous
     std::size_t links = 32;              // in a large cluster a node dials up to this many, and accepts twice as many
     std::size_t dials = 8;               // dials at a time; as many again may wait for slow name lookups
-    std::chrono::milliseconds turn{250}; // between the first dials of two addresses of one name
-    std::chrono::seconds behind_least{15}, behind_most{3600}; // pause between dials of a possibly shared address
+    std::chrono::milliseconds turn{250}; // pause before dialling the next new address of a host name
+    // Shortest and longest pause between dials of an address that may lead to several nodes, like a load balancer's.
+    std::chrono::seconds behind_least{15}, behind_most{3600};
     std::size_t addresses = 1024;
     unsigned failures = 10; // a learned address is forgotten after this many failures in a row
 };
@@ -52,7 +53,8 @@ public:
     bool learn(known_peer const& p, source from = source::learned);
     /// The roster has removed the node: forgets its addresses.
     void forget(node_id const& n);
-    /// Our own address, which is never dialled. A name that is also in `join` is still dialled: it may lead to others.
+    /// Marks an address as our own, so that it is never dialled. The exception is a host name that is also in the
+    /// option `join`, because it may resolve to other nodes too.
     void own_address(std::string const& address);
 
     /// The next address to dial now; it is marked as being dialled. Empty: none.
@@ -61,7 +63,7 @@ public:
     std::chrono::nanoseconds next_due(std::chrono::nanoseconds now) const;
     /// Dialling has failed. `hopeless`: another program answers there, or a node with another key.
     void failed(std::string const& address, std::chrono::nanoseconds now, chance& random, bool hopeless = false);
-    /// The name is still being looked up: others may be dialled meanwhile.
+    /// Reports that the lookup of this name is slow. Another address may then be dialled in its place.
     void takes_long(std::string const& name);
     /// The name was looked up and has these addresses: they are dialled instead of it.
     void leads_to(std::string const& name, std::vector<std::string> const& addresses, std::chrono::nanoseconds now,
@@ -87,14 +89,14 @@ public:
     std::vector<known_peer> known() const;
 
 private:
-    struct place { // an address
+    struct place { // what this node knows about one address
         source from = source::learned;
         std::optional<node_id> node;
         bool dialling = false, slow = false, own = false;
         bool leads_on = false;   // this is a host name; the addresses that it resolves to are dialled
         std::string found_by{};  // the host name that resolved to this address
         bool is_its_own = false; // `node` announces this address itself; otherwise several nodes may share it
-        unsigned tries = 0;      // dials of this address while `node` was linked
+        unsigned tries = 0;      // successful dials while it may be shared; each doubles the pause before the next
         unsigned failures = 0;
         std::chrono::nanoseconds due{};
     };

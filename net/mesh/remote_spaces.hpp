@@ -23,7 +23,7 @@ public:
 
     bool contains(std::string_view name) const { return names_.contains(name); }
     bool registered() const { return registered_; }
-    /// The node is in the roster now: all spaces that both nodes have hear of the link.
+    /// Call it when the other node has become registered. Reports the link to the spaces that required that.
     void be_registered() {
         registered_ = true;
         local_.each_name(space_access::registered, [&](auto& name) {
@@ -46,7 +46,7 @@ public:
         for (auto& name : names_)
             if (may_use(name)) link_down(name);
     }
-    /// Tells the spaces later: one of them may be in the middle of the send() that congests the link.
+    /// Tells the spaces whether the link is congested. The calls are posted, because a space may be inside send().
     void congested(bool is) {
         for (auto& name : names_)
             if (may_use(name)) local_.call(name, [p = peer_, is](space_side& x) { x.congested(p, is); }, true);
@@ -59,7 +59,7 @@ public:
     }
     bool one_may_go_on() const { return !one_goes_on_ && !wait_for_idle_.empty(); }
     /// The link is idle: calls idle() of the next space that waits for it, and then `done`, on that space's executor.
-    /// Until went_on() is called, no other space has its turn. So many busy spaces do not fill the queue of the link.
+    /// No other space is called until went_on(). This way, even many busy spaces do not fill the link's queue.
     template <class F> void let_one_go_on(F const& done) {
         while (one_may_go_on()) {
             auto name = std::move(wait_for_idle_.front());

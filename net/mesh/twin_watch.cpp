@@ -19,7 +19,8 @@ void twin_watch::met_own(met_itself const& e, std::string const& reached_at, hel
     hello other;
     if (!other.read(e.hello)) return;
     auto at = place_of(other, reached_at);
-    if (e.hash.empty()) return other == own ? void() : on_own_twin_(at); // no key: both nodes are on this machine
+    // Without a cluster key there is no hash. But both nodes are then on this machine, so a twin's hello differs.
+    if (e.hash.empty()) return other == own ? void() : on_own_twin_(at);
     twins_.met_own(e.hash, at, clock_.steady_now());
     wait_for_other_end();
 }

@@ -16,7 +16,7 @@
 
 namespace dunlin {
 
-/// Thrown as net_error::self by both ends of a handshake.
+/// The error net_error::self. Both ends of a handshake throw it when they find that they have the same identity.
 struct met_itself : boost::system::system_error {
     std::string hash;  // hash of the handshake; empty without a cluster key
     std::string hello; // the hello of the other end
@@ -40,8 +40,9 @@ class twins {
         std::string address;
         std::chrono::nanoseconds at{};
     };
-    std::map<std::pair<node_id, bool>, place> places_; // true: IPv6 addresses; a node may use both kinds
-    std::map<std::string, end> ends_;                  // by the handshake's hash
+    // Where each node connects from. The bool is true for IPv6: a node may use IPv4 and IPv6 in turn and be no twin.
+    std::map<std::pair<node_id, bool>, place> places_;
+    std::map<std::string, end> ends_; // handshakes of which only one end was reported, by their hash
 
 public:
     /// A node has connected from `from`. If it connects from two places in turn, returns the other place.
@@ -64,7 +65,8 @@ public:
     void met_own(std::string const& hash, std::string const& address, std::chrono::nanoseconds now) {
         if (!ends_.erase(hash) && ends_.size() < ends_most) ends_[hash] = {address, now};
     }
-    /// The address of a twin, if one end of a handshake is still missing after look_after().
+    /// Returns the address of a twin, if met_own() has reported only one end of a handshake within look_after(). The
+    /// other end was then in another node.
     std::optional<std::string> other_end(std::chrono::nanoseconds now) {
         for (auto it = ends_.begin(); it != ends_.end(); ++it)
             if (now - it->second.at >= both_ends) {

@@ -20,7 +20,7 @@ unsigned char const* octet(bytes_view b) { return reinterpret_cast<unsigned char
     return r;
 }();
 
-/// An assertion that also works in release builds. Without it the program would use bytes that were never written.
+/// An assertion that also works in release builds. After a failed libsodium call, the output would be garbage.
 void must_be(bool so) {
     if (!so) std::abort();
 }

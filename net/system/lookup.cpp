@@ -68,10 +68,10 @@ lookup::addresses find_addresses(std::string const& host) {
 
 class searches {
     std::mutex mutex_;
-    std::map<std::string, lookups> waiting_; // by name
+    std::map<std::string, lookups> waiting_; // for each host name, the lookups that wait for its addresses
     std::deque<std::string> line_;           // names that no thread looks up yet
     int threads_ = 0;
-    unsigned const forks_ = forks(); // forks() when this object was made
+    unsigned const forks_ = forks(); // differs from forks() in a child process that inherited this object
 
 public:
     /// Never destroyed: its threads may go on while the program ends. A forked process does not have these threads, so

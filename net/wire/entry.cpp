@@ -102,7 +102,7 @@ void entry_builder::begin(std::uint32_t author_slot) {
     for (auto s : slots_) index_of_slot_[s] = 0;
     slots_.clear();
     if (author_slot >= index_of_slot_.size()) index_of_slot_.resize(author_slot + 1);
-    index_of_slot_[author_slot] = 1; // index + 1; 0 means "no index yet"
+    index_of_slot_[author_slot] = 1; // the author has index 0; this vector holds index + 1, or 0 for none
     slots_.push_back(author_slot);
 }
 

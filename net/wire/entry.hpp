@@ -47,7 +47,7 @@ using id_vector = std::vector<writer_number>;
 std::uint64_t number_in(id_vector const& v, writer_id const& w);
 
 struct dependency {
-    std::uint32_t writer = 0; // an index into the body's table, never 0
+    std::uint32_t writer = 0; // an index for entry_body::writer(); never 0, which is the author
     std::uint64_t number = 0;
     bool operator==(dependency const&) const = default;
 };
@@ -72,7 +72,7 @@ public:
     writer_id const& writer(std::uint32_t index, writer_id const& author) const {
         return index ? writers[index - 1] : author;
     }
-    /// How many indices a delta may name.
+    /// How many writers the delta can name by index: the author, and those in `writers`.
     std::uint32_t indices() const { return std::uint32_t(writers.size()) + 1; }
 };
 
@@ -93,7 +93,7 @@ public:
     [[nodiscard]] bool depend(std::uint32_t slot, std::uint64_t number, writers const& table);
     void follow(predecessor const& p) { pred_ = p; }
     std::size_t size() const { return delta_.size() + table_.size() + 8 * depends_.size() + 64; }
-    /// Appends the body, with this step, to `out`.
+    /// Appends the body to `out`. `stamp_step` is the entry's stamp minus that of the author's previous entry.
     void finish(std::uint64_t stamp_step, encoder& out);
 };
 
@@ -131,7 +131,7 @@ struct series {
     void write(encoder& out) const;
     /// Writes everything except the writer, because each link has its own numbers for writers.
     void write_after_writer(encoder& out) const;
-    /// Checks everything: bounds, every body, every stamp. More may follow in the decoder.
+    /// Reads a series, and checks its bounds and every body and stamp. Bytes after the series stay in the decoder.
     [[nodiscard]] bool read(decoder& in);
     [[nodiscard]] bool read_after_writer(decoder& in);
     /// Makes the same checks as read(), for a series that was built on this node.

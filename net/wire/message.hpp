@@ -9,8 +9,8 @@
 // each writer once, and no number 0.
 // State   up to 64 Ki writers and 4 Ki spaces in each direction; a buffer for one message.
 // Threads the link's executor.
-// Errors  `refusal`: the link must be closed. It has the number of an unknown kind. No part of a refused message is
-//         used.
+// Errors  a `refusal` says why a message was refused, and which kind it had if that is unknown. The link must then be
+//         closed. No part of a refused message is used.
 #pragma once
 #include "dictionary.hpp"
 #include "entry.hpp"
@@ -62,7 +62,7 @@ struct known_peer {
     node_id node{};
     std::string name;
     std::vector<std::string> addresses;
-    std::uint64_t kinds = 0; // see hello; not sent with the message `peers`
+    std::uint64_t kinds = 0; // a copy of hello::kinds; not sent in the message `peers`
     bool operator==(known_peer const&) const = default;
 };
 
@@ -74,7 +74,7 @@ struct ephemeral_value {
     std::uint32_t field = 0;
     std::uint64_t stamp = 0;
     writer_id writer;
-    bool held = false; // false: the value was taken back
+    bool held = false; // whether the field has a value; false after reset() or an erase
     std::string value;
     std::string below{};
     bool operator==(ephemeral_value const&) const = default;
@@ -82,7 +82,7 @@ struct ephemeral_value {
 
 namespace word {
 
-// About the link.
+// Messages about the link itself.
 struct ping {
     std::uint64_t token = 0;
     bool operator==(ping const&) const = default;
@@ -119,7 +119,7 @@ struct tool_answer {
     bool operator==(tool_answer const&) const = default;
 };
 
-// About a space.
+// Messages about one space.
 /// "These are the digests of my heads and of my durable vector. Compare them with yours."
 struct digest {
     std::uint64_t heads = 0, durable = 0;
@@ -152,7 +152,7 @@ struct pull {
     std::uint64_t budget_bytes = 0;
     bool operator==(pull const&) const = default;
 };
-/// Entries above `basis`, in an order in which they can be applied.
+/// The answer to a pull: entries above `basis`, which is the pull's `have`, in an order in which they can be applied.
 struct range {
     std::uint64_t ticket = 0;
     id_vector basis;
@@ -180,7 +180,7 @@ struct state_pull {
     std::string cursor;
     bool operator==(state_pull const&) const = default;
 };
-/// The piece at `cursor` of the transfer `token`.
+/// The answer to a state_pull: the piece of the state that begins at `cursor`. `token` identifies the transfer.
 struct state_chunk {
     std::uint64_t token = 0;
     std::string cursor;
@@ -189,7 +189,7 @@ struct state_chunk {
     bool last = false;
     bool operator==(state_chunk const&) const = default;
 };
-/// The answer to a pull (its ticket) or a state_pull (ticket 0) that cannot be served now.
+/// The answer to a request that cannot be served now. `ticket` is that of the pull, or 0 for a state_pull.
 struct busy {
     std::uint64_t ticket = 0;
     std::chrono::milliseconds retry_after{0};
@@ -208,7 +208,7 @@ struct ephemerals {
 /// a space, and the other node answers it. A node that does not answer cannot take part in the space any more.
 struct closed {
     std::uint64_t closing = 0, mark = 0, origin = 0; // number and mark of the latest closing; mark of the first closing
-    bool outdated = false;                           // the receiver is an old copy, and has missed closings
+    bool outdated = false;                           // the receiver runs on an old file, and has missed closings
     bool operator==(closed const&) const = default;
 };
 /// Names the sender's present run and the entries that it has (progress_poll.hpp). The receiver may ignore it.

@@ -15,7 +15,7 @@ enum : std::uint8_t {
     tool_request = 7,
     tool_answer = 8,
     holds = 9,
-    space_first = 16, // the kinds from here to space_last have the order of space_message
+    space_first = 16, // space_first to space_last: the alternatives of space_message, in their order
     space_last = 26,
     may_ignore = 0x80,
     ephemerals = may_ignore | 27, // this kind and the next two are the last alternatives of space_message
