@@ -40,7 +40,8 @@ public:
     /// Marks the object as unknown, because its row cannot be read. `needs`: the entries that the object may include.
     /// Returns false if the object was already unknown.
     bool set_unknown(type_and_key const& name, version_vector const& needs);
-    /// Adds the entry `at` to the entries that an unknown object needs. Returns false if the object is not unknown.
+    /// Notes that a peer's state must include the entry `at` to replace this unknown object. Returns false, and does
+    /// nothing, if the object is not unknown.
     bool needs(object_type& type, std::string_view key, dot at);
     /// A peer's state with the version vector `reach` has arrived for an unknown object. True: the state replaces the
     /// object, which is known now. False: the state lacks needed entries, and the next state must cover `reach` too.
@@ -54,7 +55,7 @@ public:
 
 private:
     object_codec const& codec_;
-    std::map<type_and_key, version_vector> unknown_; // for each unknown object, the entries that it needs
+    std::map<type_and_key, version_vector> unknown_; // for each unknown object: the entries that a state must include
 
     static pending_deltas::type_names type_names(object_codec const& codec) {
         return [&codec](std::uint32_t number) { return codec.type_name(number); };

@@ -38,8 +38,9 @@ void object::announced(header&) { host.announced(); }
 void object::changes_sequence(header&) { host.changes_sequence(); }
 writers const* object::writer_ids(header&) { return &host.table(); }
 undo_log* object::undo(header&) {
+    // After begin_anew(), changes are recorded in `past`, so that they are undone together with the emptying.
     return past ? past.get() : host.undo();
-} // changes made after begin_anew() are undone together with it
+}
 
 void object::begin_anew() {
     if (in_turn || !is_over() || !host.may_begin_anew(*this)) return;
@@ -48,7 +49,7 @@ void object::begin_anew() {
     beginning_ = true;
     try {
         made_by->begin_anew(value());
-    } catch (...) { // refused before anything was changed
+    } catch (...) { // the space has refused the change, and the object is still as it was
         beginning_ = false;
         past.reset();
         throw;

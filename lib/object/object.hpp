@@ -28,7 +28,8 @@ class object_host {
 public:
     /// Called when the program first changes the object in this turn. Throws if nothing can be changed now.
     virtual void touched(object& o) = 0;
-    /// As touched(), but never refuses: the program may only want to read the object.
+    /// Adds the object to the turn like touched(), but never throws. Used when an expired object is emptied, which also
+    /// happens if the program only reads it.
     virtual void take_in_turn(object& o) = 0;
     /// True if an expired object may be emptied now. False, for example, in an atomic of another space, or if the erase
     /// would not fit into an entry.
@@ -65,15 +66,16 @@ using order_hook = boost::intrusive::set_member_hook<boost::intrusive::optimize_
 struct object_type {
     std::string name;
     std::uint64_t name_hash = 0;
-    struct_ops const* ops = nullptr;             // of the program's struct, or made from the schema
+    struct_ops const* ops = nullptr;             // operations of the program's struct, or built from the schema
     bool known = false;                          // the program declares a struct for this type
     bool described = false;                      // the schema of the space lists the fields of this type
-    std::uint32_t number = 0;                    // in the file; 0: none yet
+    std::uint32_t number = 0;                    // the number of this type in the file; 0: none yet
     boost::intrusive_ptr<watch_group> watches;   // watches of the type; null: none
     bool holds_rights = false;                   // the struct or the schema has bounded counters
     std::vector<std::size_t> rights;             // offsets of the bounded counters in the program's struct
-    bool may_end = false, may_end_below = false; // may have deadlines (crdt/expiry.hpp): anywhere; in map elements
-    indexed_type* indexes = nullptr;             // null: no index is kept (indexes.hpp)
+    /// Whether an object may have a deadline (crdt/expiry.hpp) anywhere, and whether it may have one in a map element.
+    bool may_end = false, may_end_below = false;
+    indexed_type* indexes = nullptr; // the indexes of this type (indexes.hpp); null: none
     struct order;
     std::shared_ptr<order> by_hash; // the objects of this type that are in memory
 };
@@ -98,23 +100,23 @@ public:
     std::string key;
     order_hook place;          // links this object into type->by_hash
     std::uint64_t hash;        // object_hash(type name, key)
-    hook used;                 // in the list of unpinned objects (object_cache.hpp)
-    hook unsaved;              // in unsaved_objects, while it is dirty
+    hook used;                 // links this object into the list of unpinned objects (object_cache.hpp)
+    hook unsaved;              // links this object into unsaved_objects while it is dirty
     std::uint64_t since = 0;   // log position of the first entry that the stored state lacks
     std::uint64_t changed = 0; // fields that watches have yet to be notified of
     std::size_t counted_bytes = 0;
-    boost::intrusive_ptr<watch_group> watches; // null: none
+    boost::intrusive_ptr<watch_group> watches; // watches of this object; null: none
     std::unique_ptr<undeclared_fields> undeclared;
     std::unique_ptr<undo_log> past;       // undo log that can revert begin_anew()
     std::unique_ptr<std::string> records; // large objects: deltas to write instead of the whole state
     std::uint32_t pins = 0;
     std::uint32_t unpinned = 0; // counts the calls of unpin()
-    std::uint32_t writing = 0;  // number of unanswered writes of the state; a load would miss them
+    std::uint32_t writing = 0;  // queued writes of the state; while there are any, the object is not evicted
     bool in_turn = false;
     bool dirty = false;
     bool leaving = false;         // evicted as soon as its queued state is saved
     bool was_changed : 1 = false; // was changed since the object came into memory
-    bool past_kept : 1 = false;   // erased after begin_anew(): counts as a change, even if nothing is written
+    bool past_kept : 1 = false;   // the program erased the object after begin_anew(), so that is not undone
 
     static object* make(object_host& h, object_type& t, std::string_view key);
     static void destroy(object* o);

@@ -26,7 +26,8 @@ void object_cache::pin(object& o) {
     if (o.pins++ == 0) hold(o);
 }
 
-/// Measuring takes time: it is done after 8, 9, 10 ... 16, 18, 20 ... 32, 36 ... uses.
+/// Measuring the size of an object takes time. So it is done at each of the first 16 uses, then at every second use up
+/// to 32, at every fourth up to 64, and so on.
 static bool is_time_to_measure(std::uint32_t uses) { return uses < 8 || (uses & (std::bit_floor(uses) / 8 - 1)) == 0; }
 
 bool object_cache::unpin(object& o) {

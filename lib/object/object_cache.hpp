@@ -68,7 +68,8 @@ public:
     void evict(object& o);
     /// Cancels the eviction of an object that has changed, because the state that is being saved lacks the change.
     void stay(object& o);
-    /// Called when the store answers a write of the object's state. Evicts a leaving object if `may_leave` is set.
+    /// Called when the store answers a write of the object's state. If the object was waiting for this write in order
+    /// to be evicted, it is evicted now, unless `may_leave` is false or it has changed again.
     void saved(object& o, bool may_leave);
 
     // ---- objects that are being loaded
@@ -81,14 +82,14 @@ public:
     std::size_t loads() const { return loading_.size(); }
     /// Ends a load, successful or not, and returns the waiting handlers. Returns nullopt if there was no such load.
     std::optional<std::vector<open_handler>> end_load(type_and_key const& name);
-    /// Ends all loads.
+    /// Ends all loads, and returns the handlers that were waiting for them.
     std::vector<open_handler> end_loads();
 
 private:
     cache_host& host_;
     object_host& owner_;
     object_table table_;
-    used_list idle_, leaving_; // the least recently used first
+    used_list idle_, leaving_; // unpinned objects, least recently used first; objects being saved for eviction
     std::size_t bytes_ = 0, leaving_bytes_ = 0;
     std::map<type_and_key, std::vector<open_handler>> loading_;
 

@@ -71,9 +71,10 @@ private:
     writers& table_;
     object_host& host_;
     std::uint32_t self_ = writers::none, space_ = 0;
-    mutable boost::unordered_flat_map<writer_id, std::uint32_t> numbers_; // cached, because the store needs a lock
+    /// The number of each writer in the file. Cached here, because asking the store takes a lock.
+    mutable boost::unordered_flat_map<writer_id, std::uint32_t> numbers_;
 
-    /// The way in which writers are named in the states in rows.
+    /// How a stored state refers to a writer: by its number in the file, or by its full id if there is no file.
     writer_names names() const;
 };
 

@@ -95,7 +95,8 @@ void object_rows::erase_all(std::uint32_t space, std::function<void(bool)> then)
 
 void object_rows::erase_page(std::uint32_t space, std::uint64_t erasing, std::function<void(bool)> const& then) {
     if (erasings_[space] != erasing) return;
-    if (host_.has_lost_file()) return then(false); // the file may record an unfinished join that needs these rows
+    // The file has failed, so stop deleting: it may still record an unfinished join that needs these rows.
+    if (host_.has_lost_file()) return then(false);
     if (!none()) return wait([=, this] { erase_page(space, erasing, then); }); // a listing would miss queued writes
     file_->list({space, 0, -1, 512, 1 << 20, false}, answer_.to([=, this](auto ec, list_page const& page) {
         if (erasings_[space] != erasing) return;

@@ -5,7 +5,7 @@ namespace dunlin {
 
 namespace {
 struct used_writers {
-    std::vector<std::uint32_t> slots; // by id
+    std::vector<std::uint32_t> slots; // the writers that occur in the object, sorted by writer id
     boost::unordered_flat_map<std::uint32_t, std::uint32_t> indices;
 
     used_writers(object const& o, writers const& table) {

@@ -12,8 +12,9 @@
 
 namespace dunlin {
 
-/// How the writer table of a state names writers. `write` writes the name of a slot. `read` reads a name and returns
-/// its slot. It returns writers::none if the name is not a writer, or if there are too many writers.
+/// An encoded state begins with a list of its writers. These functions convert one item of that list from and to a
+/// slot, which is the writer's index in memory. `read` returns writers::none if the bytes name no writer, or if there
+/// are too many writers.
 struct writer_names {
     std::function<void(encoder& out, std::uint32_t slot)> write;
     std::function<std::uint32_t(decoder& in)> read;
@@ -23,7 +24,7 @@ writer_names full_names(writers& table);
 std::string encode_object(object const& o, writers const& table, writer_names const& names);
 [[nodiscard]] bool decode_object(object& o, bytes_view state, writer_names const& names, std::uint32_t self,
                                  kind_registry const& kinds);
-/// Copies a state, but names the writers by `to` instead of `from`.
+/// Copies an encoded state, and converts its list of writers from the encoding `from` to the encoding `to`.
 bool rename_writers(bytes_view state, writer_names const& from, writer_names const& to, std::string& out);
 
 /// Digest of the type, the key and everything live, with full writer ids; all zero if nothing in the object is live.

@@ -7,10 +7,11 @@
 
 namespace dunlin {
 
-/// Call it for a state that is about to be written to the store.
+/// Marks the state as compressible if the object may have texts or lists. Call it before the state goes to the store.
 inline void let_pack(object const& o, std::string& state) {
     auto& fields = *o.made_by;
-    if (fields.may_forget() && !fields.members().empty()) may_be_packed(state); // no members: the fields are unknown
+    // Without members, the fields of the type are unknown, and its state is not compressed.
+    if (fields.may_forget() && !fields.members().empty()) may_be_packed(state);
 }
 
 } // namespace dunlin

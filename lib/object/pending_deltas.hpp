@@ -41,7 +41,7 @@ public:
         bytes_view delta;
     };
 
-    /// Types are known by their numbers here, but the order of listings depends on their names.
+    /// Returns the name of a type number. The name is needed for the hash of an object, by which listings are ordered.
     using type_names = std::function<std::string(std::uint32_t number)>;
     explicit pending_deltas(type_names names) : name_of_(std::move(names)) {}
 
@@ -76,16 +76,17 @@ private:
         std::uint64_t hash; // object_hash(type name, key)
         std::unique_ptr<content> of;
     };
-    using items = std::vector<item>;              // by rising hash
+    using items = std::vector<item>;              // one part of the hash table, sorted by hash
     static constexpr std::size_t overhead = 160;  // bytes per object: the item, its place in order_, unused capacity
-    static constexpr std::size_t part_items = 16; // on average, at most
+    static constexpr std::size_t part_items = 16; // the limit for the average number of items in a part
 
     type_names name_of_;
     mutable std::vector<std::string> names_;           // type names by number, filled on demand
     std::vector<items> parts_ = std::vector<items>(1); // indexed by the upper hash bits; the size is a power of two
     unsigned part_bits_ = 0;
     std::size_t size_ = 0, bytes_ = 0;
-    mutable std::deque<std::pair<std::uint64_t, std::uint64_t>> order_; // (since, hash), oldest first; some are stale
+    /// The pair (since, hash) of each object, oldest first. A pair may remain after its records were removed.
+    mutable std::deque<std::pair<std::uint64_t, std::uint64_t>> order_;
 
     std::uint64_t hash_of(std::uint32_t type, bytes_view key) const;
     std::size_t part_of(std::uint64_t hash) const;

@@ -23,7 +23,8 @@ public:
     void begin(type_and_key const& object) { ++objects_[object].queued; }
     /// Requests a load of the object after its row is written. Returns false if the row is not being written.
     bool load_after(type_and_key const& object);
-    enum class row { being_written, written, wanted }; // wanted: written, and the object is to be loaded now
+    /// The status of a row after one write: more writes are queued; all are done; all are done and a load is waiting.
+    enum class row { being_written, written, wanted };
     /// Called when the store has answered a write of the object's row.
     row end(type_and_key const& object);
     /// Called when the disk is full. Cancels the requested loads of the objects for which `f` is true, and returns

@@ -18,7 +18,7 @@ class type_source {
 public:
     /// The type with this name. If it is new, it has the fields that the schema names.
     virtual object_type& named(std::string_view name) = 0;
-    /// The kinds of all fields.
+    /// The registry that says which CRDT type (kind) each field has.
     virtual dunlin::kind_registry& kinds() = 0;
 
 protected:
@@ -31,7 +31,7 @@ class type_registry final : public type_source {
 
 public:
     object_type& named(std::string_view name) override { return make(name, nullptr); }
-    /// The type of a struct of the program. If the type is known already, it keeps the struct that it has.
+    /// Returns the type for a struct of the program, and creates it if necessary. An existing type is not changed.
     object_type& of(struct_ops const& ops) { return make(ops.name(), &ops); }
     /// Returns null if there is no type with this name.
     object_type* find(std::string_view name) const;
@@ -55,7 +55,8 @@ public:
 private:
     types types_;
     dunlin::kind_registry kinds_;
-    names with_rights_, with_deadlines_, with_ephemerals_; // names of types, according to the schema
+    /// The names of the types that have bounded counters, deadlines or ephemeral fields, according to the schema.
+    names with_rights_, with_deadlines_, with_ephemerals_;
     bool has_markers_ = false;
     std::map<std::string, names, std::less<>> holders_;    // struct name -> the types that contain that struct
 

@@ -1,6 +1,7 @@
 // Awake: tells whether this process was suspended.
 //
-//   look ── look ── look ─────────────── look      much more time than planned has passed between two looks
+// The caller calls missed() at short intervals. If much more time than planned has passed between two calls, the
+// process was suspended.
 //
 // It compares two clocks, because there are two cases. While a machine sleeps, its steady clock stands still: then only
 // the wall clock jumps. While a process is stopped, for example by a debugger, or its virtual machine is paused, the
@@ -28,7 +29,7 @@ public:
         if (!before) return {};
         return std::max<std::chrono::nanoseconds>(steady - before->steady, wall - before->wall);
     }
-    /// Call this if missed() is not called for a while.
+    /// Forgets the last call of missed(), so that a deliberate pause in the calls is not taken for a suspension.
     void forget() { last_.reset(); }
 };
 

@@ -41,7 +41,8 @@ void checkpointer::step(std::uint64_t until) {
     if (n == chunk && may && !host_.is_writing_much()) return host_.later(go_on);
     if ((n == chunk || replaying) && may) return host_.when_rows_have_moved(go_on);
     running_ = false;
-    if (n == chunk || replaying) log_bytes_ = log_bytes_wanted() + 1; // the rest follows after the next commit
+    // Objects are left, but the queue has no room. Make a checkpoint due, so that one begins after the next commit.
+    if (n == chunk || replaying) log_bytes_ = log_bytes_wanted() + 1;
     host_.raise_checkpoint_row();
 }
 

@@ -5,8 +5,8 @@
 //                        │ also deltas that wait for objects that are not in memory
 //                        └─ the disk is behind, or an object must be loaded first: continues later
 //
-// A checkpoint is due when the log has grown enough since the last checkpoint. A checkpoint writes all changed objects,
-// and their size should be at most a quarter of that growth. A checkpoint is also due when many objects were changed
+// A checkpoint is due when the log has grown by four times the size of the objects in memory (within fixed limits). So
+// checkpoints write at most about a quarter as much as the log. A checkpoint is also due when many objects were changed
 // for the first time since they came into memory. Otherwise eviction would soon have to write them one by one, in
 // random order.
 // Threads  the executor of the space.
@@ -60,19 +60,21 @@ public:
     // ---- when to checkpoint
     void log_has_grown(std::size_t bytes) { log_bytes_ += bytes; }
     bool is_due() const { return log_bytes_ > log_bytes_wanted() || has_many_new(); }
-    /// True if new objects are changed faster than the running checkpoint writes them.
+    /// True if a checkpoint is running, and so many more objects have changed meanwhile that the next one is due.
     bool is_behind() const { return running_ && has_many_new(); }
     /// Writes all objects that were changed before this position. Does nothing if a checkpoint is running.
     void begin(std::uint64_t until);
-    /// Called when the node stops. Writes all changed objects if they are few, and if the log has grown or a checkpoint
-    /// is running. Otherwise returns false.
+    /// Called when the node stops. Writes all changed objects and returns true. Writes nothing and returns false if
+    /// they are too many, or if no checkpoint is running and the log has not grown since the last one.
     bool finish();
 
 private:
     checkpoint_host& host_;
     std::size_t log_bytes_max_;
     unsaved_objects unsaved_;
-    std::size_t log_bytes_ = 0, new_bytes_ = 0; // since the last checkpoint began
+    /// Both count from the start of the last checkpoint: the growth of the log, and the size of the objects that were
+    /// changed for the first time since they came into memory.
+    std::size_t log_bytes_ = 0, new_bytes_ = 0;
     bool running_ = false;
 
     std::size_t log_bytes_wanted() const;

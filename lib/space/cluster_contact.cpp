@@ -20,7 +20,7 @@ std::chrono::nanoseconds cluster_contact::missed(nanoseconds steady, std::chrono
     return links_ ? awake_.missed(steady, wall) : nanoseconds();
 }
 
-/// It may not be known yet which nodes have a file: so this counts links and known writers too.
+/// The roster may not be known yet. So the number of links and the number of known writers serve as estimates too.
 std::size_t cluster_contact::members() const {
     return std::max({others_.value_or(0), links_, std::size_t(known_.size())}) + 1;
 }
@@ -30,7 +30,8 @@ bool cluster_contact::hears_somebody() const {
     return *others_ == 0 || (links_ && machine_->synced() && machine_->is_level());
 }
 
-/// Nodes without a file may be gone for good: if there are any, one link is enough.
+/// Needs a link to every member with a file. Nodes without a file may be gone for good, so they need not all be linked.
+/// But if there are such nodes, this node needs at least one link.
 bool cluster_contact::reaches_members() const {
     if (!is_synced() || !distrusted_.empty()) return false;
     return (links_ || guests_ == 0) && machine_->counted_links() >= *others_ && machine_->is_level();

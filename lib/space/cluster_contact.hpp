@@ -16,7 +16,7 @@ public:
     using nanoseconds = std::chrono::nanoseconds;
 
     explicit cluster_contact(heads const& known) : known_(known) {}
-    /// Called when this run has its writer. Before that, there is no contact with any member.
+    /// Called once the writer id of this run is known. Before that, there is no contact with any member.
     void own(replication const& machine) { machine_ = &machine; }
 
     /// What the roster says: the number of other members that have a file, and of other nodes without one.

@@ -6,7 +6,7 @@ namespace dunlin {
 /// Appends the deltas of one object to its row. False if that is not possible now.
 bool delta_saver::save(pending_deltas::place const& where) {
     auto name = name_of(where);
-    if (!host_.readable_space()) { // no row may be written, so the object is loaded instead
+    if (!host_.readable_space()) { // a peer's state is being written into the rows: load the object instead
         host_.begin_load(name);
         return false;
     }

@@ -3,7 +3,7 @@
 namespace dunlin {
 
 namespace {
-constexpr std::size_t dependencies_max = 4096; // of one entry
+constexpr std::size_t dependencies_max = 4096; // the most dependencies that one entry lists
 }
 
 std::vector<object*> entry_maker::flush(std::vector<object*> const& all, std::size_t& from, std::size_t bytes,
@@ -56,15 +56,15 @@ inline bool entry_maker::write_delta(object& o, delta_writer& f, std::size_t byt
         return false;
     }
     if (o.made_by->ephemeral_members())
-        members &= o.made_by->touched_by(out.view().substr(delta)); // ephemerals are in no entry
+        members &= o.made_by->touched_by(out.view().substr(delta)); // leave out ephemerals: no entry has them
     out.patch(delta - 1, out.size() - delta);
     if (is_new_type) types_.push_back(o.type);
     o.changed |= members;
     return true;
 }
 
-/// Peers refuse an entry that names a writer on which no entry of this run depends. The first entry of a run depends
-/// only on the latest heads, but a delta may name other writers. This adds them as dependencies.
+/// Makes the entry depend on each writer that its delta names, unless this run depends on that writer already. Peers
+/// would refuse the entry otherwise. This is needed because the first entry of a run lists only the latest heads.
 void entry_maker::depend_on_named() {
     require(named_.slots().size() + dependencies_max <= entry_bounds::writers_max,
             "one change takes away what over 61,439 writers wrote, and no entry can say that; erase in smaller steps");
@@ -72,7 +72,7 @@ void entry_maker::depend_on_named() {
     auto& depends = known_[self_].dependencies;
     for (auto slot : named_.slots().subspan(1)) {
         auto number = known_[slot].number;
-        if (depends[slot] >= number || fresh_.contains(slot)) continue; // next() adds those
+        if (depends[slot] >= number || fresh_.contains(slot)) continue; // next() adds the writers in fresh_
         require(builder_.depend(slot, number, table_), "an entry of our own has no room for a dependency");
     }
 }

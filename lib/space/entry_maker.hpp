@@ -16,9 +16,9 @@ namespace dunlin {
 
 class entry_maker {
 public:
-    static constexpr std::size_t one_entry = ~std::size_t(0); // one entry of any size
+    static constexpr std::size_t one_entry = ~std::size_t(0); // as `bytes` of flush(): do not split the turn
 
-    /// `fresh`: writers of which this node has applied entries since our last one.
+    /// `fresh`: the writers whose entries this node has applied since it last made an entry.
     entry_maker(heads& known, new_dependencies& fresh) : known_(known), table_(known.table()), fresh_(fresh) {}
     /// Sets the writer slot of this run.
     void own(std::uint32_t self) { self_ = self; }
@@ -31,10 +31,10 @@ public:
     std::vector<object*> flush(std::vector<object*> const& all, std::size_t& from, std::size_t bytes,
                                std::uint64_t stamp, std::vector<ephemeral_update>& ephemerals,
                                std::function<void(object& o, bool erased)> const& flushed);
-    /// The number of the entry that will have these changes.
+    /// The number of the entry that will contain the changes from the last flush().
     std::uint64_t number() const { return known_[self_].number + ahead_ + 1; }
     struct made {
-        entry of; // valid until the next call
+        entry of; // the new entry; its bytes are valid until next() is called again
         std::uint64_t prior;
         bool is_first, is_last; // the first entry of this run; the last entry of this flush()
     };
@@ -57,7 +57,7 @@ private:
     encoder bytes_;
     std::uint64_t stamp_ = 0;
     std::size_t ahead_ = 0; // how many entries with only dependencies must be made first
-    std::size_t removed_before_ = 0; // see delta_writer
+    std::size_t removed_before_ = 0; // if a removal is split over entries: how many of its dots are written
     std::size_t tombstones_ = 0;
     bool is_first_ = true;
 

@@ -19,7 +19,8 @@ ephemeral_ops const* ephemeral_in(struct_ops const& type, std::uint32_t field, b
     return member ? member->type->ephemeral_at(path) : nullptr;
 }
 
-/// Passes the known state of an ephemeral value to `show`, which writes it to the field.
+/// Calls `show` with the value from the table, or with no value if the table has none that fits the field's type.
+/// `show` writes it to the field. `below` is the path to the value inside the field.
 template <class F>
 void on_its_way(ephemeral_table::value const* known, ephemeral_ops const& type, bytes_view below, F show) {
     decoder path(below);
@@ -31,7 +32,7 @@ void on_its_way(ephemeral_table::value const* known, ephemeral_ops const& type, 
 } // namespace
 
 void ephemeral_exchange::collect(object& o, bool erased, std::uint64_t stamp) {
-    // An erase comes first, so that later values of the turn stay.
+    // The erase of the object is collected first, so that it does not remove values that the turn set after it.
     if (erased && may_have(*o.type, o.key)) collected_.push_back({&o, {ephemeral_table::erased, {}, stamp, false, {}}});
     for (auto& a : flushed_)
         if (a.held || !erased) collected_.push_back({&o, std::move(a)});
@@ -102,8 +103,9 @@ void ephemeral_exchange::erased(object_type const& type, std::string_view key, s
                                 writer_id const& by) {
     if (!may_have(type, key)) return;
     auto wall = clock_.wall_now();
-    if (stamp >
-        hybrid_clock::of(wall + ephemeral_ahead_max)) { // the entry is still valid: it erases all known values
+    // An entry is valid even if its stamp is impossibly far ahead. Its erase then gets a stamp just above all known
+    // values of the object, so that later values can still be set.
+    if (stamp > hybrid_clock::of(wall + ephemeral_ahead_max)) {
         stamp = 0;
         table_.each(type.name, key, [&](auto&, auto& v) { stamp = std::max(stamp, v.stamp + 1); });
     }
@@ -126,8 +128,9 @@ void ephemeral_exchange::show(object& o, std::uint32_t field, bytes_view below) 
                [&](showing const& s) { m.type->show(static_cast<char*>(o.value()) + m.offset, s); });
 }
 
-/// Removes dropped values from objects in memory. If the running turn has changed the object, this is done after the
-/// turn: the value may have been written again, and the changes of the turn refer to places in maps.
+/// Removes from the objects in memory the values that the table has dropped. For an object that the running turn has
+/// changed, this waits until the turn ends. The turn may have written the value again, and its changes refer to map
+/// elements that must not vanish.
 void ephemeral_exchange::dropped(std::vector<ephemeral_table::place> const& all) {
     for (auto& p : all) {
         auto type = types_.find(p.type);
@@ -182,7 +185,7 @@ void ephemeral_exchange::send_all() {
         }
 }
 
-/// Creates temporary fields, which exist only during this call.
+/// The object has no fields for these values, so they are put into temporary fields and converted to JSON from there.
 void ephemeral_exchange::show_undeclared(object const& o, boost::json::object& out) const {
     undeclared_fields made;
     table_.each(o.type->name, o.key, [&](ephemeral_table::place const& at, ephemeral_table::value const& v) {
@@ -197,7 +200,8 @@ void ephemeral_exchange::show_undeclared(object const& o, boost::json::object& o
     });
     for (auto& i : made) {
         auto name = json_name(*i.name);
-        if (out.contains(name)) name = json_name(*i.name + ":" + i.type->kind()); // two kinds are two fields
+        // Fields with the same name but different kinds are different fields. The second one is shown as name:kind.
+        if (out.contains(name)) name = json_name(*i.name + ":" + i.type->kind());
         i.type->to_json(i.value, out[name]);
     }
 }

@@ -18,7 +18,7 @@ namespace dunlin {
 /// What the exchange needs from its space.
 class ephemeral_host {
 public:
-    /// Null: the object is not in memory.
+    /// Returns the object, or null if it is not in memory.
     virtual object* in_memory(object_type& type, std::string_view key) = 0;
     virtual void end_running_turn() = 0;
     /// Reports a stamp from a peer. `impossible`: the stamp is so far ahead that no clock can have made it.
@@ -42,7 +42,8 @@ public:
     // ---- values of this program
     /// Fields put their new values here when they are flushed.
     std::vector<ephemeral_update>& flushed() { return flushed_; }
-    /// Collects the values in flushed() as values of `o`. `erased`: the turn had erased the object before it set them.
+    /// Takes the values in flushed(), which belong to `o`, and keeps them for end_turn(). `erased`: the turn erased the
+    /// object before it set these values.
     void collect(object& o, bool erased, std::uint64_t stamp);
     /// Sends the values that collect() has gathered.
     void end_turn();
@@ -55,15 +56,15 @@ public:
     // ---- links
     void peer_up(peer_number p, node_id const& node);
     void peer_down(peer_number p);
-    /// The link has nothing else to send.
+    /// Called when the link to `p` has nothing else to send. Sends the next values that this peer lacks.
     void idle(peer_number p);
     /// Call it once a second.
     void tick();
-    /// Called before the links are closed: sends each link the values that it lacks, in at most 16 messages. They
-    /// follow the last entry.
+    /// Called after the last entry was sent, before the links are closed. Sends each peer the values that it lacks, in
+    /// at most 16 messages.
     void send_all();
 
-    /// Shows the known values in an object that was just made.
+    /// Copies the values that the table has for a newly created or loaded object into its ephemeral fields.
     void show(object& o);
     /// Adds the ephemeral fields that the program's struct does not have.
     void show_undeclared(object const& o, boost::json::object& out) const;

@@ -30,7 +30,7 @@ private:
     clock& time_;
     any_io_executor executor_;
     std::function<void()> send_;
-    std::unique_ptr<timer> timer_; // null: nothing has changed yet
+    std::unique_ptr<timer> timer_; // delays the sending; null until the first change
     bool is_due_ = false;
 
     void send_soon();

@@ -20,7 +20,7 @@ void gossip_runner::act() {
         else if (std::get_if<event::synced>(&a))
             sync = true;
         else if (std::get_if<event::outdated>(&a))
-            machine_->want_state(); // only one peer says that we are outdated: the heads of its state will tell
+            machine_->want_state(); // a peer says that we are outdated; ask for a state, whose heads can confirm it
         else if (auto text = alarm_text(a); !text.empty())
             setup_.alarm({alarm_kind::entry, text});
     }

@@ -22,8 +22,9 @@ void digest_after(std::shared_ptr<space_body> const& from, std::int64_t after, s
 }
 } // namespace
 
-// If there is a file, both answers are posted, because copies of cold objects may still exist when each_object()
-// answers. The handler may use their type for the first time, which replaces the type's struct.
+// If the space has a file, list_keys() and digest_objects() post their handlers instead of calling them. Copies of cold
+// objects still exist while each_object() calls back. A handler might use their type for the first time, and so replace
+// the struct of the type while these copies still use the old one.
 
 void list_keys(space_body& from, object_type& type, std::int64_t after, std::size_t limit, keys_page done) {
     auto keys_of = [done = std::move(done), to = from.executor(), file = from.has_file()](auto ec, auto const& objects,

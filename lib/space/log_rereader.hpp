@@ -3,8 +3,8 @@
 //   begin() ─▶ row, row, row ... ─▶ replay() for the entries of the space ─▶ log_is_reread() ─▶ end()
 //                    └─ a row is missing, or damaged, that may have had entries of the space ─▶ rows_are_lost()
 //
-// The deltas of these rows have waited in memory for their objects, and memory may be ahead of the file. So all of them
-// are read anew, as at start.
+// Before the failure, the deltas in these rows were pending in memory, for cold objects. But memory may now be ahead of
+// the file. So the space drops all pending deltas and reads them from the log again, as it does at start.
 // Threads  the executor of the space.
 #pragma once
 #include "../../net/wire/entry.hpp"
@@ -22,7 +22,8 @@ public:
     virtual void log_is_reread() = 0;
     /// The file has lost saved entries of the space.
     virtual void rows_are_lost() = 0;
-    /// The file has failed again. begin() follows when it is open.
+    /// Called when a read fails. Returns true if the whole file has failed. begin() is then called again after the file
+    /// is reopened.
     virtual bool lost(boost::system::error_code ec) = 0;
 
 protected:
@@ -49,8 +50,8 @@ private:
     reread_host& host_;
     read_rows read_;
     std::uint32_t space_ = 0;
-    std::uint64_t next_ = 0, last_ = 0, joined_ = 0; // rows
-    std::uint64_t reading_ = 0, begun_ = 0;          // number of the running read (0: none); calls of begin() so far
+    std::uint64_t next_ = 0, last_ = 0, joined_ = 0; // log rows: the next to read, and the arguments of begin()
+    std::uint64_t reading_ = 0, begun_ = 0;          // id of the current rereading (0: none); the last id given out
 
     void read_on();
     bool take(log_row const& r);

@@ -2,8 +2,8 @@
 
 namespace dunlin {
 
-/// Computes the version vectors of both sides. Computes them again only if the table has new writers, because these may
-/// be closed runs, which have no heads.
+/// Computes the version vectors of both sides, and again whenever the table of writers has grown. A new writer may be a
+/// closed run. Such a run has no head, but the vectors must count its entries as seen.
 void object_joiner::look() {
     auto& table = ours_.table();
     if (std::exchange(writers_, table.size()) == table.size()) return;
@@ -23,7 +23,8 @@ bool object_joiner::reaches_all_of_ours() {
 
 void object_joiner::join(object& ours, object* theirs, bool is_known) {
     look();
-    // Two counters can be joined only if both keep one sum for the same runs.
+    // A counter keeps one sum for all retired runs of a node. Before a join, both sides must agree on which runs are
+    // retired. So the later of their two closings is applied to both objects.
     auto& closed = ours_.closed().closing() < theirs_.closed().closing() ? theirs_.closed() : ours_.closed();
     if (auto runs = folding_.of(closed)) {
         ours.fields().fold(ours.value(), *runs);

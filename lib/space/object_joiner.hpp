@@ -29,7 +29,7 @@ private:
     std::uint32_t self_;
     dunlin::folding folding_;
     version_vector seen_by_us_, seen_by_them_;
-    std::size_t writers_ = 0; // the size of the writer table when these vectors were made
+    std::size_t writers_ = 0; // number of known writers when the two version vectors were computed
 
     void look();
 };

@@ -16,7 +16,7 @@ namespace dunlin {
 
 struct objects_page {
     std::vector<std::shared_ptr<object>> objects;
-    std::int64_t last = 0; // greatest hash
+    std::int64_t last = 0; // the page covers the hashes up to this one
     bool end = false;      // no object follows
     bool whole = true;     // false if some objects of the page cannot be read on this node
     // ---- why the page is not whole
@@ -33,7 +33,7 @@ public:
     virtual std::vector<object_type*> all_types() const = 0;
     /// Null if the object is not in memory.
     virtual object* in_memory(object_type& type, std::string_view key) = 0;
-    /// Called before an object is encoded (object_trimmer.hpp).
+    /// Merges the counts of each node's retired runs into one sum (object_trimmer.hpp). Called before `o` is encoded.
     virtual void fold(object& o) = 0;
 
 protected:

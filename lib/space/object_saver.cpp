@@ -60,7 +60,8 @@ void object_saver::state_saved(type_and_key const& name, write_result const& r) 
     if (r.error && o) host_.mark_unsaved(*o, 0); // its row has not changed, so the checkpoint row must not rise
     if (r.wants_fold && o) host_.mark_unsaved(*o, host_.log_position());
     if (r.error) host_.state_not_saved(name, r);
-    // During a join the object stays in memory. The join relies on which objects were in memory when it read a page.
+    // The object is not evicted during a join. The join skips the rows of objects in memory and joins those objects at
+    // its end, so they must still be there.
     if (o) objects_.saved(*o, !host_.rebuilding());
     host_.check_room();
 }

@@ -21,7 +21,7 @@ public:
     virtual bool rebuilding() const = 0;
     /// The position in the log that the next entry will get.
     virtual std::uint64_t log_position() const = 0;
-    /// Called before an object is encoded (object_trimmer.hpp).
+    /// Merges the counts of each node's retired runs into one sum (object_trimmer.hpp). Called before `o` is encoded.
     virtual void fold(object& o) = 0;
     /// Makes a later checkpoint write the whole state. The row may lack the entries from this log position on.
     virtual void mark_unsaved(object& o, std::uint64_t position) = 0;

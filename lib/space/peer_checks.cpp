@@ -47,8 +47,9 @@ bool peer_checks::check(entry const& e, entry_body const& body, heads const& of)
 
 // ---- states
 
-/// True if we have missed at least two closings, and have entries of a run that the peer has retired. The peer then no
-/// longer knows which entries of that run we have. A new node has only its own entries, so it is not outdated.
+/// True if our copy of the space is too old to be joined with the peer's. That is so if we have missed at least two
+/// closings, and have entries of a run that the peer has retired. The peer cannot tell any more which entries of that
+/// run we have. A new node has only its own entries, so it is never too old.
 static bool is_outdated(heads const& ours, heads const& theirs) {
     if (ours.closed().closing() + 2 > theirs.closed().closing()) return false;
     for (std::uint32_t s = 0; s < ours.size(); ++s)
@@ -61,7 +62,8 @@ bool peer_checks::accepts(heads const& of_state) {
         host_.outdated();
         return false;
     }
-    return of_state[self_].number <= known_[self_].number; // no node can have more entries of our present run
+    // A valid state cannot have more entries of this run than we have made.
+    return of_state[self_].number <= known_[self_].number;
 }
 
 bool peer_checks::accepts(entry const& e, entry_body const& body, heads const& before) {

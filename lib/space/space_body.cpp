@@ -72,7 +72,7 @@ void space_body::stop() {
         boost::asio::post(setup_.executor, [h = std::move(h)]() mutable { std::move(h)(node_errc::stopped, nullptr); });
     auto joining = std::move(after_joining_);
     after_joining_.clear();
-    for (auto& w : joining) w(); // each finds the space stopped
+    for (auto& w : joining) w(); // each waiting call sees that the space has stopped
     for (auto& done : lister_.stop())
         boost::asio::post(setup_.executor, [done] { done(node_errc::stopped, {}, -1, true); });
     for (auto o : objects_.all())
@@ -84,7 +84,8 @@ void space_body::stop() {
 
 /// Returns the error with which new waits fail, or no error if waiting is still possible.
 boost::system::error_code space_body::ended() const {
-    if (setup_.keep && is_forked()) return node_errc::forked; // a simulated node keeps working after a fork
+    // A simulated node has no `keep`. It may go on working after a fork.
+    if (setup_.keep && is_forked()) return node_errc::forked;
     return stopped_ ? make_error_code(node_errc::stopped) : shut_out_;
 }
 

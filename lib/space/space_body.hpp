@@ -36,7 +36,7 @@ public:
     object_type* find_type(std::string_view name) const { return types_.find(name); }
     object* find(object_type& type, std::string_view key);
     void open(object_type& type, std::string key, open_handler handler) override;
-    /// Returns the object, pinned. If it is not in memory, returns null, or creates the object if there is no file.
+    /// Returns the object, pinned, if it is in memory. If not, a space with a file returns null; others create it.
     object* local(object_type& type, std::string_view key);
     void pin(object& o) override;
     void unpin(object& o) override;
@@ -84,7 +84,7 @@ public:
     bool may_change() const override { return !is_busy() && !overloaded(); }
     /// True if no change can be made at the moment.
     bool is_busy() const { return stopped_ || turn_.is_atomic() || turn_.is_applying() || rebuilding(); }
-    /// Called when the node stops. Puts the rights in its pockets back into the reserve, for its next run.
+    /// Called when the node stops. Moves the rights in this run's pockets to the node's reserve, for the next run.
     void put_all_back();
     /// Sets two counts from the roster: the other members that have a file, and the other nodes that have none.
     void members_are(std::size_t others, std::size_t guests);
@@ -102,7 +102,7 @@ public:
     void leave();
     void look_whether_awake() override;
     bool is_runs(object const& o) const override { return leases_.is(o); }
-    /// True if the object is in memory although its row is unreadable. This happens only to the space's own objects.
+    /// True if the object's row is unreadable. Only internal objects, such as the schema, are in memory even then.
     bool is_unknown(object const& o) const override { return cold_.is_unknown(o); }
     void end_step() override;
     void find_due(due_query query, std::function<void(std::vector<due_item> const*)> done) override;
@@ -158,7 +158,7 @@ public:
     // ---- start, stop and links (space_start.cpp, space_body.cpp, space_reopen.cpp)
     /// Sets the writer of this run. Must be called before anything is changed.
     void own(writer_id const& w);
-    /// Called before the start if there are other nodes. The space is then synced only when it has their entries.
+    /// Called before start() if there are other nodes. synced() is then false until the space has their entries.
     void wait_for_others() { setup_.alone = false; }
     void found(stored_space const& held);
     void replay(std::uint64_t row, series const& s) override;
@@ -172,10 +172,10 @@ public:
     void nobody_else();
     /// Called when the file fails. All waits for a save fail now, and nothing is written until the file is open again.
     void file_lost(boost::system::error_code why);
-    /// Called when the disk is full. Fails the opens that wait until deltas are written to the object's row.
+    /// Called when the disk is full. Fails each open() that is waiting for a write to its object's row.
     void file_full();
     void reopened(stored_space const& held, store_summary const& file);
-    /// Calls `then` after the writes that the reopened file lacks are queued or have failed. If it lacks none: at once.
+    /// Calls `then` once the entries that the reopened file lacks are queued for writing, or this has failed.
     void after_reopening(std::function<void()> then);
     /// Called when another space of the file wants the log to be cut. Begins a checkpoint if this space has entries in
     /// log rows above its checkpoint row.
@@ -211,15 +211,15 @@ private:
     stamp_clock stamps_{*setup_.clock, heads_, setup_.alarm};
     entry_log log_;
     bool stopped_ = false, loaded_ = false;
-    bool changes_ended_ = false; // see end_changes()
-    unsigned const forks_;       // number of forks when the space was made
+    bool changes_ended_ = false; // the node is stopping, so changes are refused
+    unsigned const forks_;       // forks() when the space was made; differs from forks() in a forked child
     bool log_damaged_ = false;   // found at start: the log may lack entries that the heads include
     bool was_full_ = false;      // entries of peers were refused; they are pulled when there is room
     boost::system::error_code store_error_, shut_out_; // why the file has failed, and why changes are refused
 
     // objects
     type_registry types_;
-    space_counts counts_; // see space_stats.cpp
+    space_counts counts_; // counts of entries, opens and loads, for the statistics
     figure_sender figures_;
     object_codec codec_{store_, types_, table_, *this};
     object_cache objects_{*this, *this};
@@ -239,7 +239,7 @@ private:
     std::optional<thread_check::scope> inside_atomic_;
     new_dependencies unnamed_;
     entry_maker entries_{heads_, unnamed_};
-    series made_;             // our last entry, as passed to the replication; kept to save an allocation in each turn
+    series made_;             // our last entry, for gossip; a member so that each turn reuses its buffer
     bool hold_entry_ = false; // the next entry must not be sent before it is on disk
     space_waits waits_{*this, setup_.executor, *setup_.clock, threads()};
     watch_notifier watches_;
@@ -253,7 +253,7 @@ private:
     std::map<type_and_key, std::uint64_t> watch_loads_; // objects being loaded for watches, and their changed fields
 
     // the log in the file, and states of peers
-    std::uint64_t objects_hold_ = 0; // see stored_space
+    std::uint64_t objects_hold_ = 0; // the stored objects include the log up to this row, but the stored heads do not
     log_rereader rereader_;
     catch_up catch_up_{*this, store_, answers_, heads_, log_, *setup_.clock};
     state_intake intake_{*this, rows_, codec_, cold_, checks_, heads_};
@@ -343,7 +343,7 @@ private:
     void rows_fell_behind();
     void fold_log();
     void want_state() override { gossip_->want_state(); }
-    /// Returns 0 while a state is received in place. The file has no rows for space 0, so reads find nothing.
+    /// The number of the space in the file; 0 while a peer's state is written into its rows, so that reads find none.
     std::uint32_t readable_space() const override { return intake_.first().hides_rows() ? 0 : store_space_; }
     std::string reach_of_hidden_rows() override { return intake_.first().stored_reach(table_); }
     std::uint32_t place_of_state(bool in_place) override;

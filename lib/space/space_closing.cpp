@@ -41,7 +41,7 @@ std::uint64_t space_body::most_of(writer_id const& w) const {
     return removed_.empty() ? dot::number_max : removed_.most_of(w);
 }
 
-/// Takes over the closed runs of our own closings, or of a state that was joined.
+/// Adopts a newer set of closed runs. It comes from a closing that this node has applied, or from a peer's state.
 void space_body::close_runs(closed_runs const& then) {
     if (then.closing() <= heads_.closed().closing()) return;
     bool has_more = std::any_of(then.latest().begin(), then.latest().end(),
@@ -49,7 +49,8 @@ void space_body::close_runs(closed_runs const& then) {
     bool const has_spoken = heads_[self_].number;
     heads_.adopt(then);
     unnamed_.remove_if([&](auto slot) { return heads_.is_closed(slot); });
-    has_more = has_more && !rows_mislead(); // if rows_mislead(), the peer's state replaces all rows
+    // Having more entries of a closed run than the closing counts is no conflict if the space waits for a peer's state.
+    has_more = has_more && !rows_mislead();
     if (has_more || heads_.is_closed(self_)) run_has_ended(has_more || has_spoken);
     gossip_->closed(gossip_.out());
 }

@@ -3,7 +3,7 @@
 
 namespace dunlin {
 
-constexpr std::size_t watch_loads_max = 1024; // objects that are loaded at a time
+constexpr std::size_t watch_loads_max = 1024; // limit for concurrent loads that only serve to notify watches
 
 /// Notifies watches of ephemeral values. A cold object is loaded if its type is watched, because only the object itself
 /// shows whether it is erased. One load serves all values that arrive meanwhile. If nothing can be loaded now, or too

@@ -28,7 +28,8 @@ void space_body::look_whether_awake() {
 
 void space_body::notify_expired(object& o) { note_change(o, ~std::uint64_t(0) >> 1, false, dot()); }
 
-/// Called when the node stops. Ends all its announcements while the links can still send this change.
+/// Called when the node stops. Ends the lease of this run, and so its presence, while the links can still send the
+/// change.
 void space_body::leave() {
     if (is_busy() || overloaded() || self_ == writers::none) return;
     seal();
@@ -37,7 +38,7 @@ void space_body::leave() {
     ephemerals_.send_all();
 }
 
-/// Makes one entry of the changes of a step.
+/// Called after the expiry sweeper or the leases have changed objects. Makes an entry and notifies watches.
 void space_body::end_step() {
     if (!turn_.is_atomic()) seal();
     notify_watches();
@@ -62,7 +63,7 @@ void space_body::load_due(due_item const& item, std::function<void()> done) {
     open(*type, item.key,
          while_running([this, ends_ms = item.at.ends_ms, done = std::move(done)](boost::system::error_code, object* o) {
              if (o) {
-                 expiry_sweeper_.look_at(*o); // while the object is pinned
+                 expiry_sweeper_.look_at(*o); // check for expiry now: after unpin(), the object may be evicted
                  if (expiry_sweeper::first_deadline_ms(*o) != ends_ms && !o->dirty)
                      mark_unsaved(*o, log_.next_position());
                  unpin(*o);

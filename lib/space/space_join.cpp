@@ -63,7 +63,7 @@ std::vector<object*> space_body::join_residents(incoming_state const& s) {
         for (auto& [name, state] : s.objects) {
             if (find(*name.type, name.key)) continue;
             auto other = codec_.read(*name.type, name.key, state);
-            if (!other) continue; // checked when it was received
+            if (!other) continue; // cannot happen: the state was checked when it was received
             auto& o = objects_.make(*name.type, name.key);
             joined.join(o, other.get());
             changed.push_back(&o);
@@ -146,8 +146,8 @@ void space_body::nobody_else() {
     fold_log();
 }
 
-/// Begins a checkpoint, so that the hole in the log soon lies below the checkpoint row. Otherwise the next start would
-/// find the hole again.
+/// Begins a checkpoint, so that the checkpoint row rises above the log rows written so far. The next start then does
+/// not read these rows, and does not find a damaged or missing one among them again.
 void space_body::fold_log() { setup_.on_long_log ? setup_.on_long_log() : checkpoint(); }
 
 } // namespace dunlin

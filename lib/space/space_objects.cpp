@@ -87,7 +87,8 @@ void space_body::open(object_type& type, std::string key, open_handler handler) 
                                      std::move(h)(boost::system::error_code(), find(type, key));
                                  }));
     }
-    auto own = schema_.get() ? schema_.get()->counted_bytes + leases_.bytes() : 0; // held by the space, not by refs
+    // The internal objects of the space are always pinned. They do not count against the memory limit here.
+    auto own = schema_.get() ? schema_.get()->counted_bytes + leases_.bytes() : 0;
     if (auto o = closer_.get()) own += o->counted_bytes;
     if (objects_.bytes() - own > setup_.memory_bytes && objects_.nothing_is_idle())
         return answer(memory_full(), nullptr);
@@ -108,9 +109,10 @@ void space_body::load(object_type& type, std::string const& key) {
     ++counts_.loads;
     auto name = codec_.name_of(type, key);
     name.space = readable_space();
-    // If the disk is behind, this load waits for the disk. This slows down a program that creates many objects, before
-    // any of its changes has to be refused. Loads also go to the file until the schema is loaded, because the schema
-    // must describe every changed object.
+    // The store normally answers at once if it knows that the object has no row. `behind` makes it read the file
+    // anyway. If the disk cannot keep up, this slows down a program that creates many objects, before any of its
+    // changes has to be refused. It also makes loads wait for the load of the schema, which must describe every changed
+    // object.
     bool behind = !schema_.get() || store_->half_full() || checkpointer_.is_behind() ||
                   log_.unsaved_bytes() > setup_.log_bytes / 2;
     store_->load(name,

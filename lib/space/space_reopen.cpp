@@ -28,7 +28,8 @@ void space_body::file_lost(boost::system::error_code why) {
     bool known = bool(store_error_);
     store_error_ = why;
     if (known) return;
-    if (turn_.ends_at_commit() && turn_.plan_end()) post([this] { end_turn(); }); // no commit will end the turn
+    // A turn may be waiting for the next commit. That commit will not come, so end the turn without it.
+    if (turn_.ends_at_commit() && turn_.plan_end()) post([this] { end_turn(); });
     waits_.fail_saving(unsaved());
     rows_.moved();
 }

@@ -19,7 +19,7 @@ bool space_row::save(bool ends_join) {
 
 void space_row::answered(write_result const& r, version_vector const& reached, bool ends_join) {
     if (is_refused(r)) host_.heads_are_too_large();
-    if (r.error) return; // if the whole file has failed, reopened() follows
+    if (r.error) return; // if the whole file has failed, reopened() is called once it is open again
     host_.entries_are_saved(reached);
     if (!ends_join) return;
     join_.set_last_joined_row(r.row);
@@ -41,7 +41,7 @@ bool space_row::is_refused(write_result const& r) {
 
 bool space_row::reopened(std::uint64_t checkpoint_row) {
     checkpoint_row_ = checkpoint_row; // it may be lower than the last one that was written
-    refused_ = 0;                     // the store also restarts its count
+    refused_ = 0;                     // the store, too, counts refused writes from 0 again
     return std::exchange(join_end_, join_end::written) != join_end::written;
 }
 

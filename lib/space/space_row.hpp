@@ -17,7 +17,8 @@ namespace dunlin {
 /// What space_row needs from its space.
 class space_row_host {
 public:
-    /// Which entries hidden rows may include, as bytes (first_state.hpp). Empty if there are no hidden rows.
+    /// Encoded heads that cover all entries in the rows of a partly received state (first_state.hpp). Empty if the
+    /// space has no such rows.
     virtual std::string reach_of_hidden_rows() = 0;
     /// Called when these entries are on disk.
     virtual void entries_are_saved(version_vector const& entries) = 0;
@@ -42,8 +43,8 @@ public:
     /// Records that the stored states of all objects include the log up to this row.
     void raise_checkpoint_row(std::uint64_t row);
     std::uint64_t checkpoint_row() const { return checkpoint_row_; }
-    /// True if the store has refused only this write, and the file still works. The checkpoint row, and anything else
-    /// that relies on the write, must wait (see checkpoint_write). Call this once for each failed write.
+    /// True if the store has refused only this write, and the file still works. Counts such writes, so call it once for
+    /// each failed write. The store does not raise the checkpoint row while a refusal is uncounted (checkpoint_write).
     bool is_refused(write_result const& r);
     /// Called when the file was opened again, with its checkpoint row. Returns true if a write that ends a join was
     /// never answered.

@@ -15,10 +15,10 @@ struct space_setup {
     dunlin::clock* clock = nullptr;
     dunlin::chance* chance = nullptr;
     dunlin::store* store = nullptr; // null: the space is only in memory
-    std::string file;               // named in error messages: DUNLIN_DATA 'game.db'
+    std::string file;               // how error messages name the file, e.g. DUNLIN_DATA 'game.db'
     node_id node;                   // this node
     std::size_t memory_bytes = std::size_t(256) << 20;
-    std::string memory_setting = "options.memory"; // named in error messages: DUNLIN_MEMORY '1000000'
+    std::string memory_setting = "options.memory"; // how errors name the limit, e.g. DUNLIN_MEMORY '1000000'
     std::size_t log_bytes = std::size_t(256) << 20;
     std::size_t piece_objects = 512; // objects in each piece of a state that is sent to a peer
     std::chrono::milliseconds sync_deadline{3000};
@@ -28,15 +28,18 @@ struct space_setup {
     std::function<void(std::uint32_t, bool is_file_spoilt)> run_has_ended;
     bool alone = true;                                      // there is no peer to wait for: synced at once
     std::function<void(peer_number, space_message&&)> send; // sends on a link; called on the space's executor
-    std::function<void(peer_number)> when_idle; // calls idle() when the link has nothing to send. Empty: done at once
+    /// Asks the node to call idle() when this link has nothing to send. If empty, the space calls idle() at once.
+    std::function<void(peer_number)> when_idle;
     std::function<void(node_alarm const&)> alarm = [](auto&) {}; // shows a message to the operator
-    std::function<void(space_figures&&)> on_figures; // empty if node and space share an executor: the node then asks
+    /// Sends the statistics of the space to its node. Empty if both share an executor: the node then reads them itself.
+    std::function<void(space_figures&&)> on_figures;
     std::function<void()> renew_links; // reconnects, as links may have missed data; empty: no links
     std::function<void()> on_long_log; // asks the other spaces of the file to checkpoint too
     std::shared_ptr<void const> keep;  // owns what the pointers above point to, if the space outlives its node
-    /// Runs a function on the space's executor; called on the store's. Empty: both have the same executor.
+    /// The store calls this to run a function on the space's executor. Empty if store and space share an executor.
     std::function<void(std::function<void()>)> on_executor;
-    std::shared_ptr<thread_check> threads = std::make_shared<thread_check>(); // the node's, on a shared executor
+    /// Detects use by two threads at once. Node and space share this check if they share an executor.
+    std::shared_ptr<thread_check> threads = std::make_shared<thread_check>();
 
     /// The memory limit for deltas that wait for objects that are not in memory.
     std::size_t pending_bytes_max() const { return memory_bytes / 4; }

@@ -25,7 +25,8 @@ void space_body::found(stored_space const& held) {
         auto here = spans_here(r.spans);
         if (here.empty()) continue;
         log_.row_found(r.row, here);
-        if (!intake_.first().hides_rows()) intake_.first().row_written(); // some object may be in a row
+        // The space has entries in the log, so its objects may have been written to rows.
+        if (!intake_.first().hides_rows()) intake_.first().row_written();
     }
     if (held.last_hole > log_.last_row()) log_.row_found(held.last_hole, {});
 }
@@ -57,18 +58,18 @@ void space_body::replay(std::uint64_t row, series const& s) {
         auto& e = c.entry();
         if (!body.read(e.body)) return setup_.alarm("a log row cannot be read; its entries come back from peers");
         auto is = heads_.check(e, body, prior);
-        if (row <= objects_hold_ && (is == verdict::gap || is == verdict::missing)) // the rows before it were cut
-        {
+        // The stored heads may be too old, and the entries before this one cut from the log. The objects include them.
+        if (row <= objects_hold_ && (is == verdict::gap || is == verdict::missing)) {
             heads_.assume(e, body, prior);
             is = heads_.check(e, body, prior);
         }
-        bool hashed = false; // hashing entries takes a large part of the start time
+        bool hashed = false; // true: advance() has hashed the entry; hashing it again would slow down the start
         if (is == verdict::connects) {
             bool follows = heads_[slot].prior() == prior;
             heads_.advance(e, body);
             hashed = follows && heads_[slot].number == e.number;
             see_head(slot);
-            if (!starting) unnamed_.add(slot); // at start, start() adds the dependencies
+            if (!starting) unnamed_.add(slot); // our next entry depends on this one; at start, start() notes that
         }
         prior = hashed ? heads_[slot].prior() : prior_of(entry_hash(prior, e.writer, e.number, e.stamp, e.body));
         if (heads_.covers(e.writer, e.number)) join_entry(e, body, 0, row);

@@ -3,7 +3,8 @@
 
 namespace dunlin {
 
-/// How far the peer is behind. Closed runs have no head: every node has their entries.
+/// How many of our applied entries the peer lacks, and the stamp of the oldest. Closed runs do not count, because every
+/// node has their entries.
 static space_figures::lag lag_of(node_id const& node, confirmed::peer& peer, heads const& known, entry_log const& log) {
     space_figures::lag lag;
     auto has = peer.has;

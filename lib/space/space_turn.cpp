@@ -186,7 +186,7 @@ void space_body::begin_atomic() {
 std::uint64_t space_body::commit_atomic() {
     describe_turn();
     auto bytes = turn_.bytes();
-    // The writers of the turn are counted only if the space has more writers than fit into one entry.
+    // An entry can name only a limited number of writers. Those of the turn need counting only if the space has more.
     bool names_too_many = table_.size() > writers_erased_max && turn_.writers() > writers_erased_max;
     if (bytes > atomic_bytes_max || names_too_many) {
         roll_back();

@@ -20,7 +20,7 @@ void space_waits::answer(done_handler handler, error_code ec) const {
 void space_waits::for_saving(dot change, done_handler handler) {
     thread_check::scope inside(threads_);
     auto why = host_.ended();
-    bool forked = why == node_errc::forked; // even if it was saved before: in a forked child every call fails
+    bool forked = why == node_errc::forked; // in a forked child the call fails even if the change is already saved
     if (!forked && (!change || host_.is_saved(change))) return answer(std::move(handler), {});
     if (!why) why = host_.unsaved();
     if (why) return answer(std::move(handler), why);

@@ -1,10 +1,10 @@
 // Space waits: the calls that wait until a space has saved, copied or synchronised something, or has room for changes.
 //
 // Each handler is called once: with the answer, or with operation_aborted as soon as its caller cancels it. The handler
-// is posted, because it may change objects, seal, stop or destroy the space. Only next_saved() hands a handler out, to
-// be called at once.
+// is posted, because it may change objects, seal, stop or destroy the space. The exception is next_saved(): it returns
+// a handler, which the space then calls directly.
 //
-// Cost    O(1) for the changes of this run, which are saved in order. All others are looked at after each commit.
+// Cost    O(1) for a wait until a change of this run is saved. Waits for other changes are checked after each commit.
 // Threads the executor of the space.
 #pragma once
 #include "../../crdt/causal/dot.hpp"
@@ -83,9 +83,9 @@ public:
 
     std::size_t size() const { return saved_.size() + copied_.size() + synced_.size() + for_room_.size(); }
 
-    /// The file has failed: nothing is saved for now.
+    /// Called when the file has failed. Fails the calls that wait for a save or for copies.
     void fail_saving(error_code ec);
-    /// No more changes will be made.
+    /// Called when no more changes will be made. Fails all present and future waits for room.
     void fail_room(error_code ec);
     void fail_all(error_code ec);
 
@@ -104,7 +104,7 @@ private:
     std::uint32_t self_ = ~std::uint32_t(0);
     std::uint64_t last_receipt_ = 0; // the last entry of this run for which the program has got a receipt
     error_code no_more_changes_; // if set, every wait for room fails with this error
-    std::deque<wait> saved_;     // ordered by entry number
+    std::deque<wait> saved_;     // waits for this run's entries to be saved, ordered by entry number
     std::vector<wait> copied_, synced_, for_room_;
     std::shared_ptr<char> alive_ = std::make_shared<char>();
 

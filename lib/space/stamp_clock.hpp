@@ -23,7 +23,7 @@ public:
     void see(std::uint64_t stamp) { stamps_.see(stamp, time_.wall_now()); }
     /// Notes a stamp that a peer has just sent. `impossible`: no clock is that far ahead.
     void see_of_peer(std::uint64_t stamp, bool impossible = false) {
-        if (stamps_.see(stamp, time_.wall_now()) || impossible) raise_alarm(); // one of the two clocks is wrong
+        if (stamps_.see(stamp, time_.wall_now()) || impossible) raise_alarm(); // our clock or the peer's is wrong
     }
 
 private:

@@ -17,8 +17,8 @@ void state_intake::abandon() {
 
 void state_intake::finish(bool may_join) {
     bool enough = !progress_.rows_mislead() || (receiver_.get() && receiver_->covers(progress_));
-    // A state that replaces all rows must cover our heads. The heads may have grown at the last start, if entries that
-    // were unreadable before could be read again.
+    // A state that replaces all our rows must include all entries in our current heads. These may be newer than the
+    // heads in `progress_`: the last start may have read entries that were unreadable before.
     enough = enough && (!progress_.replaces_rows() || receiver_->covers(known_, self_));
     if (!receiver_.get() || !receiver_->whole() || !enough || !may_join) {
         receiver_.give_up();
@@ -47,7 +47,8 @@ void state_intake::erase_hidden_rows() {
     if (first().hides_rows()) receiver_.erase_hidden_rows();
 }
 
-/// The last rows of an incoming state may be lost with the file. But if its join has begun, all its rows were saved.
+/// Forgets the incoming state, because its last rows may not have reached the disk. If its join had begun, all its rows
+/// were saved, and join_again() can use them.
 void state_intake::file_was_lost() {
     if (joiner_ && receiver_->in_place) host_.state_finished(false);
     joiner_.reset();
@@ -127,7 +128,8 @@ join_host::cold_object state_intake::take_cold(type_and_key const& name, object_
         host_.now_unknown(*type, key);
         if (!cold_.replace(name, reach)) return {};
     }
-    if (!receiver_->in_place) cold_.drop_deltas(name); // in place, a failed join must leave the deltas pending
+    // If a join in place fails, its rows are deleted. The deltas are needed then, so they stay pending until it ends.
+    if (!receiver_->in_place) cold_.drop_deltas(name);
     cold_.set_known(name);
     return o ? cold_object{o, true} : cold_object{codec_.make(*type, key), false};
 }

@@ -26,7 +26,7 @@ void state_joiner::join_after(std::int64_t after) {
                     }));
 }
 
-/// Joins the objects up to the hash that both pages reach.
+/// Joins the objects that both pages cover: those up to the smaller of their two last hashes.
 void state_joiner::join_pages(row_page const& ours, row_page&& theirs) {
     auto const last = std::min(ours.last, theirs.last);
     if (!join_up_to(last, ours, std::move(theirs))) return host_.join_failed(error_);
@@ -68,8 +68,9 @@ object_state state_joiner::no_row(type_and_key const& name) const {
     return row;
 }
 
-/// Joins the objects that were in no page. The state lacks these objects, and on this node they are unknown or have
-/// only pending deltas. Then, if the state includes all our entries, damaged rows without a name can be deleted.
+/// Joins the remaining cold objects, which neither side has listed. The peer's state lacks them, and here they are
+/// unreadable or consist only of pending deltas. If the state includes all our entries, this also gives up the damaged
+/// rows whose type or key is lost, so that they can be deleted.
 bool state_joiner::join_rest() {
     for (auto& name : host_.cold_names())
         if (!host_.in_memory(*name.type, name.key) && !join_cold(name, no_row(name), nullptr)) return false;
@@ -118,7 +119,8 @@ bool state_joiner::join_cold(type_and_key const& name, object_state const& row, 
     if (theirs && !(other = codec_.read(*name.type, name.key, *theirs))) return fail(unreadable(name));
     auto [o, is_known] = host_.take_cold(name, row, objects_.reach());
     if (!o) return true;
-    bool is_watched = name.type->watches || in_place_; // in place, corrects the changes noted on arrival
+    // In a join in place, the changes for watches were noted when the rows arrived. The join must correct these notes.
+    bool is_watched = name.type->watches || in_place_;
     auto before = is_watched ? codec_.encode(*o) : std::string();
     objects_.join(*o, other.get(), is_known);
     auto state = codec_.encode(*o);

@@ -25,7 +25,7 @@ struct row_page {
         object_state object;
     };
     std::vector<row> rows;
-    std::int64_t last = 0; // greatest hash; hash_max: no row follows
+    std::int64_t last = 0; // the page covers the hashes up to this one; hash_max: no row follows
 };
 
 /// What the joiner needs from its space.
@@ -42,7 +42,7 @@ public:
     virtual object* in_memory(object_type& type, std::string_view key) = 0;
 
     struct cold_object {
-        std::shared_ptr<object> read; // null: the object stays unknown, as the peer's state lacks entries for it too
+        std::shared_ptr<object> read; // our object; null if its row is unreadable and the state cannot replace it
         bool is_known = true;         // false: the row could not be read, and `read` is an empty object
     };
     /// Builds the object from its row and its pending deltas, and removes these deltas. `reach`: all entries that the

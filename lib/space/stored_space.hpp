@@ -13,19 +13,19 @@ struct stored_space {
 
     struct row_heads {
         std::uint64_t row;
-        std::vector<entry_span> spans; // of this space
+        std::vector<entry_span> spans; // the entries of this space in that row
     };
-    std::uint32_t number = 0;    // in the file
+    std::uint32_t number = 0;    // the number of the space in the file
     std::string joined, heads;   // the bytes of join_progress, and of the heads
-    std::uint64_t as_of = 0;     // the last log row that these two include
+    std::uint64_t as_of = 0;     // the last log row that `joined` and `heads` take into account
     std::vector<row_heads> rows; // all log rows with entries of the space
     std::deque<log_row> replay;  // the rows to replay, with entry bytes: mostly rows above the checkpoint row
 
-    /// The last damaged log row whose entries may be missing from the stored objects too. 1: there is no such row, but
-    /// the heads or a name is damaged. 0: nothing is lost.
+    /// Nonzero if the file may have lost data of the space. Normally the last damaged log row whose entries may be
+    /// missing from the stored objects too. 1 if there is no such row, but the heads or a stored name are damaged.
     std::uint64_t last_hole = 0;
-    /// The stored objects include all log rows up to this row, although the stored heads lack some of these entries. 0:
-    /// the heads lack no entries.
+    /// Nonzero if the stored heads are older than the stored objects. It is then the last log row of the space that the
+    /// objects are known to include.
     std::uint64_t objects_hold = 0;
 };
 

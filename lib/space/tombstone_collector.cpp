@@ -5,17 +5,17 @@ namespace dunlin {
 
 namespace {
 constexpr std::size_t swept_in_a_step = 64, marked_max = 65'536;
-constexpr std::size_t many_tombstone_bytes = 256 << 10; // below this, collection_pause applies
+constexpr std::size_t many_tombstone_bytes = 256 << 10; // for less, a collection waits for collection_pause
 constexpr std::chrono::seconds collection_pause{30}, poll_time{30};
 
-/// Returns true if the walk has found something, or if nothing at all is left of the object.
+/// Walks over the tombstones of the object. Returns true if it finds any, or if the object is unpinned and empty.
 bool has_garbage(object& o, tombstone_walk walk) {
     o.fields().sweep(o.value(), walk);
     return walk.found || (!o.pins && o.fields().vacant(o.value()));
 }
 } // namespace
 
-/// A node may never run for a whole day, so the first daily collection comes after an hour.
+/// The first daily collection is due after only an hour, because some nodes never run for a whole day.
 tombstone_collector::tombstone_collector(tombstone_host& host, space_setup const& setup, heads const& known,
                                          version_vector const& on_disk)
     : host_(host), setup_(setup), known_(known), poll_(known, on_disk), timer_(setup.clock->make_timer(setup.executor)),
@@ -43,7 +43,7 @@ void tombstone_collector::read_page() {
     stage_ = stage::marking;
     auto read = [this](auto ec, auto const& objects, std::int64_t last, bool is_end) {
         if (stage_ == stage::stopped) return;
-        if (ec && objects.empty()) return give_up(); // else only some rows are damaged
+        if (ec && objects.empty()) return give_up(); // with objects, an error only means some damaged rows
         after_ = is_end ? std::nullopt : std::optional(last);
         loads_ = 1;
         for (auto& o : objects) mark(*o);

@@ -27,8 +27,9 @@ class tombstone_host {
 public:
     /// True if objects can be loaded and saved now, and no node of the cluster needs tombstones.
     virtual bool may_free_tombstones() const = 0;
-    /// True if a restart would not replay the entries before this position of the log. Otherwise begins a checkpoint.
-    /// The space stores the last row of these entries in `row`, which must be 0 in the first call.
+    /// True if a restart would not replay the entries before this log position. Otherwise begins a checkpoint, once
+    /// they are on disk. Pass 0 in `row` at first, and the same variable in later calls: it keeps the log row to wait
+    /// for.
     virtual bool is_checkpointed(std::uint64_t position, std::uint64_t& row) = 0;
     virtual std::uint64_t log_position() const = 0;
     virtual std::size_t resident_bytes() const = 0;
@@ -75,13 +76,16 @@ private:
     progress_poll poll_;
     std::unique_ptr<timer> timer_;
     stage stage_ = stage::idle;
-    instant due_, not_before_;                   // next periodic collection; earliest collection of a few tombstones
-    std::size_t new_bytes_ = 0, cold_bytes_ = 0; // tombstones made since the last collection; cold objects that it read
+    /// When the next periodic collection is due, and the earliest time to collect if there are only a few tombstones.
+    instant due_, not_before_;
+    /// The size of the tombstones made since the last collection began, and of the cold objects read by that
+    /// collection.
+    std::size_t new_bytes_ = 0, cold_bytes_ = 0;
 
     std::optional<std::int64_t> after_; // the hash up to which objects were read; none: all were read
     std::vector<type_and_key> marked_;
     std::size_t loaded_bytes_ = 0, loads_ = 0;
-    std::uint64_t position_ = 0, row_ = 0; // of the log, when the objects were marked
+    std::uint64_t position_ = 0, row_ = 0; // the end of the log after the marking: as a position, and as a row
     slot_set informed_;
 
     instant now() const { return setup_.clock->steady_now(); }

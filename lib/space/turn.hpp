@@ -17,7 +17,7 @@ public:
     // ---- its objects, in the order of their first changes
     /// Begins the turn. `stamp` is the time stamp of the entry that will be made from it.
     void begin(std::uint64_t stamp) { stamp_ = stamp; }
-    /// False: the object is in the turn already.
+    /// Adds the object to the turn. Returns false if it is in the turn already.
     bool add(object& o);
     bool empty() const { return objects_.empty(); }
     std::size_t size() const { return objects_.size(); }
@@ -25,9 +25,10 @@ public:
     std::uint64_t stamp() const { return stamp_; }
     /// True if the turn has changed more than ephemeral fields.
     bool makes_entry() const;
-    /// Drops the objects that were only read, restores what they held, and returns them.
+    /// Removes and returns the expired objects that the program has only read. They get back the content that
+    /// object::begin_anew() had emptied.
     std::vector<object*> drop_unchanged();
-    /// Ends the turn. The objects in `first` come first, in that order, if they were changed.
+    /// Ends the turn and returns its objects. Those listed in `first` are moved to the front, in that order.
     std::vector<object*> take(std::initializer_list<object const*> first = {});
 
     // ---- when the turn ends
@@ -37,8 +38,8 @@ public:
         end_ = end::posted;
         return true;
     }
-    /// Called when the posted end of the turn runs. `at_commit`: the turn goes on until the next commit, as the disk is
-    /// behind.
+    /// Called when the posted call that should end the turn runs. If `at_commit` is true, the disk is too slow at the
+    /// moment, and the turn stays open until the store next commits.
     void end_has_come(bool at_commit) { end_ = at_commit ? end::at_commit : end::open; }
     bool ends_at_commit() const { return end_ == end::at_commit && !is_atomic(); }
 
@@ -59,7 +60,7 @@ public:
 private:
     enum class phase : std::uint8_t { open, atomic, applying };
     phase phase_ = phase::open;
-    /// When the turn ends at the latest. `open`: that is not planned yet.
+    /// How the turn will end at the latest: not planned yet, by a posted call, or when the store next commits.
     enum class end : std::uint8_t { open, posted, at_commit };
     end end_ = end::open;
     std::vector<object*> objects_;

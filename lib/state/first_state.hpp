@@ -24,7 +24,8 @@ public:
     /// True if the rows of the space must not be read, because they belong to a state that is still being received.
     bool hides_rows() const { return hidden_; }
 
-    /// Called at start. `reached`: the heads that the file stores for an unfinished join.
+    /// Called at start. `fresh`: the file has nothing of the space. `reached`: the heads in the stored join progress.
+    /// If these heads have no hashes, the rows belong to a partly received state, and are hidden.
     void found(bool fresh, heads const& reached) {
         hidden_ = reached.size() != 0;
         for (std::uint32_t s = 0; s < reached.size(); ++s)
@@ -37,8 +38,8 @@ public:
     /// True if the file already says that hidden rows may include the entries up to `as_of`.
     bool reaches(version_vector const& as_of) const { return reach_.covers(as_of); }
     void reach(version_vector const& as_of) { reach_.join(as_of); }
-    /// Which entries hidden rows may include, in the form that the file stores: heads without hashes. Empty if no
-    /// hidden row was written.
+    /// Encodes an upper bound of the entries that the hidden rows include, as heads without hashes. The file stores
+    /// this form. Empty if no hidden row was written.
     std::string stored_reach(writers& table) const {
         if (!hidden_ || reach_.size() == 0) return {};
         heads all(table);

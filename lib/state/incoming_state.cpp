@@ -43,7 +43,7 @@ object_name incoming_state::schema_row(std::uint32_t space) const {
 }
 
 bool incoming_state::learn_schema(object_state const& row) {
-    if (row.is != row_presence::present) return true; // the join finds a damaged row, and fails then
+    if (row.is != row_presence::present) return true; // if the row is damaged, the join fails later, on reading it
     auto schema = codec_.read(schema_type(), space_schema::key, row);
     if (schema) checks_.learn_schema(*schema);
     return schema != nullptr;

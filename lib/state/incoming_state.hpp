@@ -39,20 +39,21 @@ public:
     incoming_state(writers& table, object_codec const& codec, state_checks& checks, bool is_in_place)
         : heads(table), in_place(is_in_place), codec_(codec), checks_(checks) {}
 
-    /// What to write for a piece, in this order.
+    /// What the file must store for one piece: first `reach`, then the rows in `list`.
     struct rows {
         version_vector reach; // the entries that the rows may include; set only if `in_place`
         std::vector<store_write> list;
     };
-    /// Reads the next piece. `space`: the space of the file that gets the rows. `now_ms`: the wall clock.
+    /// Reads the next piece. `space`: the space number under which the file stores its rows. `now_ms`: the wall clock.
     [[nodiscard]] bool read(bytes_view piece, std::uint32_t space, std::int64_t now_ms, rows& out);
-    /// The name of the row that has the peer's schema object, if the state is in this space of the file.
+    /// The name of the row with the peer's schema object. `space`: the number under which the file stores the state.
     object_name schema_row(std::uint32_t space) const;
     /// Learns the fields of the objects from the schema row. Needed after a restart. False if the row cannot be read.
     [[nodiscard]] bool learn_schema(object_state const& row);
     /// True if no piece with objects is missing.
     bool whole() const { return begun_ && !ranges_.empty() && ranges_.back().last == std::int64_t(hash_max); }
-    /// True if the state includes all entries that the heads in `join` count, or if these heads cannot be read.
+    /// True if the state includes all entries up to the heads stored in `join`. Also true if those heads are
+    /// unreadable.
     bool covers(join_progress const& join) const;
     bool covers(dunlin::heads const& other, std::uint32_t except) const;
     /// Notes, for the watches of the type, that an object which is not in memory has changed.
@@ -65,13 +66,13 @@ public:
     /// so this map does not grow much beyond that limit.
     std::map<std::string, std::map<std::string, bool>> changed;
     // The next two are used only for a state that is written in place.
-    std::set<type_and_key> late;   // objects in `changed` that were changed again by the entries sent last
+    std::set<type_and_key> late;   // objects in `changed` that got deltas from the entries sent after the objects
     std::int64_t first_end_ms = 0; // the first deadline in the rows, or 0
 
 private:
     struct range { // the range of hashes in one piece
         version_vector as_of;
-        std::int64_t last = 0; // greatest hash
+        std::int64_t last = 0; // upper end of the range, inclusive
     };
     object_codec const& codec_;
     state_checks& checks_;

@@ -40,7 +40,7 @@ void join_progress::begin(heads const& of_state) {
 void join_progress::lose() { stage_ = replaces_rows() ? stage::behind : stage::ahead; }
 
 void join_progress::rows_lost(heads const& ours) {
-    if (is(stage::joining)) stage_ = stage::replacing; // keeps the heads of that state, which exceed ours
+    if (is(stage::joining)) stage_ = stage::replacing; // heads_ stays: the incoming state's heads exceed ours
     if (replaces_rows()) return;
     stage_ = stage::behind;
     encoder out;

@@ -16,15 +16,16 @@ namespace dunlin {
 /// What the receiver needs from its space.
 class receiver_host {
 public:
-    /// The space of the file that gets the rows of the incoming state, or 0 if there is no file. With `in_place`, the
-    /// state is written directly into the rows of the space (first_state.hpp).
+    /// The space number under which the file stores the incoming rows, or 0 if there is no file. With `in_place`, this
+    /// is the space's own number, so the state goes directly into its rows (first_state.hpp).
     virtual std::uint32_t place_of_state(bool in_place) = 0;
     /// Called when all rows of the piece are on disk. If `ok` is false, the piece was refused or could not be written,
     /// and the transfer must be given up.
     virtual void piece_is_written(bool ok) = 0;
-    /// Saves the progress of a join, and which entries hidden rows may include. Called before these rows are written.
+    /// Saves the join progress. For a state written in place, it says which entries the received rows may include, so
+    /// it is saved before those rows.
     virtual void save_progress() = 0;
-    /// Called when the hidden rows have been deleted. The space can use its rows again.
+    /// Called when the rows of a partly received state (first_state.hpp) are deleted. The space can use its rows again.
     virtual void hidden_rows_are_gone() = 0;
     virtual bool has_lost_file() const = 0;
     /// The wall clock.

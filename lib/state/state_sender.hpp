@@ -29,7 +29,7 @@ struct state_page {
         std::string type, key, state;
     };
     std::vector<object> objects;
-    std::int64_t last = 0; // greatest hash
+    std::int64_t last = 0; // the page covers the hashes up to this one
     bool end = false;      // no object follows
     bool whole = false;    // false: an object in the range cannot be read here
 };
@@ -65,8 +65,10 @@ public:
 private:
     struct transfer {
         std::uint64_t token = 0;
-        std::uint64_t closing = 0; // latest closing when the transfer began; later closings fold counters differently
-        version_vector have;       // the entries that the pieces sent so far include
+        /// The number of the latest closing when the transfer began. A new closing ends the transfer, because it
+        /// changes which runs a counter keeps in one sum.
+        std::uint64_t closing = 0;
+        version_vector have; // the entries that the pieces sent so far include
         instant used{};
         state_piece whole; // a large piece that is sent in parts
         std::size_t given = 0;

@@ -20,7 +20,7 @@ struct load_of_a_peer {
 
 class state_size {
     using instant = std::chrono::nanoseconds;
-    static constexpr double log_min = 1 << 20; // a smaller part of the log is sent quickly anyway
+    static constexpr double log_min = 1 << 20; // if a peer lacks less than this, it always gets the log
     static constexpr double much = 4;
     static constexpr std::chrono::seconds holds{1};
 
