@@ -57,8 +57,10 @@ id_vector ended_runs(closing_view const& v) {
         return x.writer.node == doubtful;
     });
     auto same_run = [](auto& x, auto& y) { return x.writer.node == y.writer.node && x.writer.run == y.writer.run; };
-    for (auto n = runs_most; n < all.size(); --n) // two copies of a node may share a run number: take both or none
-        if (!same_run(all[n - 1], all[n])) all.resize(n);
+    auto n = std::min(all.size(), runs_most);
+    // Two copies of a node may share a run number. A call must name both or none.
+    while (n && n < all.size() && same_run(all[n - 1], all[n])) --n;
+    all.resize(n);
     return all;
 }
 

@@ -98,5 +98,17 @@ TEST(closing_steps, promise_with_an_answer_to_take_no_more_of_the_run) {
     EXPECT_FALSE(closing::promised(c.view_of(c.answerer), c.said).contains(c.caller));
 }
 
+TEST(closing_steps, take_as_many_runs_as_fit_into_one_call) {
+    for (bool has_twins : {false, true}) {
+        closing_of_two c;
+        for (std::uint32_t run = 1; run <= 9000; ++run) c.applied({{3}, run}, 1);
+        if (has_twins) c.applied({{3}, 8191, 1}, 1); // with `over`, the limit falls between two runs of this number
+        c.steps.take(closing::step::call, c.view_of(c.caller), c.said, 8);
+        closing_call call;
+        ASSERT_TRUE(call.read(c.said.call.value()));
+        EXPECT_EQ(call.runs.size(), has_twins ? 8191u : 8192u);
+    }
+}
+
 } // namespace
 } // namespace dunlin
