@@ -59,7 +59,7 @@ public:
             f.out.i(mine.sum);
             c.put(mine);
         }
-        put_bases(c, cancelled, f);
+        if (!cancelled.empty()) put_bases(c, cancelled, f);
         c.settle_turn();
         return true;
     }

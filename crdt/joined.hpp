@@ -53,6 +53,13 @@ template <class L> class joined : public register_body {
     friend class register_body;
     L value_{}; // the value of the shown write; after a change in this turn, the whole joined value
 
+    /// The join of concurrent writes. It is not inlined, so that value() stays small enough to be.
+    [[gnu::noinline]] L const& join_of_writes() const {
+        return together(value_, [](L& all, bytes_view b) {
+            L one{};
+            if (read(b, one) <= fit::part) all.join(one);
+        });
+    }
     /// Reads one write. Sets `one` to L() if the written value cannot be read faithfully: a number was too great for a
     /// member, a variant had another alternative, or the value is not equal to itself (NaN).
     static fit read(bytes_view bytes, L& one) {
@@ -84,13 +91,7 @@ public:
     void reset() { reset_of(value_); }
     bool empty() const { return holds_nothing(); }
     /// The join of all writes that this node has seen; L() if there are none. Valid until the next change.
-    L const& value() const {
-        if (shows_all()) return value_;
-        return together(value_, [](L& all, bytes_view b) {
-            L one{};
-            if (read(b, one) <= fit::part) all.join(one);
-        });
-    }
+    L const& value() const { return shows_all() ? value_ : join_of_writes(); }
     L const* operator->() const { return &value(); }
 
     static type_ops const& of() {

@@ -185,7 +185,7 @@ std::vector<register_body::write> register_ops::not_held(body& x, std::uint32_t 
 }
 
 /// The latest end of a lease among all runs that have announced this presence.
-std::int64_t register_ops::lease_ms(body const& x, deadline_setters* set_by) {
+inline std::int64_t register_ops::lease_ms(body const& x, deadline_setters* set_by) {
     if (x.pending()) return never_ms;
     auto longest = x.at_;
     auto until = x.lease_ms(x.at_, x.shown_stamp());

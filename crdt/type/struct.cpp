@@ -164,7 +164,7 @@ bool struct_ops::flush(void* v, delta_writer& f) const {
     }
     for (; x && other != x->end(); ++other) one_unknown(*other);
     if (x) x->tidy();
-    if (written && !erased) say_deadline(v, f, from, written);
+    if (written && !erased && (may_end_ || unknown(v))) say_deadline(v, f, from, written);
     f.erased = below;
     f.more = left;
     h.dirty = left;
@@ -179,7 +179,6 @@ bool struct_ops::flush(void* v, delta_writer& f) const {
 /// Repeats the struct's deadline in the delta that is being written, unless the delta has it already. The delta's
 /// members begin at offset `from` of f.out, and stay sorted by id. `written` is their number, and is updated.
 void struct_ops::say_deadline(void* v, delta_writer& f, std::size_t from, std::uint64_t& written) const {
-    if (!may_end_ && !unknown(v)) return;
     std::vector<std::pair<std::uint32_t, void*>> due; // the deadline fields to write; usually only one
     for (auto& m : members_)
         if (is_deadline(*m.type) && m.type->live(at(v, m.offset))) due.emplace_back(m.id, at(v, m.offset));
