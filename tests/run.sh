@@ -10,12 +10,19 @@ trap 'rm -rf "$TMPDIR"' EXIT
 # tested TEST-PRESET BUILD TARGETS...: the tests of one preset, see CMakePresets.json. A build that fails counts as one
 # failure: CTest does not know the tests of a program that is not there.
 tested() {
-    local tests=$1 log=$logs/$1.log launcher=()
+    local tests=$1 log=$logs/$1.log launcher=() left= status=0
     shift
     prepare "$@" || { failed=$((failed + 1)); say "Some targets of build/$1 could not be built."; }
     # ThreadSanitizer of g++ 12 needs the addresses of a kernel with fewer random bits.
     if [ "$1" = tsan ] && setarch -R true 2>/dev/null; then launcher=(setarch -R); fi
-    ${launcher[@]+"${launcher[@]}"} ctest --preset "$tests" -j "$jobs" 2>&1 </dev/null | tee "$log" | without_passed || true
+    # The time of a part is only predicted. So the last parts, which repeat tests that have passed without sanitizers,
+    # are ended five minutes after DUNLIN_MINUTES.
+    if [[ $1 = asan_layers && -n ${DUNLIN_MINUTES:-} ]]; then
+        left=$(((DUNLIN_MINUTES + 5) * 60 - SECONDS))
+        launcher=(timeout $((left > 0 ? left : 1)))
+    fi
+    ${launcher[@]+"${launcher[@]}"} ctest --preset "$tests" -j "$jobs" 2>&1 </dev/null | tee "$log" | without_passed || status=$?
+    if [[ -n $left && $status = 124 ]]; then count_unfinished "$log" "$tests"; return; fi
     count "$log" "build/$1/Testing/Temporary/LastTest.log"
 }
 
@@ -34,6 +41,13 @@ count() {
     grep -hE '^skipped ' "$2" || true
     failed=$((failed + bad))
     passed=$((passed + all - bad - skipped))
+}
+
+# count_unfinished LOG PRESET: adds the tests that had ended when CTest was stopped.
+count_unfinished() {
+    passed=$((passed + $(grep -cE ' Passed +[0-9.]+ sec' "$1" || true)))
+    failed=$((failed + $(grep -E 'Test +#[0-9]+: .*\*\*\*' "$1" | grep -cv '\*\*\*Skipped' || true)))
+    left_out+=("NOT FINISHED in time: $2, stopped after $(grep -oE '^ *[0-9]+/[0-9]+' "$1" | tail -n 1 | tr -d ' ') tests")
 }
 
 times=()
