@@ -50,7 +50,7 @@ public:
         memory_ = bytes;
         return *this;
     }
-    /// How many bytes of past changes are kept, to send them to peers that have missed them. Default 256 MiB.
+    /// At most so many bytes of past changes are kept, for peers that have missed them. Default 256 MiB.
     options& log_budget(std::size_t bytes) {
         log_budget_ = bytes;
         return *this;

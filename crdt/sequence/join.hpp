@@ -1,8 +1,9 @@
 // Join: merges another whole state into a body, as if its changes had come as deltas. Only body.cpp includes this.
 //
 // First, units that only the other state has are inserted like the units of a delta, each after its neighbours. Then
-// the erases that only the other state has are applied. If the other side has seen a unit but no longer has its marker,
-// the unit was erased, and this side knows that erase too. A body that knows nothing of a sequence copies the other.
+// the erases that only the other state has are applied. If the other side has seen a unit and has freed its marker,
+// all nodes already know that the unit is erased, so nothing has to be done for it. A body that has never held or seen
+// any unit of the sequence simply copies the other state.
 #pragma once
 #include "body.hpp"
 #include "state.hpp"

@@ -164,10 +164,10 @@ public:
 
     /// Inserts units, and their content if they are shown (at most `chunk` pieces). Moves the cursor to them.
     void insert(place const& to, span const& fresh, piece const* from, std::uint32_t pieces, extent const& size);
+    static constexpr std::uint32_t anywhere = ~std::uint32_t(0);
     /// `extend` is the fast path for typing. If the id before `fresh` is the last unit of the cursor's span, it appends
     /// the new units to that span and returns true. The caller must know that no unit belongs in between. `position` is
     /// the position that the new units must get, or `anywhere`.
-    static constexpr std::uint32_t anywhere = ~std::uint32_t(0);
     bool extend(std::uint32_t position, unit_id fresh, piece const* from, std::uint32_t pieces, extent const& size) {
         if (index_ >= at_->spans.size() || at_->content.size() + pieces > Content::leaf_pieces) return false;
         auto& s = at_->spans[index_];

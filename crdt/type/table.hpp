@@ -135,7 +135,7 @@ public:
         }
         return {at, true};
     }
-    /// Sets the kind of the keys. If keys may contain doubles, those with a -0.0 are also found by 0.0.
+    /// Sets the kind of the keys. If they can contain doubles, each_alike() and find_alike() treat -0.0 as 0.0.
     void keys_are(char kind) {
         if (kind == 'd' || kind == 'v' || kind == 'a' || kind == 'y') kind_ = kind;
     }

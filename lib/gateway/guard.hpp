@@ -21,7 +21,7 @@ public:
     /// Returns the reason if the request must be refused. `is_local` is true if the client is on this machine. If no
     /// token is configured, only such clients are served. `is_open` is true if the requested page needs no token.
     refusal check(request const& q, bool is_local, bool is_open = false) const;
-    /// True if the Origin of the request was set in the options: then the answer must say that the page may read it.
+    /// True if the options allow the request's Origin. The answer then needs Access-Control-Allow-Origin.
     bool is_known_page(request const& q) const;
 
 private:

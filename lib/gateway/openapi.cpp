@@ -1,5 +1,5 @@
-// length: one document
-// The OpenAPI description of the gateway. It is the same for all programs: the fields of an object depend on its type.
+// length: the text is one JSON document, which is not wrapped
+// The OpenAPI description of the gateway. It is the same for all programs, so it does not describe their types.
 #include "pages.hpp"
 
 namespace dunlin::web {

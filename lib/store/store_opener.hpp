@@ -44,8 +44,9 @@ class store_opener {
 public:
     explicit store_opener(store_file& file) : file_(file) {}
 
-    /// Opens the file and passes its contents to the sink. If the result is reopen_needed, call open() again. Either
-    /// the sink has received only a part of the contents, or the file was moved aside because of `moves_marked`.
+    /// Opens the file and passes its contents to the sink. The result reopen_needed means that the caller must call
+    /// open() again. That happens if the sink has received only a part of the contents, or if the file was moved aside
+    /// (store_options::moves_marked).
     error_code open(store_options const& options, store_sink& sink, store_summary& summary);
     /// Tells the opener that the file was closed because of the error `why`.
     void failed(error_code why);

@@ -35,7 +35,8 @@ public:
 private:
     struct peer {
         node_id node;
-        std::optional<writer_number> last; // the peer's last entry when it reported having all polled entries
+        /// The last entry that the peer had written when it confirmed the polled entries. Empty until it confirms.
+        std::optional<writer_number> last;
     };
     heads const& known_;
     version_vector const& saved_;
