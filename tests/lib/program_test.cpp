@@ -106,7 +106,7 @@ TEST_F(program_of_dunlin, makes_a_key_in_a_file_that_every_command_takes) {
 TEST_F(program_of_dunlin, says_what_is_no_data_file) {
     dunlin::test::temporary_folder folder;
     expect("schema file:game.db", 1, {"name the path alone"});
-    expect("schema :memory:", 1, {"is no file"});
+    expect("schema :memory:", 1, {"is neither a file"});
     expect("schema " + folder.path.string(), 1, {"is a folder"});
     EXPECT_TRUE(std::filesystem::is_empty(folder.path));
 }
