@@ -105,33 +105,65 @@ inline verdict check_availability(history const& h) {
     return v;
 }
 
-inline verdict check_set(history const& h) {
-    struct element {
-        bool attempted = false, known = false, present = false, absent = false;
-        std::size_t known_index = 0, present_index = 0, absent_index = 0; // present, absent: a read's invocation
-        std::chrono::nanoseconds known_at{}, absent_at{};
-    };
-    verdict v;
-    std::map<std::int64_t, element> all;
-    std::map<std::size_t, std::size_t> begun;               // for each client, the index of its last invocation
-    std::vector<std::pair<std::size_t, std::size_t>> reads; // invocation, answer
-    auto know = [](element& e, std::size_t index, std::chrono::nanoseconds at) {
-        if (!e.known) e.known = true, e.known_index = index, e.known_at = at;
-    };
+/// What a history shows about one element of a set.
+struct set_element {
+    bool attempted = false, known = false, present = false, absent = false;
+    std::size_t known_index = 0, present_index = 0, absent_index = 0; // present, absent: a read's invocation
+    std::chrono::nanoseconds known_at{}, absent_at{};
+
+    void know(std::size_t index, std::chrono::nanoseconds at) {
+        if (known) return;
+        known = true;
+        known_index = index;
+        known_at = at;
+    }
+};
+
+/// All elements that were added or read, each with the event at which it became known.
+inline std::map<std::int64_t, set_element> elements_of(history const& h) {
+    std::map<std::int64_t, set_element> all;
     for (std::size_t i = 0; i < h.size(); ++i) {
         auto& e = h[i];
         if (e.what == type::invoke) {
-            begun[e.client] = i;
             if (e.f == "add") all[e.value].attempted = true;
         } else if (e.what == type::ok && e.f == "add") {
-            know(all[e.value], i, e.at);
+            all[e.value].know(i, e.at);
         } else if (e.what == type::ok) {
-            reads.emplace_back(begun[e.client], i);
-            for (auto x : e.values) know(all[x], i, e.at);
+            for (auto x : e.values) all[x].know(i, e.at);
         }
     }
+    return all;
+}
+
+/// The indices of the invocation and the answer of each successful read, in the order of the invocations.
+inline std::vector<std::pair<std::size_t, std::size_t>> answered_reads(history const& h) {
+    std::map<std::size_t, std::size_t> begun; // for each client, the index of its last invocation
+    std::vector<std::pair<std::size_t, std::size_t>> reads;
+    for (std::size_t i = 0; i < h.size(); ++i) {
+        auto& e = h[i];
+        if (e.what == type::invoke) begun[e.client] = i;
+        if (e.what == type::ok && e.f != "add") reads.emplace_back(begun[e.client], i);
+    }
     std::sort(reads.begin(), reads.end());
-    for (auto [invoked, answered] : reads) {
+    return reads;
+}
+
+/// The quantiles 0, 50, 95, 99 and 100 %, separated by slashes. Empty if there are no values.
+inline std::string quantiles_of(std::vector<std::int64_t> values) {
+    if (values.empty()) return {};
+    std::sort(values.begin(), values.end());
+    std::string text;
+    for (auto q : {0, 50, 95, 99, 100}) {
+        auto at = std::min(values.size() - 1, values.size() * std::size_t(q) / 100);
+        text += (text.empty() ? "" : "/") + std::to_string(values[at]);
+    }
+    return text;
+}
+
+inline verdict check_set(history const& h) {
+    verdict v;
+    auto all = elements_of(h);
+    for (auto [invoked, answered] : answered_reads(h)) {
         auto there = h[answered].values;
         std::sort(there.begin(), there.end());
         if (auto twice = std::adjacent_find(there.begin(), there.end()); twice != there.end())
@@ -164,17 +196,9 @@ inline verdict check_set(history const& h) {
         }
     }
     if (!stable) v.wrong("no element became stable");
-    std::sort(staleness_ms.begin(), staleness_ms.end());
-    std::string quantiles;
-    for (auto q : {0, 50, 95, 99, 100})
-        if (!staleness_ms.empty())
-            quantiles +=
-                (quantiles.empty() ? "" : "/") +
-                std::to_string(
-                    staleness_ms[std::min(staleness_ms.size() - 1, staleness_ms.size() * std::size_t(q) / 100)]);
     v.text = std::to_string(all.size()) + " elements: " + std::to_string(stable) + " stable, " + std::to_string(lost) +
-             " lost, " + std::to_string(never) + " never read; staleness 0/50/95/99/100 %: " + quantiles + " ms" +
-             v.text;
+             " lost, " + std::to_string(never) +
+             " never read; staleness 0/50/95/99/100 %: " + quantiles_of(staleness_ms) + " ms" + v.text;
     return v;
 }
 

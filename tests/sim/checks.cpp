@@ -185,10 +185,16 @@ std::string difference_to_what_is_known(dunlin::space_body& space, dunlin::objec
 /// Checks the ephemeral values. All nodes must know the same values, and objects in memory must show exactly these. One
 /// more write must then reach all nodes.
 void history::check_told() {
-    auto all = [this](std::size_t i, std::map<std::string, std::string>& known) {
-        auto& space = *c.node(i).body()->spaces().at("main");
-        space.ephemeral_values().each([&](dunlin::ephemeral_table::place const& at,
-                                          dunlin::ephemeral_table::value const& v) {
+    bool partly = compare_told();
+    check_last_words(partly);
+}
+
+/// Puts the ephemeral values of node i into `known`, and checks that its objects in memory show them. True if the node
+/// may have dropped some values.
+bool history::collect_told(std::size_t i, std::map<std::string, std::string>& known) {
+    auto& space = *c.node(i).body()->spaces().at("main");
+    space.ephemeral_values().each(
+        [&](dunlin::ephemeral_table::place const& at, dunlin::ephemeral_table::value const& v) {
             if (v.held)
                 known[at.type + " " + at.key + " " + std::to_string(at.field) + " " + at.below] =
                     v.bytes + " of " + std::to_string(v.stamp);
@@ -198,29 +204,31 @@ void history::check_told() {
             if (!differs.empty())
                 fail(name_of(i) + " shows of " + at.type + " " + at.key + " something else than it knows, " + differs);
         });
-        return space.ephemeral_values().bytes() > what.memory / 16; // some may have been dropped
-    };
-    bool partly = false;
-    auto compare_all = [&](char const* when) {
-        std::map<std::string, std::string> first;
-        partly |= all(0, first);
-        for (std::size_t i = 1; i < what.nodes; ++i) {
-            std::map<std::string, std::string> other;
-            partly |= all(i, other);
-            std::string differs;
-            for (auto& [place, value] : first)
-                if (!other.contains(place) || other[place] != value)
-                    differs +=
-                        place + ": " + value + " and " + (other.contains(place) ? other[place] : "nothing") + "\n";
-            for (auto& [place, value] : other)
-                if (!first.contains(place)) differs += place + ": nothing and " + value + "\n";
-            if (!differs.empty() && !partly)
-                fail("n0 and " + name_of(i) + " show other things that are told and not kept, " + when + ":\n" +
-                     differs);
-        }
-        told_and_not_kept += first.size();
-    };
-    compare_all("healed");
+    return space.ephemeral_values().bytes() > what.memory / 16;
+}
+
+/// Checks that all nodes know the same ephemeral values. True if some node may have dropped values.
+bool history::compare_told() {
+    std::map<std::string, std::string> first;
+    bool partly = collect_told(0, first);
+    for (std::size_t i = 1; i < what.nodes; ++i) {
+        std::map<std::string, std::string> other;
+        partly |= collect_told(i, other);
+        std::string differs;
+        for (auto& [place, value] : first)
+            if (!other.contains(place) || other[place] != value)
+                differs += place + ": " + value + " and " + (other.contains(place) ? other[place] : "nothing") + "\n";
+        for (auto& [place, value] : other)
+            if (!first.contains(place)) differs += place + ": nothing and " + value + "\n";
+        if (!differs.empty() && !partly)
+            fail("n0 and " + name_of(i) + " show other things that are told and not kept, healed:\n" + differs);
+    }
+    told_and_not_kept += first.size();
+    return partly;
+}
+
+/// Checks that an ephemeral write of each node reaches all nodes, unless values may have been dropped (`partly`).
+void history::check_last_words(bool partly) {
     for (std::size_t i = 0; i < what.nodes; ++i) {
         auto last = std::int64_t(2'000'000 + i);
         c.run(i, [last](dunlin::node& n) -> awaitable<void> {

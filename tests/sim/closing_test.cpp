@@ -320,6 +320,25 @@ TEST(closing, gives_the_file_a_number_that_earlier_programs_refuse) {
 
 namespace {
 
+/// Adds 1 to the score of one of four players, changes another field at random, and waits until that is saved.
+void change_some_player(cluster& c, std::size_t i, dunlin::sim::generator& chance) {
+    auto key = std::to_string(chance.below(4));
+    auto how = chance.below(6);
+    change(
+        c, i, "p" + key,
+        [&](player& p) {
+            p.score += 1;
+            if (how < 3) p.bag[key] += 1;
+            if (how == 3) p.bag.erase(std::to_string(chance.below(4)));
+            if (how == 4) p.friends.insert(key);
+            if (how == 5) {
+                p.friends.erase(key);
+                p.bag.clear();
+            }
+        },
+        true);
+}
+
 /// Simulates months in which nodes stop, crash, are cut off and come back. `score` is only ever incremented, so its sum
 /// is known.
 void live_for_months(std::uint64_t s, int steps) {
@@ -334,21 +353,7 @@ void live_for_months(std::uint64_t s, int steps) {
         if (!c.running(i)) {
             if (what < 12) c.restart(i);
         } else if (what < 9) {
-            auto key = std::to_string(chance.below(4));
-            auto how = chance.below(6);
-            change(
-                c, i, "p" + key,
-                [&](player& p) {
-                    p.score += 1;
-                    if (how < 3) p.bag[key] += 1;
-                    if (how == 3) p.bag.erase(std::to_string(chance.below(4)));
-                    if (how == 4) p.friends.insert(key);
-                    if (how == 5) {
-                        p.friends.erase(key);
-                        p.bag.clear();
-                    }
-                },
-                true);
+            change_some_player(c, i, chance);
             ++sum;
         } else if (what < 14)
             c.renew(i);

@@ -3,150 +3,224 @@
 
 namespace enemy_protocol_tests {
 
+namespace {
+
+constexpr std::uint64_t huge = ~std::uint64_t(0);
+
+/// A message of type `kind`, whose body is written by `put`.
+template <class Put> std::string framed(std::uint8_t kind, Put put) {
+    encoder body, frame;
+    body.u8(kind);
+    put(body);
+    frame.bytes(body.view());
+    return frame.take();
+}
+/// The same, after a message that declares the space `main` as number 0.
+template <class Put> std::string in_main(std::uint8_t kind, Put put) {
+    auto declaration = framed(1, [](encoder& e) {
+        e.u(0);
+        e.bytes("main");
+    });
+    return declaration + framed(kind, put);
+}
+
+std::vector<std::string> wrong_frames_and_declarations() {
+    return {
+        std::string(1000, '\xFF'),
+        std::string(1000, '\0'),
+        framed(77, [](encoder&) {}), // an unknown message type
+        framed(1,
+               [](encoder& e) {
+                   e.u(1);
+                   e.bytes("main");
+               }), // not the next number
+        framed(2,
+               [](encoder& e) {
+                   e.u(0);
+                   e.raw("short");
+               }),
+    };
+}
+
+std::vector<std::string> wrong_digests() {
+    return {
+        framed(16,
+               [](encoder& e) {
+                   e.u(0);
+                   e.u64(1);
+                   e.u64(1);
+                   e.u8(0);
+               }), // a space that was never declared
+        in_main(16,
+                [](encoder& e) {
+                    e.u(0);
+                    e.u64(1);
+                    e.u64(1);
+                    e.u8(2);
+                }), // a flag of 2
+        in_main(16,
+                [](encoder& e) {
+                    e.u(0);
+                    e.u64(1);
+                    e.u64(1);
+                    e.u8(1);
+                    e.u8(1);
+                }), // one byte too long
+    };
+}
+
+std::vector<std::string> wrong_gossip() {
+    return {
+        in_main(18,
+                [](encoder& e) {
+                    e.u(0);
+                    e.u8(1);
+                    e.u(huge);
+                    e.u(0);
+                }), // a huge count
+        in_main(19,
+                [](encoder& e) {
+                    e.u(0);
+                    e.u(1);
+                    e.u(huge);
+                    e.u(1);
+                }),
+        in_main(19,
+                [](encoder& e) {
+                    e.u(0);
+                    e.u(1);
+                    e.u(1);
+                    e.u(99);
+                    e.u(1);
+                    e.u(1);
+                }), // a writer that was never declared
+        in_main(20,
+                [](encoder& e) {
+                    e.u(0);
+                    e.u(1);
+                    e.u(0);
+                    e.u8(0);
+                    e.u(huge);
+                }),
+        in_main(21,
+                [](encoder& e) {
+                    e.u(0);
+                    e.u(0);
+                    e.u(1);
+                    e.u(1);
+                    e.u(huge);
+                }),
+        in_main(22,
+                [](encoder& e) {
+                    e.u(0);
+                    e.u(1'000'000);
+                    e.raw(std::string(2'000'000, '\1'));
+                }), // a million items
+    };
+}
+
+std::vector<std::string> wrong_state_transfers() {
+    return {
+        in_main(24,
+                [](encoder& e) {
+                    e.u(0);
+                    e.u(1);
+                    e.bytes(std::string(cursor_max + 1, 'c'));
+                }),
+        in_main(25,
+                [](encoder& e) {
+                    e.u(0);
+                    e.u(1);
+                    e.u8(0);
+                    e.bytes("");
+                    e.bytes("");
+                    e.bytes(std::string(chunk_max + 1, 'x'));
+                }),
+        in_main(26,
+                [](encoder& e) {
+                    e.u(0);
+                    e.u(1);
+                    e.u(huge);
+                }),
+    };
+}
+
+std::vector<std::string> wrong_link_messages() {
+    return {
+        framed(6, [](encoder& e) { e.u(huge); }),
+        framed(6,
+               [](encoder& e) {
+                   e.u(peers_max + 1);
+                   e.raw(std::string(40'000, '\0'));
+               }),
+        framed(9,
+               [](encoder& e) {
+                   e.bytes("");
+                   e.u8(1);
+               }),
+        framed(9,
+               [](encoder& e) {
+                   e.bytes(std::string(name_max + 1, 's'));
+                   e.u8(1);
+               }),
+        framed(7,
+               [](encoder& e) {
+                   e.u(1);
+                   e.bytes(std::string(text_max + 1, 't'));
+               }),
+    };
+}
+
+std::vector<std::string> wrong_messages() {
+    std::vector<std::string> all;
+    for (auto const& topic : {wrong_frames_and_declarations(), wrong_digests(), wrong_gossip(), wrong_state_transfers(),
+                              wrong_link_messages()})
+        all.insert(all.end(), topic.begin(), topic.end());
+    return all;
+}
+
+/// A well-formed message. Its vector names some of the `known` writers, and its entry is the first of `author`.
+dunlin::space_message random_message(dunlin::sim::generator& r, std::vector<writer_id> const& known,
+                                     writer_id const& author) {
+    dunlin::id_vector v;
+    for (auto& w : known)
+        if (r.below(2)) v.push_back({w, 1 + r.below(5)});
+    std::sort(v.begin(), v.end());
+    encoder add;
+    add.u(3);
+    add.i(1);
+    auto entry = entry_of(author).says("player", "p", "score", "C", add.view()).made();
+    switch (r.below(9)) {
+    case 0:
+        return word::digest{r(), r(), false};
+    case 1:
+        return word::pull{r(), v, r()};
+    case 2:
+        return word::range{r.below(9), {}, {entry}, false};
+    case 3:
+        return word::push{entry};
+    case 4:
+        return word::durable{v};
+    case 5:
+        return word::behind{r.below(9), v};
+    case 6:
+        return word::state_pull{r.below(3), {}};
+    case 7:
+        return word::state_chunk{1, {}, std::string(50, char(r())), "n", false};
+    default:
+        return word::busy{r.below(9), std::chrono::milliseconds(r.below(1000))};
+    }
+}
+
+} // namespace
+
 TEST(enemy_protocol, that_says_what_is_no_message_is_closed_and_nothing_of_it_is_acted_on) {
     cluster c(2, seed(424));
     change(c, 0, "p", [](player& p) { p.score += 1; });
     ASSERT_SETTLES(c);
     enemy bad(c);
     auto digest = c.digest(1);
-    auto one = [](std::uint8_t kind, auto&& put) {
-        encoder body, frame;
-        body.u8(kind);
-        put(body);
-        frame.bytes(body.view());
-        return frame.take();
-    };
-    constexpr std::uint64_t huge = ~std::uint64_t(0);
-    auto space = [&] {
-        return one(1, [](encoder& e) {
-            e.u(0);
-            e.bytes("main");
-        });
-    };
-    std::vector<std::string> wrong{
-        std::string(1000, '\xFF'),
-        std::string(1000, '\0'),
-        one(77, [](encoder&) {}), // an unknown message type
-        one(1,
-            [](encoder& e) {
-                e.u(1);
-                e.bytes("main");
-            }), // not the next number
-        one(2,
-            [](encoder& e) {
-                e.u(0);
-                e.raw("short");
-            }), //
-        one(16,
-            [](encoder& e) {
-                e.u(0);
-                e.u64(1);
-                e.u64(1);
-                e.u8(0);
-            }), // a space that was never declared
-        space() + one(16,
-                      [](encoder& e) {
-                          e.u(0);
-                          e.u64(1);
-                          e.u64(1);
-                          e.u8(2);
-                      }), // a flag of 2
-        space() + one(16,
-                      [](encoder& e) {
-                          e.u(0);
-                          e.u64(1);
-                          e.u64(1);
-                          e.u8(1);
-                          e.u8(1);
-                      }), // one byte too long
-        space() + one(18,
-                      [](encoder& e) {
-                          e.u(0);
-                          e.u8(1);
-                          e.u(huge);
-                          e.u(0);
-                      }), // a huge count
-        space() + one(19,
-                      [](encoder& e) {
-                          e.u(0);
-                          e.u(1);
-                          e.u(huge);
-                          e.u(1);
-                      }), //
-        space() + one(19,
-                      [](encoder& e) {
-                          e.u(0);
-                          e.u(1);
-                          e.u(1);
-                          e.u(99);
-                          e.u(1);
-                          e.u(1);
-                      }), // a writer that was never declared
-        space() + one(20,
-                      [](encoder& e) {
-                          e.u(0);
-                          e.u(1);
-                          e.u(0);
-                          e.u8(0);
-                          e.u(huge);
-                      }), //
-        space() + one(21,
-                      [](encoder& e) {
-                          e.u(0);
-                          e.u(0);
-                          e.u(1);
-                          e.u(1);
-                          e.u(huge);
-                      }), //
-        space() + one(22,
-                      [](encoder& e) {
-                          e.u(0);
-                          e.u(1'000'000);
-                          e.raw(std::string(2'000'000, '\1'));
-                      }), // a million items
-        space() + one(24,
-                      [](encoder& e) {
-                          e.u(0);
-                          e.u(1);
-                          e.bytes(std::string(cursor_max + 1, 'c'));
-                      }),
-        space() + one(25,
-                      [](encoder& e) {
-                          e.u(0);
-                          e.u(1);
-                          e.u8(0);
-                          e.bytes("");
-                          e.bytes("");
-                          e.bytes(std::string(chunk_max + 1, 'x'));
-                      }),
-        space() + one(26,
-                      [](encoder& e) {
-                          e.u(0);
-                          e.u(1);
-                          e.u(huge);
-                      }),
-        one(6, [](encoder& e) { e.u(huge); }),
-        one(6,
-            [](encoder& e) {
-                e.u(peers_max + 1);
-                e.raw(std::string(40'000, '\0'));
-            }),
-        one(9,
-            [](encoder& e) {
-                e.bytes("");
-                e.u8(1);
-            }),
-        one(9,
-            [](encoder& e) {
-                e.bytes(std::string(name_max + 1, 's'));
-                e.u8(1);
-            }),
-        one(7,
-            [](encoder& e) {
-                e.u(1);
-                e.bytes(std::string(text_max + 1, 't'));
-            }),
-    };
+    auto wrong = wrong_messages();
     for (auto& bytes : wrong) {
         auto& line = bad.call(1);
         ASSERT_FALSE(line.ended);
@@ -175,43 +249,13 @@ TEST(enemy_protocol, that_says_things_nearly_right_leaves_honest_nodes_equal) {
     enemy_line* line = nullptr;
     std::vector<writer_id> known{bad.writer};
     for (std::size_t i : {0, 1, 2}) known.push_back(writer_at(c, i));
-    std::uint32_t run = 100;
-    auto any = [&]() -> dunlin::space_message {
-        dunlin::id_vector v;
-        for (auto& w : known)
-            if (r.below(2)) v.push_back({w, 1 + r.below(5)});
-        std::sort(v.begin(), v.end());
-        auto w = bad.writer;
-        w.run = ++run;
-        encoder add;
-        add.u(3);
-        add.i(1);
-        auto entry = entry_of(w).says("player", "p", "score", "C", add.view()).made();
-        switch (r.below(9)) {
-        case 0:
-            return word::digest{r(), r(), false};
-        case 1:
-            return word::pull{r(), v, r()};
-        case 2:
-            return word::range{r.below(9), {}, {entry}, false};
-        case 3:
-            return word::push{entry};
-        case 4:
-            return word::durable{v};
-        case 5:
-            return word::behind{r.below(9), v};
-        case 6:
-            return word::state_pull{r.below(3), {}};
-        case 7:
-            return word::state_chunk{1, {}, std::string(50, char(r())), "n", false};
-        default:
-            return word::busy{r.below(9), std::chrono::milliseconds(r.below(1000))};
-        }
-    };
+    auto author = bad.writer;
+    author.run = 100;
     for (int k = 0; k < 600; ++k) {
         if (!line || line->ended) line = &bad.call(k % 3);
+        ++author.run;
         encoder frame;
-        line->names.write("main", any(), frame);
+        line->names.write("main", random_message(r, known, author), frame);
         auto bytes = frame.take();
         for (auto flips = r.below(3); flips; --flips) bytes[r.below(bytes.size())] ^= char(1 << r.below(8));
         bad.raw(*line, bytes);

@@ -105,6 +105,9 @@ private:
     awaitable<void> check_order(dunlin::node& n, std::size_t i);
     void check_silence();
     void check_told();
+    bool collect_told(std::size_t i, std::map<std::string, std::string>& known);
+    bool compare_told();
+    void check_last_words(bool partly);
     void check_bounds(std::size_t i);
 };
 

@@ -209,6 +209,39 @@ TEST(join, whose_staged_rows_rot_meanwhile_leaves_objects_unknown_until_a_state_
     EXPECT_EQ(broken, 1) << "no cut fell into a join";
 }
 
+namespace {
+/// Gives node 1 a log that takes long to read, and leaves its objects small.
+void write_long_log(cluster& c) {
+    for (int k = 0; k < 150; ++k)
+        change(
+            c, 1, "f" + std::to_string(k % 20), [&](player& p) { p.name = std::string(30000, char('a' + k % 26)); },
+            true);
+    for (int k = 0; k < 20; ++k) change(c, 1, "f" + std::to_string(k), [&](player& p) { p.name = ""; }, true);
+}
+
+/// Waits until node 1 receives a state. After `delay`, its file fails and is slow to read again.
+void fail_file_during_state(cluster& c, std::chrono::microseconds delay) {
+    auto begun = [&] { return !c.node(1).space("main").body()->staging_is_empty(); };
+    for (int t = 0; t < 20000 && !begun(); ++t) c.advance(100us);
+    if (!begun()) return;
+    c.advance(delay);
+    c.disk(1).timing.read = 500us;
+    c.disk(1).add(disk_fault(dunlin::sim::on_sync, 1));
+    c.wire().clog("n0", "n1", 1200ms);
+}
+
+/// Changes a player at node 1, and returns the result of saving that.
+boost::system::error_code save_one_change(cluster& c) {
+    return c.run(1, [](node& m) -> awaitable<boost::system::error_code> {
+        dunlin::ref<player> p = co_await m.open<player>("mine");
+        p->score += 1;
+        auto r = m.seal();
+        auto [e] = co_await r.saved(boost::asio::as_tuple(boost::asio::deferred));
+        co_return e;
+    });
+}
+} // namespace
+
 // Tries sixty timings, so that in some the join becomes possible while the failed file is being reopened.
 TEST(heavy_join, that_becomes_possible_while_the_file_is_read_again_does_not_end_the_reading) {
     int tried = 0;
@@ -217,11 +250,7 @@ TEST(heavy_join, that_becomes_possible_while_the_file_is_read_again_does_not_end
             if (i == 0) o.log_budget(64 << 10);
         });
         ASSERT_SETTLES(c);
-        for (int k = 0; k < 150; ++k)
-            change(
-                c, 1, "f" + std::to_string(k % 20), [&](player& p) { p.name = std::string(30000, char('a' + k % 26)); },
-                true);
-        for (int k = 0; k < 20; ++k) change(c, 1, "f" + std::to_string(k), [&](player& p) { p.name = ""; }, true);
+        write_long_log(c);
         ASSERT_SETTLES(c);
         c.crash(1);
         outgrow_the_log(c, 0, 250);
@@ -237,14 +266,7 @@ TEST(heavy_join, that_becomes_possible_while_the_file_is_read_again_does_not_end
             }
         });
         c.restart(1);
-        auto begun = [&] { return !c.node(1).space("main").body()->staging_is_empty(); };
-        for (int t = 0; t < 20000 && !begun(); ++t) c.advance(100us);
-        if (begun()) {
-            c.advance(std::chrono::microseconds(n * 25));
-            c.disk(1).timing.read = 500us;
-            c.disk(1).add(disk_fault(dunlin::sim::on_sync, 1));
-            c.wire().clog("n0", "n1", 1200ms);
-        }
+        fail_file_during_state(c, std::chrono::microseconds(n * 25));
         quit = true;
         c.spawn(1, [&](node& m) -> awaitable<void> {
             dunlin::ref<player> p = co_await m.open<player>("mine", 0s);
@@ -255,13 +277,7 @@ TEST(heavy_join, that_becomes_possible_while_the_file_is_read_again_does_not_end
         auto is_open = [](std::string const& a) { return a.find("open again: what it lacked") != a.npos; };
         if (std::none_of(c.alarms(1).begin(), c.alarms(1).end(), is_open)) continue; // the fault hit something else
         ++tried;
-        auto ec = c.run(1, [](node& m) -> awaitable<boost::system::error_code> {
-            dunlin::ref<player> p = co_await m.open<player>("mine");
-            p->score += 1;
-            auto r = m.seal();
-            auto [e] = co_await r.saved(boost::asio::as_tuple(boost::asio::deferred));
-            co_return e;
-        });
+        auto ec = save_one_change(c);
         ASSERT_FALSE(ec) << "run " << n << ": " << ec.message();
     }
     EXPECT_GT(tried, 20);

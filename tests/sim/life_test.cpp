@@ -107,6 +107,24 @@ dunlin::options in_memory() { return {}; }
 dunlin::options on_file() { return dunlin::options().data("node.db"); }
 dunlin::options linked(dunlin::options o) { return o.listen("n:1"); }
 auto const all_kinds = {in_memory(), on_file(), linked(in_memory()), linked(on_file())};
+
+/// Saves 20 players in each of the spaces "first" and "shop", and 20 visitors in "main".
+void write_in_three_spaces(lone& l) {
+    l.complete([](dunlin::node& n) -> awaitable<void> {
+        for (auto name : {"first", "shop"}) {
+            auto s = n.space(name);
+            for (int k = 0; k < 20; ++k) {
+                dunlin::ref<player> p = co_await s.open<player>("p" + std::to_string(k));
+                dunlin::ref<visitor> v = co_await n.open<visitor>("v" + std::to_string(k));
+                p->score += k;
+                v->visits += 1;
+                s.seal();
+                auto r = n.seal();
+                co_await r.saved();
+            }
+        }
+    });
+}
 } // namespace
 
 TEST(life, of_a_node_may_end_at_any_step_of_its_start) {
@@ -161,20 +179,7 @@ TEST(life, of_a_file_may_be_longer_than_that_of_its_node) {
 TEST(life, of_a_space_begins_when_its_file_is_open_and_not_while_that_is_read) {
     lone l;
     l.make(on_file());
-    l.complete([](dunlin::node& n) -> awaitable<void> {
-        for (auto name : {"first", "shop"}) {
-            auto s = n.space(name);
-            for (int k = 0; k < 20; ++k) {
-                dunlin::ref<player> p = co_await s.open<player>("p" + std::to_string(k));
-                dunlin::ref<visitor> v = co_await n.open<visitor>("v" + std::to_string(k));
-                p->score += k;
-                v->visits += 1;
-                s.seal();
-                auto r = n.seal();
-                co_await r.saved();
-            }
-        }
-    });
+    write_in_three_spaces(l);
     l.end(); // like a crash: the changes are only in the log
 
     l.make(on_file(), true);

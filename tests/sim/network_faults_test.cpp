@@ -210,6 +210,30 @@ awaitable<void> client(sim::world& w, dunlin::transport& t, sim::process& p, sim
     }
 }
 
+/// Disturbs the links between the hosts a and b, or heals the network. `what` is below 7.
+void disturb_links(sim::network& net, std::uint64_t what, std::string const& a, std::string const& b) {
+    switch (what) {
+    case 0:
+        net.partition({{a, b}});
+        break;
+    case 1:
+        net.block(a, b);
+        break;
+    case 2:
+    case 3:
+        net.heal();
+        break;
+    case 4:
+        net.half_open(a, b);
+        break;
+    case 5:
+        net.reset(a, b);
+        break;
+    default:
+        net.clog(a, b, 1s);
+    }
+}
+
 /// Five hosts call each other under all kinds of faults. All data that arrives must be correct, and the run must end.
 std::uint64_t chaos(std::uint64_t seed, int& answered) {
     sim::world w(seed);
@@ -234,27 +258,9 @@ std::uint64_t chaos(std::uint64_t seed, int& answered) {
         w.run_for(std::chrono::milliseconds(chance.below(3000)));
         int const i = int(chance.below(5)), j = int(chance.below(5));
         auto const a = "n" + std::to_string(i + 1), b = "n" + std::to_string(j + 1);
-        switch (chance.below(8)) {
-        case 0:
-            net.partition({{a, b}});
-            break;
-        case 1:
-            net.block(a, b);
-            break;
-        case 2:
-        case 3:
-            net.heal();
-            break;
-        case 4:
-            net.half_open(a, b);
-            break;
-        case 5:
-            net.reset(a, b);
-            break;
-        case 6:
-            net.clog(a, b, 1s);
-            break;
-        case 7:
+        if (auto const what = chance.below(8); what < 7) {
+            disturb_links(net, what, a, b);
+        } else {
             net.crash(a, chance.below(2) ? sim::death::power : sim::death::process);
             w.kill(*nodes[i].p);
             nodes[i].a.reset();

@@ -4,6 +4,37 @@
 
 namespace procedures_tests {
 
+namespace {
+
+/// Starts node 1 on a damaged file. True if the first start only moved the file aside, so that a second was needed.
+bool start_needs_second_try(cluster& c, std::string const& when) {
+    try {
+        c.restart(1);
+    } catch (boost::system::system_error const& e) { // the damage was found too late for this start
+        EXPECT_NE(std::string(e.what()).find("was moved to"), std::string::npos) << when << ": " << e.what();
+        c.kill(1);
+        c.restart(1);
+        return true;
+    }
+    return false;
+}
+
+/// Starts node 1 on a damaged file. True if it refused the file, and was then started on an empty disk.
+bool start_needs_empty_disk(cluster& c) {
+    try {
+        c.restart(1);
+    } catch (boost::system::system_error const& e) { // the node does not touch a file that it does not recognise
+        EXPECT_EQ(e.code().category().name(), std::string("dunlin.store"));
+        c.kill(1);
+        c.disk(1).load({});
+        c.restart(1);
+        return true;
+    }
+    return false;
+}
+
+} // namespace
+
 TEST(heavy_procedures, of_calls_that_fail_lose_nothing_wherever_they_fail) {
     for (auto& kind : all_faults()) {
         int struck = 0;
@@ -138,14 +169,7 @@ TEST(procedures, of_a_damaged_page_move_the_file_aside_and_begin_empty) {
         auto when = "page " + std::to_string(page);
         auto const before = t.c.digest(0);
         long refused_by = 0;
-        try {
-            t.c.restart(1);
-        } catch (boost::system::system_error const& e) { // the damage was found too late for this start
-            EXPECT_NE(std::string(e.what()).find("was moved to"), std::string::npos) << when << ": " << e.what();
-            t.c.kill(1);
-            t.c.restart(1);
-            ++refused;
-        }
+        if (start_needs_second_try(t.c, when)) ++refused;
         EXPECT_EQ(t.c.digest(0), before) << when << ": the damage of one node is nobody's deletion";
         for (int k = 0; k < 30 && t.told("was moved to") && !t.told("begins empty and its peers"); ++k) t.c.advance(1s);
         try { // the node may find the damage only when it reads the page
@@ -251,15 +275,7 @@ TEST(heavy_rot, of_one_bit_anywhere_is_never_believed_and_deletes_nothing) {
         c.disk(1).flip_at_rest(file, bit);
         c.restart(0);
         auto const before = c.digest(0);
-        try {
-            c.restart(1);
-        } catch (boost::system::system_error const& e) { // the node does not touch a file that it does not recognise
-            EXPECT_EQ(e.code().category().name(), std::string("dunlin.store"));
-            ++refused;
-            c.kill(1);
-            c.disk(1).load({});
-            c.restart(1);
-        }
+        if (start_needs_empty_disk(c)) ++refused;
         EXPECT_EQ(c.digest(0), before) << when << ": the damage of one node is nobody's deletion";
         auto told = [&](char const* what) {
             return std::any_of(c.alarms(1).begin(), c.alarms(1).end(), [&](auto& a) { return a.find(what) != a.npos; });

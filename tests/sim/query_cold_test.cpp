@@ -22,6 +22,20 @@ int flip_at_rest(cluster& c, std::size_t i, std::string const& bytes) {
         }
     return flipped;
 }
+/// Moves points from "p0" to other runners at node 0, one atomic each millisecond. The sum of the scores stays.
+void move_points_atomically(cluster& c) {
+    for (int k = 1; k < 200; ++k) {
+        c.run(0, [k](dunlin::node& n) -> awaitable<void> {
+            dunlin::ref<runner> a = co_await n.open<runner>("p0");
+            dunlin::ref<runner> b = co_await n.open<runner>(key_of(k * 7 % 299 + 1));
+            n.atomic([&] {
+                a->score -= k;
+                b->score += k;
+            });
+        });
+        c.advance(1ms);
+    }
+}
 } // namespace
 
 TEST(query, answers_at_once_only_when_nothing_has_to_be_read) {
@@ -277,17 +291,7 @@ TEST(query, shows_an_atomic_whole_or_not_at_all) {
             ++told;
         }
     });
-    for (int k = 1; k < 200; ++k) {
-        c.run(0, [k](dunlin::node& n) -> awaitable<void> {
-            dunlin::ref<runner> a = co_await n.open<runner>("p0");
-            dunlin::ref<runner> b = co_await n.open<runner>(key_of(k * 7 % 299 + 1));
-            n.atomic([&] {
-                a->score -= k;
-                b->score += k;
-            });
-        });
-        c.advance(1ms);
-    }
+    move_points_atomically(c);
     c.advance(2s);
     EXPECT_GT(looks, 100);
     EXPECT_GT(told, 50);

@@ -85,47 +85,12 @@ template <class Stay> void change_stay(Stay& x, chance_source& c) {
 }
 inline void change_thing(stay& x, chance_source& c) { change_stay(x, c); }
 
-inline void change_policies(policies& x, chance_source& c) {
-    auto k = any_of(c, "k", 3), e = any_of(c, "e", 3);
-    switch (c.below(30)) {
-    case 27:
-    case 28:
-        x.cursors[k][std::int64_t(c.below(3))] = std::string(c.below(50), 'c');
-        break;
-    case 29:
-        c.happens(0.5) ? void(x.cursors.erase(k)) : c.happens(0.8) ? x.cursors[k]->clear() : x.cursors.clear();
-        break;
-    case 25:
-        x.cursor = e;
-        break;
-    case 26:
-        c.happens(0.7) ? void(x.cursor = std::string(c.below(200), 'c')) : x.cursor.reset();
-        break;
-    case 19:
-        x.online[k](std::chrono::milliseconds(c.below(60'000)));
-        break;
-    case 20:
-        x.online.erase(k);
-        break;
-    case 21:
-    case 22:
-    case 23:
-        change_stay(*x.stays[k][e].operator->(), c);
-        break;
-    case 24:
-        c.happens(0.5) ? void(x.stays.erase(k)) : x.stays[k]->clear();
-        break;
-    case 18:
-        (void)x.done.accept(e);
-        break;
-    case 14:
-        x.purse.deposit(std::int64_t(c.below(50)));
-        break;
-    case 15:
-    case 16:
-    case 17:
-        (void)x.purse.try_spend(std::int64_t(c.below(20)));
-        break;
+// For a struct with many fields, one drawn number chooses both a group of fields and the change in that group. The
+// function of a group gets `what`, which counts from 0. `k` is a random key, and `e` a random element.
+
+inline void change_conflict_rules(policies& x, chance_source& c, std::uint64_t what, std::string const& k,
+                                  std::string const& e) {
+    switch (what) {
     case 0:
         x.off = c.happens(0.6);
         break;
@@ -168,23 +133,64 @@ inline void change_policies(policies& x, chance_source& c) {
     }
 }
 
-template <class Thing> void change_common(Thing& t, chance_source& c) {
-    auto k = any_of(c, "k", 4), e = any_of(c, "e", 4);
-    switch (c.below(32)) {
-    case 26:
-    case 27:
-    case 28:
-    case 29:
-    case 30:
-    case 31:
-        change_papers(t.desk, c);
-        break;
-    case 20:
-    case 21:
-        c.happens(0.9) ? void(t.where = std::int64_t(c.below(1'000'000))) : t.where.reset();
-        break;
+inline void change_expiring(policies& x, chance_source& c, std::uint64_t what, std::string const& k,
+                            std::string const& e) {
+    switch (what) {
     case 0:
-        t.name = c.happens(0.1) ? std::string(3000, 'x') : e;
+        x.online[k](std::chrono::milliseconds(c.below(60'000)));
+        break;
+    case 1:
+        x.online.erase(k);
+        break;
+    case 2:
+    case 3:
+    case 4:
+        change_stay(*x.stays[k][e].operator->(), c);
+        break;
+    default:
+        c.happens(0.5) ? void(x.stays.erase(k)) : x.stays[k]->clear();
+    }
+}
+
+inline void change_cursors(policies& x, chance_source& c, std::uint64_t what, std::string const& k,
+                           std::string const& e) {
+    switch (what) {
+    case 0:
+        x.cursor = e;
+        break;
+    case 1:
+        c.happens(0.7) ? void(x.cursor = std::string(c.below(200), 'c')) : x.cursor.reset();
+        break;
+    case 2:
+    case 3:
+        x.cursors[k][std::int64_t(c.below(3))] = std::string(c.below(50), 'c');
+        break;
+    default:
+        c.happens(0.5) ? void(x.cursors.erase(k)) : c.happens(0.8) ? x.cursors[k]->clear() : x.cursors.clear();
+    }
+}
+
+inline void change_policies(policies& x, chance_source& c) {
+    auto k = any_of(c, "k", 3), e = any_of(c, "e", 3);
+    auto what = c.below(30);
+    if (what < 14)
+        change_conflict_rules(x, c, what, k, e);
+    else if (what == 14)
+        x.purse.deposit(std::int64_t(c.below(50)));
+    else if (what < 18)
+        (void)x.purse.try_spend(std::int64_t(c.below(20)));
+    else if (what == 18)
+        (void)x.done.accept(e);
+    else if (what < 25)
+        change_expiring(x, c, what - 19, k, e);
+    else
+        change_cursors(x, c, what - 25, k, e);
+}
+
+template <class Thing> void change_plain_fields(Thing& t, chance_source& c, std::uint64_t what, std::string const& e) {
+    switch (what) {
+    case 0:
+        t.name = c.happens(0.1) ? std::string(3000, 'x') : std::string(e);
         break;
     case 1:
         t.name.reset();
@@ -204,79 +210,64 @@ template <class Thing> void change_common(Thing& t, chance_source& c) {
     case 6:
         t.tags.erase(e);
         break;
-    case 7:
-        t.tags.clear();
-        break;
-    case 8:
-    case 9:
-        t.bag[k] += 2;
-        break;
-    case 10:
-        t.bag.erase(k);
-        break;
-    case 11:
-        t.deep[k][e]->insert(e);
-        break;
-    case 12:
-        t.deep[k]->erase(e);
-        break;
-    case 13:
-        t.deep.erase(k);
-        break;
-    case 14:
-    case 15:
-        change_item(*t.items[k].operator->(), c);
-        break;
-    case 16:
-        t.items.erase(k);
-        break;
-    case 17:
-        t.items.clear();
-        break;
-    case 18:
-        change_item(t.best, c);
-        break;
-    case 19:
-        t.bag.clear();
-        break;
     default:
-        change_policies(t.ways, c);
+        t.tags.clear();
     }
 }
 
-inline void change_thing(one::thing& t, chance_source& c) {
-    auto k = any_of(c, "k", 3);
-    auto n = std::int64_t(c.below(3)) - 1;
-    switch (c.below(27)) {
-    case 26:
-        change_text(t.draft, c);
+template <class Thing>
+void change_common_maps(Thing& t, chance_source& c, std::uint64_t what, std::string const& k, std::string const& e) {
+    switch (what) {
+    case 0:
+    case 1:
+        t.bag[k] += 2;
         break;
-    case 23:
-    case 24:
-        t.pointers[k] = std::int64_t(c.below(100));
+    case 2:
+        t.bag.erase(k);
         break;
-    case 25:
-        c.happens(0.7) ? void(t.pointers.erase(k)) : t.pointers.clear();
+    case 3:
+        t.deep[k][e]->insert(e);
         break;
-    case 12:
-        t.marked.join({std::uint64_t(1) << c.below(10)});
+    case 4:
+        t.deep[k]->erase(e);
         break;
-    case 13:
-        t.marked_by[k]->join({std::uint64_t(1) << c.below(10)});
+    case 5:
+        t.deep.erase(k);
         break;
-    case 14:
-        c.happens(0.5) ? t.marked.reset() : void(t.marked_by.erase(k));
+    case 6:
+    case 7:
+        change_item(*t.items[k].operator->(), c);
         break;
-    case 15:
-        t.typing = c.happens(0.5) ? std::optional<std::string>() : k;
+    case 8:
+        t.items.erase(k);
         break;
-    case 9:
-        t.tickets.deposit(std::int64_t(c.below(50)));
-        break;
-    case 10:
-    case 11:
-        (void)t.tickets.try_spend(std::int64_t(c.below(20)));
-        break;
+    default:
+        t.items.clear();
+    }
+}
+
+template <class Thing> void change_common(Thing& t, chance_source& c) {
+    auto k = any_of(c, "k", 4), e = any_of(c, "e", 4);
+    auto what = c.below(32);
+    if (what < 8)
+        change_plain_fields(t, c, what, e);
+    else if (what < 18)
+        change_common_maps(t, c, what - 8, k, e);
+    else if (what == 18)
+        change_item(t.best, c);
+    else if (what == 19)
+        t.bag.clear();
+    else if (what < 22)
+        c.happens(0.9) ? void(t.where = std::int64_t(c.below(1'000'000))) : t.where.reset();
+    else if (what < 26)
+        change_policies(t.ways, c);
+    else
+        change_papers(t.desk, c);
+}
+
+/// Changes one of the maps that the other build lacks.
+inline void change_own_maps(one::thing& t, chance_source& c, std::uint64_t what, std::string const& k, std::int64_t n) {
+    switch (what) {
     case 0:
         change_item(*t.shelves[n][k].operator->(), c);
         break;
@@ -301,12 +292,37 @@ inline void change_thing(one::thing& t, chance_source& c) {
     case 7:
         t.ever[k]->insert(any_of(c, "e", 9));
         break;
-    case 8:
-        t.ever.erase(k);
-        break;
     default:
-        change_common(t, c);
+        t.ever.erase(k);
     }
+}
+
+inline void change_thing(one::thing& t, chance_source& c) {
+    auto k = any_of(c, "k", 3);
+    auto n = std::int64_t(c.below(3)) - 1;
+    auto what = c.below(27);
+    if (what < 9)
+        change_own_maps(t, c, what, k, n);
+    else if (what == 9)
+        t.tickets.deposit(std::int64_t(c.below(50)));
+    else if (what < 12)
+        (void)t.tickets.try_spend(std::int64_t(c.below(20)));
+    else if (what == 12)
+        t.marked.join({std::uint64_t(1) << c.below(10)});
+    else if (what == 13)
+        t.marked_by[k]->join({std::uint64_t(1) << c.below(10)});
+    else if (what == 14)
+        c.happens(0.5) ? t.marked.reset() : void(t.marked_by.erase(k));
+    else if (what == 15)
+        t.typing = c.happens(0.5) ? std::optional<std::string>() : k;
+    else if (what < 23)
+        change_common(t, c);
+    else if (what < 25)
+        t.pointers[k] = std::int64_t(c.below(100));
+    else if (what == 25)
+        c.happens(0.7) ? void(t.pointers.erase(k)) : t.pointers.clear();
+    else
+        change_text(t.draft, c);
 }
 
 inline void change_thing(two::thing& t, chance_source& c) {

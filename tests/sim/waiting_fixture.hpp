@@ -38,13 +38,17 @@ struct named_wait {
     bool saves; // the call waits for the disk, so stop() completes it
 };
 
-/// Each of these calls waits for a long time at node 1 of the cluster `alone` below.
-inline std::vector<named_wait> all_waits() {
+inline std::vector<named_wait> waits_to_open() {
     return {
         {"open",
          [](node& n) -> awaitable<void> { auto p = co_await n.open<player>("of another", std::chrono::hours(1)); },
          false},
         {"open, cold", [](node& n) -> awaitable<void> { auto p = co_await n.open<player>("cold", 0s); }, true},
+    };
+}
+
+inline std::vector<named_wait> waits_after_writing() {
+    return {
         {"saved",
          [](node& n) -> awaitable<void> {
              auto p = n.local<player>("here");
@@ -81,6 +85,11 @@ inline std::vector<named_wait> all_waits() {
              co_await n.ready();
          },
          true},
+    };
+}
+
+inline std::vector<named_wait> waits_to_read() {
+    return {
         {"watch.next",
          [](node& n) -> awaitable<void> {
              auto p = n.local<player>("here");
@@ -105,6 +114,14 @@ inline std::vector<named_wait> all_waits() {
          true},
         {"digest", [](node& n) -> awaitable<void> { auto d = co_await n.digest(); }, true},
     };
+}
+
+/// Each of these calls waits for a long time at node 1 of the cluster `alone` below.
+inline std::vector<named_wait> all_waits() {
+    std::vector<named_wait> all;
+    for (auto const& topic : {waits_to_open(), waits_after_writing(), waits_to_read()})
+        all.insert(all.end(), topic.begin(), topic.end());
+    return all;
 }
 
 /// Two nodes that have never met; node 1 holds "here" in memory, and its disk is busy for ten seconds.
