@@ -42,6 +42,13 @@ class game {
         players_[k]->score += points;
         by_hand_[k] += points;
     }
+    void create_players() {
+        for (std::size_t k = 0; k < by_hand_.size(); ++k) {
+            players_.push_back(node_.local<player>(key_of(k)));
+            add(k, 1 + std::int64_t(chance_() % 1000));
+            if (k % 1000 == 0) node_.seal();
+        }
+    }
     void expect_by_hand(top_ten const& rows) {
         std::vector<std::pair<std::int64_t, std::string>> all;
         for (std::size_t k = 0; k < by_hand_.size(); ++k) all.emplace_back(by_hand_[k], key_of(k));
@@ -57,6 +64,18 @@ class game {
             told_ << std::setw(8) << ++place << "  " << std::left << std::setw(10) << key << std::right << std::setw(8)
                   << score << '\n';
     }
+    awaitable<void> check_rank_of_someone() {
+        auto someone = key_of(by_hand_.size() / 2);
+        auto place = top().rank(someone);
+        auto better =
+            std::count_if(by_hand_.begin(), by_hand_.end(), [&](auto s) { return s > by_hand_[by_hand_.size() / 2]; });
+        fine_ = fine_ && place && std::int64_t(*place) >= better;
+        if (place) {
+            top_ten around = co_await top().skip(*place).limit(1).read();
+            print(around);
+            fine_ = fine_ && around.size() == 1 && around[0].key == someone;
+        }
+    }
 
 public:
     game(boost::asio::any_io_executor e, std::size_t players, std::uint64_t seed, std::ostream& told)
@@ -65,11 +84,7 @@ public:
     awaitable<bool> play() {
         using clock = std::chrono::steady_clock;
         co_await node_.start();
-        for (std::size_t k = 0; k < by_hand_.size(); ++k) {
-            players_.push_back(node_.local<player>(key_of(k)));
-            add(k, 1 + std::int64_t(chance_() % 1000));
-            if (k % 1000 == 0) node_.seal();
-        }
+        create_players();
         top_ten first = co_await top().read(); // the first query reads all players
         told_ << "of " << first.total() << " players\n";
         print(first);
@@ -98,16 +113,7 @@ public:
             expect_by_hand(*after);
         }
 
-        auto someone = key_of(by_hand_.size() / 2);
-        auto place = top().rank(someone);
-        auto better =
-            std::count_if(by_hand_.begin(), by_hand_.end(), [&](auto s) { return s > by_hand_[by_hand_.size() / 2]; });
-        fine_ = fine_ && place && std::int64_t(*place) >= better;
-        if (place) {
-            top_ten around = co_await top().skip(*place).limit(1).read();
-            print(around);
-            fine_ = fine_ && around.size() == 1 && around[0].key == someone;
-        }
+        co_await check_rank_of_someone();
         players_.clear();
         co_await node_.stop();
         told_ << (fine_ ? "as counted by hand\n" : "NOT as counted by hand\n");

@@ -15,50 +15,65 @@ std::string text_of(std::uint64_t k) {
     return std::string(80, char('a' + k % 26)) + std::to_string(10'000'000'000'000'000'000u + k);
 }
 
+dunlin::options parcel_options(folder const& f) {
+    return dunlin::options().data(f.file("a.db")).memory(64 << 20).log_budget(64 << 20);
+}
+
+/// The size of all files in the folder, as a multiple of the payload of `count` objects.
+double size_per_payload(folder const& f, std::uint64_t count) {
+    double all = 0;
+    for (auto& e : std::filesystem::directory_iterator(f.path)) all += double(e.file_size());
+    return all / (100.0 * double(count));
+}
+
+struct write_figures {
+    double largest_size = 0; // per payload
+    double resident = 0;     // the share of the objects that is in memory at the end
+    std::uint64_t refused = 0;
+};
+
+write_figures write_parcels(folder const& f, std::uint64_t count) {
+    write_figures figures;
+    asio::io_context io;
+    dunlin::node node{io.get_executor(), parcel_options(f)};
+    run(io, [&]() -> asio::awaitable<void> {
+        for (std::uint64_t k = 0; k < count; ++k) {
+            auto key = key_of(k);
+            dunlin::ref<parcel> p = co_await node.open<parcel>(key);
+            // Evictions and checkpoints also fill the write queue, so a change may be refused.
+            for (bool written = false; !written;) {
+                try {
+                    p->text = text_of(k);
+                    written = true;
+                } catch (boost::system::system_error const& e) {
+                    if (e.code() != dunlin::node_errc::overloaded) throw;
+                    ++figures.refused;
+                }
+                if (!written) co_await node.ready();
+            }
+            auto r = node.seal();
+            if (k % 200 == 0) co_await r.saved();
+            if (k % 10'000 == 0) figures.largest_size = std::max(figures.largest_size, size_per_payload(f, count));
+        }
+        figures.resident = double(node.space("main").body()->resident()) / double(count);
+        co_await node.stop();
+    });
+    return figures;
+}
+
 /// Writes the objects, which evicts most of them. Then restarts the node and reads them back one by one. The payload is
 /// 100 bytes per object, without its key.
 void million_objects_and_back(benchmark::State& state) {
     auto const count = std::uint64_t(state.range(0));
     for (auto _ : state) {
         folder f;
-        auto settings = [&] { return dunlin::options().data(f.file("a.db")).memory(64 << 20).log_budget(64 << 20); };
-        auto size = [&] {
-            double all = 0;
-            for (auto& e : std::filesystem::directory_iterator(f.path)) all += double(e.file_size());
-            return all / (100.0 * double(count));
-        };
-        double most = 0, resident = 0;
-        std::uint64_t wrong = 0, refused = 0;
         auto begun = steady::now();
-        {
-            asio::io_context io;
-            dunlin::node node{io.get_executor(), settings()};
-            run(io, [&]() -> asio::awaitable<void> {
-                for (std::uint64_t k = 0; k < count; ++k) {
-                    auto key = key_of(k);
-                    dunlin::ref<parcel> p = co_await node.open<parcel>(key);
-                    // Evictions and checkpoints also fill the write queue, so a change may be refused.
-                    for (bool written = false; !written;) {
-                        try {
-                            p->text = text_of(k), written = true;
-                        } catch (boost::system::system_error const& e) {
-                            if (e.code() != dunlin::node_errc::overloaded) throw;
-                            ++refused;
-                        }
-                        if (!written) co_await node.ready();
-                    }
-                    auto r = node.seal();
-                    if (k % 200 == 0) co_await r.saved();
-                    if (k % 10'000 == 0) most = std::max(most, size());
-                }
-                resident = double(node.space("main").body()->resident()) / double(count);
-                co_await node.stop();
-            });
-        }
+        auto const written = write_parcels(f, count);
         state.counters["written_s"] = us_since(begun) / 1e6;
         begun = steady::now();
+        std::uint64_t wrong = 0;
         asio::io_context io;
-        dunlin::node node{io.get_executor(), settings()};
+        dunlin::node node{io.get_executor(), parcel_options(f)};
         run(io, [&]() -> asio::awaitable<void> {
             for (std::uint64_t k = 0; k < count; ++k) {
                 auto key = key_of(k * 7919 % count);
@@ -68,8 +83,10 @@ void million_objects_and_back(benchmark::State& state) {
             co_await node.stop();
         });
         state.counters["read_s"] = us_since(begun) / 1e6;
-        state.counters["file"] = size(), state.counters["file_meanwhile"] = most, state.counters["resident"] = resident,
-        state.counters["refused"] = double(refused);
+        state.counters["file"] = size_per_payload(f, count);
+        state.counters["file_meanwhile"] = written.largest_size;
+        state.counters["resident"] = written.resident;
+        state.counters["refused"] = double(written.refused);
         if (wrong) state.SkipWithError("objects came back as others");
     }
 }

@@ -55,87 +55,127 @@ DUNLIN_OBJECT(thing, what, n)
 
 std::string key_of(std::uint64_t k) { return "thing" + std::to_string(k); }
 
+/// A space without a file, which changes things. It keeps the entries that it pushes to its only peer.
+class thing_author {
+    asio::io_context io_;
+    dunlin::machine_clock clock_;
+    dunlin::machine_chance chance_;
+    std::vector<dunlin::word::push> pushed_;
+    std::shared_ptr<dunlin::space_body> body_;
+    dunlin::object_type* type_ = nullptr;
+
+public:
+    explicit thing_author(dunlin::writer_id const& me) {
+        dunlin::space_setup s;
+        s.name = "main";
+        s.executor = io_.get_executor();
+        s.clock = &clock_;
+        s.chance = &chance_;
+        s.node = me.node;
+        s.log_bytes = 1;
+        s.send = [this](dunlin::peer_number, dunlin::space_message&& said) {
+            if (auto push = std::get_if<dunlin::word::push>(&said)) pushed_.push_back(std::move(*push));
+        };
+        body_ = std::make_shared<dunlin::space_body>(std::move(s));
+        body_->own(me);
+        auto other = me.node;
+        other[0] = 2;
+        body_->peer_up(1, other, false);
+        type_ = &body_->type_of(dunlin::struct_of<thing>());
+    }
+    /// Creates the first thing, and returns its state. Its entry is dropped, because the state includes it.
+    std::string create_first() {
+        dunlin::object* o = body_->local(*type_, key_of(0));
+        auto& t = *static_cast<thing*>(o->value());
+        t.what = std::string(160, 'w');
+        t.n += 1;
+        body_->seal();
+        dunlin::writer_names names;
+        names.write = [](dunlin::encoder& out, std::uint32_t) { out.u(1); };
+        auto state = dunlin::encode_object(*o, body_->table(), names);
+        body_->unpin(*o);
+        pushed_.clear();
+        return state;
+    }
+    void add_one_to(std::uint64_t k) {
+        dunlin::object* o = body_->local(*type_, key_of(k));
+        static_cast<thing*>(o->value())->n += 1;
+        body_->seal();
+        body_->unpin(*o);
+    }
+    void move_entries_to(dunlin::store_file& to) {
+        for (auto& push : pushed_) {
+            dunlin::encoder bytes;
+            push.series.write(bytes);
+            to.add(dunlin::log_write{{1, 1, push.series.first, push.series.last()}, bytes.take()});
+        }
+        pushed_.clear();
+    }
+    std::string heads() {
+        dunlin::encoder out;
+        body_->known().write(out);
+        return out.take();
+    }
+    void stop() {
+        body_->stop();
+        io_.run();
+    }
+};
+
+void write_names(dunlin::store_file& to, dunlin::writer_id const& me) {
+    to.begin(1);
+    to.add(dunlin::name_write{dunlin::name_kind::space, 1, "main"});
+    to.add(dunlin::name_write{dunlin::name_kind::type, 1, "thing"});
+    to.add(dunlin::name_write{dunlin::name_kind::writer, 1, dunlin::view_of_writer(me)});
+    to.commit();
+}
+
+/// The objects differ only in their keys, so all of them use the bytes of one object.
+void write_states(dunlin::store_file& to, std::string const& state, std::uint64_t count) {
+    std::vector<dunlin::object_name> all;
+    for (std::uint64_t k = 0; k < count; ++k) all.push_back({1, 1, dunlin::object_hash("thing", key_of(k)), key_of(k)});
+    std::sort(all.begin(), all.end(), [](auto& a, auto& b) { return a.hash < b.hash; });
+    for (std::size_t k = 0; k < all.size();) {
+        to.begin(1);
+        for (int n = 0; n < 5000 && k < all.size(); ++n, ++k) to.add(dunlin::state_write{std::move(all[k]), state});
+        to.commit();
+        to.checkpoint();
+    }
+}
+
+void write_additions(dunlin::store_file& to, thing_author& author, std::uint64_t count) {
+    bench::sequence next;
+    for (std::uint64_t n = 0; n < count;) {
+        to.begin(1);
+        for (int k = 0; k < 100 && n < count; ++k, ++n) author.add_one_to(next() % count);
+        author.move_entries_to(to);
+        to.commit();
+        if (to.wal_frames() > 1000) to.checkpoint();
+    }
+}
+
 /// The file that a node leaves if it crashes long after its last checkpoint. It has `count` objects of 200 bytes in
 /// their rows, and `count` entries above the checkpoint row. Each entry is one addition to a random object.
 struct left_file : folder {
     explicit left_file(std::uint64_t count) {
-        using namespace dunlin;
-        asio::io_context io;
-        machine_clock clock;
-        machine_chance chance;
-        writer_id me;
-        me.node[0] = 1, me.run = 1, me.nonce = 7;
-        std::vector<word::push> told;
-        space_setup s;
-        s.name = "main", s.executor = io.get_executor(), s.clock = &clock, s.chance = &chance, s.node = me.node;
-        s.log_bytes = 1;
-        s.send = [&](peer_number, space_message&& said) {
-            if (auto push = std::get_if<word::push>(&said)) told.push_back(std::move(*push));
-        };
-        auto from = std::make_shared<space_body>(std::move(s));
-        from->own(me);
-        auto other = me.node;
-        other[0] = 2;
-        from->peer_up(1, other, false);
-        auto& type = from->type_of(struct_of<thing>());
+        dunlin::writer_id me;
+        me.node[0] = 1;
+        me.run = 1;
+        me.nonce = 7;
+        thing_author author(me);
 
-        store_file to;
-        store_options options;
+        dunlin::store_file to;
+        dunlin::store_options options;
         options.path = file("a.db");
         if (auto e = to.open(options)) throw boost::system::system_error(e);
+        write_names(to, me);
+        write_states(to, author.create_first(), count);
         to.begin(1);
-        to.add(name_write{name_kind::space, 1, "main"}), to.add(name_write{name_kind::type, 1, "thing"});
-        to.add(name_write{name_kind::writer, 1, view_of_writer(me)});
+        to.add(dunlin::space_write{1, {}, author.heads()});
         to.commit();
-
-        bench::sequence next;
-        writer_names names;
-        names.write = [](encoder& out, std::uint32_t) { out.u(1); };
-        std::string state;
-        std::uint64_t waiting = 0;
-        auto turn = [&](std::uint64_t k, bool fresh) {
-            object* o = from->local(type, key_of(k));
-            auto& t = *static_cast<thing*>(o->value());
-            if (fresh) t.what = std::string(160, 'w');
-            t.n += 1;
-            from->seal();
-            if (fresh) state = encode_object(*o, from->table(), names);
-            from->unpin(*o);
-        };
-        auto flush = [&](bool with_log) {
-            for (auto& push : told) {
-                encoder bytes;
-                push.series.write(bytes);
-                if (with_log) to.add(log_write{{1, 1, push.series.first, push.series.last()}, bytes.take()});
-            }
-            told.clear(), waiting = 0;
-        };
-        // The initial states. The objects differ only in their keys, so all of them use the bytes of one object.
-        turn(0, true);
-        flush(false);
-        std::vector<object_name> all;
-        for (std::uint64_t k = 0; k < count; ++k) all.push_back({1, 1, object_hash("thing", key_of(k)), key_of(k)});
-        std::sort(all.begin(), all.end(), [](auto& a, auto& b) { return a.hash < b.hash; });
-        for (std::size_t k = 0; k < all.size();) {
-            to.begin(1);
-            for (int n = 0; n < 5000 && k < all.size(); ++n, ++k) to.add(state_write{std::move(all[k]), state});
-            to.commit(), to.checkpoint();
-        }
-        encoder heads;
-        from->known().write(heads);
-        to.begin(1);
-        to.add(space_write{1, {}, heads.take()});
-        to.commit();
-        for (std::uint64_t n = 0; n < count;) {
-            to.begin(1);
-            for (int k = 0; k < 100 && n < count; ++k, ++n) turn(next() % count, false);
-            flush(true);
-            to.commit();
-            if (to.wal_frames() > 1000) to.checkpoint();
-        }
+        write_additions(to, author, count);
         to.checkpoint();
-        from->stop();
-        io.run();
+        author.stop();
     }
 };
 

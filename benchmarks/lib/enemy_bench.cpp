@@ -125,12 +125,22 @@ asio::awaitable<void> pause(asio::io_context& io, std::chrono::milliseconds time
     co_await t.async_wait(asio::use_awaitable);
 }
 
+void start_enemy_once() {
+    if (enemy()) return;
+    keep_to_core(1);
+    enemy() = std::make_unique<attacker>();
+    keep_to_core(0);
+}
+
+void fail_if_slowed(double calm_p99_us, double attacked_p99_us) {
+    if (attacked_p99_us <= ratio_most * calm_p99_us) return;
+    std::fprintf(stderr, "p99 of a round is %.0f us under the attack and %.0f us without it: more than %.0f times\n",
+                 attacked_p99_us, calm_p99_us, ratio_most);
+    fail_at_end();
+}
+
 void attacked(benchmark::State& state, attack what) {
-    if (!enemy()) {
-        keep_to_core(1);
-        enemy() = std::make_unique<attacker>();
-        keep_to_core(0);
-    }
+    start_enemy_once();
     two_honest two;
     samples calm, under;
     attacker::told told;
@@ -174,12 +184,7 @@ void attacked(benchmark::State& state, attack what) {
         state.counters["held_open"] = most_open;
         state.counters["KiB_a_socket"] = bytes_a_socket / 1024;
     }
-    if (under.at(0.99) > ratio_most * calm.at(0.99)) {
-        std::fprintf(stderr,
-                     "p99 of a round is %.0f us under the attack and %.0f us without it: more than %.0f times\n",
-                     under.at(0.99), calm.at(0.99), ratio_most);
-        fail_at_end();
-    }
+    fail_if_slowed(calm.at(0.99), under.at(0.99));
 }
 
 } // namespace

@@ -66,6 +66,27 @@ void leaderboard_of_1M(benchmark::State& state) {
 }
 BENCHMARK(leaderboard_of_1M)->ArgName("score_top_rank")->Arg(0)->Arg(1)->Arg(2);
 
+std::vector<dunlin::ref<scorer>> make_scorers(dunlin::node& node, std::uint64_t count) {
+    std::vector<dunlin::ref<scorer>> all;
+    for (std::uint64_t k = 0; k < count; ++k) {
+        all.push_back(node.local<scorer>(key_of(k)));
+        all.back()->score += std::int64_t(scatter(k) % 1'000'000);
+        all.back()->name = std::string(80, 'n');
+        if (k % 500 == 0) node.seal();
+    }
+    return all;
+}
+
+asio::awaitable<void> until_caught_up(asio::io_context& io, dunlin::node& behind, dunlin::node& ahead) {
+    asio::steady_timer pause(io);
+    auto all_of_it = co_await ahead.digest(asio::use_awaitable);
+    for (std::string seen; seen != all_of_it;) {
+        pause.expires_after(std::chrono::milliseconds(50));
+        co_await pause.async_wait(asio::use_awaitable);
+        seen = co_await behind.digest(asio::use_awaitable);
+    }
+}
+
 /// The file has range(0) objects of 100 bytes, most of them cold. Measures the first query. Then a peer changes cold
 /// objects, and the benchmark measures the time until a query shows each change.
 void query_of_cold_objects(benchmark::State& state) {
@@ -78,22 +99,11 @@ void query_of_cold_objects(benchmark::State& state) {
     double resident = 0;
     run(io, [&]() -> asio::awaitable<void> {
         co_await a.start();
-        std::vector<dunlin::ref<scorer>> all;
-        for (std::uint64_t k = 0; k < objects; ++k) {
-            all.push_back(a.local<scorer>(key_of(k)));
-            all.back()->score += std::int64_t(scatter(k) % 1'000'000), all.back()->name = std::string(80, 'n');
-            if (k % 500 == 0) a.seal();
-        }
+        auto all = make_scorers(a, objects);
         dunlin::node b{io.get_executor(),
                        dunlin::options().data(f.file("b.db")).memory(objects * 400).join(a.address()).key_file(key)};
         co_await b.start();
-        asio::steady_timer pause(io);
-        auto all_of_it = co_await a.digest(asio::use_awaitable);
-        for (std::string seen; seen != all_of_it;) {
-            pause.expires_after(std::chrono::milliseconds(50));
-            co_await pause.async_wait(asio::use_awaitable);
-            seen = co_await b.digest(asio::use_awaitable);
-        }
+        co_await until_caught_up(io, b, a);
         resident = double(b.space("main").body()->resident()) / double(objects);
         auto top = b.all<scorer>().order_by(&scorer::score, dunlin::descending).limit(10);
         auto begun = steady::now();

@@ -84,6 +84,17 @@ double cpu_s() {
     return double(t.tv_sec) + double(t.tv_nsec) * 1e-9;
 }
 
+/// Opens a new object every millisecond, and keeps the longest wait in `waited`.
+asio::awaitable<void> open_until_done(asio::io_context& io, dunlin::node& node, bool const& done, double& waited) {
+    for (int k = 0; !done; ++k) {
+        auto asked = steady::now();
+        dunlin::ref<player> p = co_await node.open<player>("new" + std::to_string(k));
+        waited = std::max(waited, us_since(asked));
+        asio::steady_timer timer(io, std::chrono::milliseconds(1));
+        co_await timer.async_wait(asio::use_awaitable);
+    }
+}
+
 void state_of_a_space(benchmark::State& state) {
     auto count = std::uint64_t(state.range(0));
     folder f;
@@ -106,16 +117,7 @@ void state_of_a_space(benchmark::State& state) {
             co_await node.start();
             auto body = node.space("main").body();
             bool done = false;
-            auto opens = [&]() -> asio::awaitable<void> {
-                for (int k = 0; !done; ++k) {
-                    auto asked = steady::now();
-                    dunlin::ref<player> p = co_await node.open<player>("new" + std::to_string(k));
-                    waited = std::max(waited, us_since(asked));
-                    asio::steady_timer timer(io, std::chrono::milliseconds(1));
-                    co_await timer.async_wait(asio::use_awaitable);
-                }
-            };
-            asio::co_spawn(io, opens(), [](std::exception_ptr e) {
+            asio::co_spawn(io, open_until_done(io, node, done, waited), [](std::exception_ptr e) {
                 if (e) std::rethrow_exception(e);
             });
             while (!body->synced()) {

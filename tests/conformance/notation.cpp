@@ -68,34 +68,47 @@ std::int64_t tenths(std::string_view s) {
     return n;
 }
 
-void operate(subject& x, words w, std::string_view op) {
-    auto arguments = [&](std::size_t n) {
-        auto all = split(op, " ");
-        if (all.size() != n) throw not_notation();
-        return all;
-    };
+std::vector<std::string_view> arguments_in(std::string_view s, std::size_t n) {
+    auto all = split(s, " ");
+    if (all.size() != n) throw not_notation();
+    return all;
+}
+
+template <class Set> void operate_on_set(Set& target, std::string_view op) {
     auto each = [&](auto f) {
         for (auto e : split(op, ",")) f(std::string(name_in(e)));
     };
-    auto on_set = [&](auto& elements) {
-        if (op == "clear" || op == "clear/DEL" || op == "DEL") return elements.clear();
-        if (cut_prefix(op, "add ")) return each([&](std::string e) { elements.insert(e); });
-        if (cut_prefix(op, "remove ")) return each([&](std::string e) { elements.erase(e); });
-        throw not_notation();
-    };
-    auto on_flag = [&](auto& flag) {
-        if (op != "enable" && op != "disable") throw not_notation();
-        flag = op == "enable";
-    };
+    if (op == "clear" || op == "clear/DEL" || op == "DEL") return target.clear();
+    if (cut_prefix(op, "add ")) return each([&](std::string e) { target.insert(e); });
+    if (cut_prefix(op, "remove ")) return each([&](std::string e) { target.erase(e); });
+    throw not_notation();
+}
+
+template <class Flag> void operate_on_flag(Flag& target, std::string_view op) {
+    if (op != "enable" && op != "disable") throw not_notation();
+    target = op == "enable";
+}
+
+void operate_on_scores(subject& x, std::string_view op) {
+    auto& scores = x.keys.counters;
+    if (cut_prefix(op, "ZREM ")) return void(scores.erase(std::string(name_in(op))));
+    bool fresh = cut_prefix(op, "ZADD ");
+    if (!fresh && !cut_prefix(op, "ZINCRBY ")) throw not_notation();
+    auto a = arguments_in(op, 2);
+    if (fresh && scores.contains(std::string(a[1]))) throw not_notation(); // that would assign, not add
+    scores[std::string(a[1])] += tenths(a[0]);
+}
+
+void operate(subject& x, words w, std::string_view op) {
     switch (w) {
     case words::set:
-        return on_set(x.elements);
+        return operate_on_set(x.elements, op);
     case words::remove_wins:
-        return on_set(x.allowed);
+        return operate_on_set(x.allowed, op);
     case words::flag:
-        return on_flag(x.on);
+        return operate_on_flag(x.on, op);
     case words::disable_wins:
-        return on_flag(x.safe);
+        return operate_on_flag(x.safe, op);
     case words::counter:
         if (op == "reset") return x.number.reset();
         if (!op.empty() && (op[0] == '+' || op[0] == '-'))
@@ -107,18 +120,11 @@ void operate(subject& x, words w, std::string_view op) {
         if (cut_prefix(op, "assign "))
             return x.value = std::string(name_in(op)), void(x.values = std::string(name_in(op)));
         break;
-    case words::sorted: {
-        auto& scores = x.keys.counters;
-        if (cut_prefix(op, "ZREM ")) return void(scores.erase(std::string(name_in(op))));
-        bool fresh = cut_prefix(op, "ZADD ");
-        if (!fresh && !cut_prefix(op, "ZINCRBY ")) break;
-        auto a = arguments(2);
-        if (fresh && scores.contains(std::string(a[1]))) throw not_notation(); // that would assign, not add
-        return void(scores[std::string(a[1])] += tenths(a[0]));
-    }
+    case words::sorted:
+        return operate_on_scores(x, op);
     case words::fields: {
         if (!cut_prefix(op, "HSET ")) break;
-        auto a = arguments(2);
+        auto a = arguments_in(op, 2);
         return void(x.fields[std::string(a[0])] = std::string(a[1]));
     }
     }

@@ -29,6 +29,30 @@ std::map<std::string, act> set_acts() {
              s.in("A", [](subject& x) { must(!x.elements.erase("c"), "an unseen element was erased"); }), s.sync();
              return value_of_elements(s);
          }},
+        {"three deltas d1<d2<d3 of one node; apply d1, d3 only",
+         [](stage& s) {
+             for (auto e : {"1", "2", "3"}) s.in("A", [&](subject& x) { x.elements.insert(e); });
+             must(s.at("B").absorb(s.said(0)), "the first is not taken");
+             must(!s.at("B").absorb(s.said(2)), "the third is applied before the second");
+             same(elements(s.at("B")->elements), json::array{"1"}, "before the second");
+             must(s.at("B").absorb(s.said(1)), "the second is not taken");
+             same(elements(s.at("B")->elements), json::array{"1", "2", "3"}, "after the second");
+             return held;
+         }},
+        {"{colors:{blue}} / A: set colors.red || B: CLEAR colors, then colors.green / sync",
+         [](stage& s) {
+             auto colors = [](subject& x) { return x.keys.sets["colors"]; };
+             s.in("A", [&](subject& x) { colors(x)->insert("blue"); }), s.sync();
+             s.in("A", [&](subject& x) { colors(x)->insert("red"); });
+             s.in("B", [&](subject& x) { colors(x)->clear(), colors(x)->insert("green"); }), s.sync();
+             return s.value([&](replica& r) { return json::value{{"colors", elements(*colors(*r))}}; });
+         }},
+    };
+}
+
+/// Sets whose states are merged in a given order.
+std::map<std::string, act> merge_order_acts() {
+    return {
         {"A: add Z (C := copy of A) / A: remove Z / B: add Z / A := merge(B,A) / B: remove Z / merge C into A first, "
          "then B",
          [](stage& s) {
@@ -49,24 +73,6 @@ std::map<std::string, act> set_acts() {
              s.in("B", [](subject& x) { x.elements.erase("Z"); }), s.merge("B", "C");
              s.merge("A", "B"), s.merge("A", "C");
              return value_of_elements(s);
-         }},
-        {"three deltas d1<d2<d3 of one node; apply d1, d3 only",
-         [](stage& s) {
-             for (auto e : {"1", "2", "3"}) s.in("A", [&](subject& x) { x.elements.insert(e); });
-             must(s.at("B").absorb(s.said(0)), "the first is not taken");
-             must(!s.at("B").absorb(s.said(2)), "the third is applied before the second");
-             same(elements(s.at("B")->elements), json::array{"1"}, "before the second");
-             must(s.at("B").absorb(s.said(1)), "the second is not taken");
-             same(elements(s.at("B")->elements), json::array{"1", "2", "3"}, "after the second");
-             return held;
-         }},
-        {"{colors:{blue}} / A: set colors.red || B: CLEAR colors, then colors.green / sync",
-         [](stage& s) {
-             auto colors = [](subject& x) { return x.keys.sets["colors"]; };
-             s.in("A", [&](subject& x) { colors(x)->insert("blue"); }), s.sync();
-             s.in("A", [&](subject& x) { colors(x)->insert("red"); });
-             s.in("B", [&](subject& x) { colors(x)->clear(), colors(x)->insert("green"); }), s.sync();
-             return s.value([&](replica& r) { return json::value{{"colors", elements(*colors(*r))}}; });
          }},
     };
 }
@@ -195,7 +201,8 @@ void scenario(json::object const& one, std::map<std::string, act> const& acts) {
 
 void scenarios(json::array const& all, report& r) {
     std::map<std::string, act> acts;
-    for (auto&& some : {set_acts(), other_acts(), map_acts()}) acts.insert(some.begin(), some.end());
+    for (auto&& some : {set_acts(), merge_order_acts(), other_acts(), map_acts()})
+        acts.insert(some.begin(), some.end());
     for (auto& one : all) {
         auto o = one.if_object();
         auto id = o && o->contains("id") ? text(o->at("id")) : "without an id";

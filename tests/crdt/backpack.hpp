@@ -94,13 +94,9 @@ inline void change_deep(backpack& x, notes& note, chance& c) {
     }
 }
 
-inline void change_backpack(replica& r, notes& note, chance& c) {
+inline void erase_map_or_backpack(replica& r, backpack& x, notes& note, unsigned which) {
     using spec::operation;
-    auto& x = r.get<backpack>();
-    auto k = any_key(c);
-    auto by = std::int64_t(draw(c, 7)) - 3;
-    auto slot = std::int64_t(draw(c, 3)) * 100 - 100;
-    switch (draw(c, 24)) {
+    switch (which) {
     case 0:
         x.bag.clear();
         return note({operation::erase, {"bag"}});
@@ -110,9 +106,21 @@ inline void change_backpack(replica& r, notes& note, chance& c) {
     case 2:
         x.items.clear();
         return note({operation::erase, {"items"}});
-    case 3:
+    default:
         r.erase();
         return note({operation::erase, {}});
+    }
+}
+
+inline void change_backpack(replica& r, notes& note, chance& c) {
+    using spec::operation;
+    auto& x = r.get<backpack>();
+    auto k = any_key(c);
+    auto by = std::int64_t(draw(c, 7)) - 3;
+    auto slot = std::int64_t(draw(c, 3)) * 100 - 100;
+    auto which = draw(c, 24);
+    if (which < 4) return erase_map_or_backpack(r, x, note, which);
+    switch (which) {
     case 4:
         void(x.bag.find(k));
         return void(bool(x.items[k].exists())); // reading creates no element

@@ -104,6 +104,32 @@ TEST(list_turn, can_be_loaded_after_it_has_forgotten_an_erase_that_did_not_last)
     EXPECT_EQ(loaded.json(), t.a.json());
 }
 
+namespace {
+void change_at_random(plan& p, chance& c) {
+    for (auto n = draw(c, 4); n; --n) {
+        auto size = unsigned(p.words.size()), at = draw(c, size + 1), to = size ? draw(c, size) : 0;
+        switch (at < size ? draw(c, 5) : 0) {
+        case 0:
+            p.words.insert(at, pick(c, "x", "y", "z"));
+            p.tasks.insert(draw(c, unsigned(p.tasks.size()) + 1)).title = "t";
+            break;
+        case 1:
+            p.words.move(at, to);
+            break;
+        case 2:
+            p.words[at] = pick(c, "p", "q");
+            break;
+        case 3:
+            p.words.erase(at);
+            break;
+        case 4:
+            if (!p.tasks.empty()) p.tasks[0].votes += 1;
+            if (p.tasks.size() > 1) p.tasks.erase(draw(c, 2));
+        }
+    }
+}
+} // namespace
+
 /// Compares two replicas that free their markers with one that keeps them all.
 TEST(list_turn, shows_the_same_with_and_without_forgetting) {
     for (unsigned seed = 0; seed < 200; ++seed) {
@@ -111,29 +137,6 @@ TEST(list_turn, shows_the_same_with_and_without_forgetting) {
         two t{"a", "b", "c"};
         replica keeps(writer(3), types, 1);
         keeps.join(t.a.save());
-        auto change = [&](plan& p) {
-            for (auto n = draw(c, 4); n; --n) {
-                auto size = unsigned(p.words.size()), at = draw(c, size + 1), to = size ? draw(c, size) : 0;
-                switch (at < size ? draw(c, 5) : 0) {
-                case 0:
-                    p.words.insert(at, pick(c, "x", "y", "z"));
-                    p.tasks.insert(draw(c, unsigned(p.tasks.size()) + 1)).title = "t";
-                    break;
-                case 1:
-                    p.words.move(at, to);
-                    break;
-                case 2:
-                    p.words[at] = pick(c, "p", "q");
-                    break;
-                case 3:
-                    p.words.erase(at);
-                    break;
-                case 4:
-                    if (!p.tasks.empty()) p.tasks[0].votes += 1;
-                    if (p.tasks.size() > 1) p.tasks.erase(draw(c, 2));
-                }
-            }
-        };
         std::vector<dunlin::version_vector> known[2] = {{{}}, {{}}}; // each replica's vector after each round
         std::size_t told[2] = {0, 0};                                // the last round in which each called forget()
         for (int round = 0; round < 12; ++round) {
@@ -141,7 +144,7 @@ TEST(list_turn, shows_the_same_with_and_without_forgetting) {
             replica* both[] = {&t.a, &t.b};
             for (int k : {0, 1})
                 for (int n = 0; n < 2; ++n)
-                    if (auto e = both[k]->turn([&] { change(both[k]->get<plan>()); })) of[k].push_back(*e);
+                    if (auto e = both[k]->turn([&] { change_at_random(both[k]->get<plan>(), c); })) of[k].push_back(*e);
             for (int k : {0, 1})
                 for (auto& e : of[k]) {
                     ASSERT_EQ(both[1 - k]->absorb(e), absorbed::yes);

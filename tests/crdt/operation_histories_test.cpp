@@ -10,64 +10,81 @@ struct both_ways {
     std::string operation;
 };
 
+namespace {
+std::string operation_text(std::string const& name, std::string const& path, std::string const& value) {
+    return R"({"op":")" + name + R"(","path":"/)" + path + R"(","value":)" + value + "}";
+}
+
+/// `which` is from 0 to 10.
+both_ways change_of_a_value(unsigned which, int n, std::string key, bool on) {
+    auto number = std::to_string(n), text = '"' + key + '"', yes = std::string(on ? "true" : "false");
+    switch (which) {
+    case 0:
+        return {[=](auto& x) { x.hits += n; }, operation_text("add", "hits", number)};
+    case 1:
+        return {[=](auto& x) { x.hits.reset(); }, operation_text("reset", "hits", "null")};
+    case 2:
+        return {[=](auto& x) { x.open = on; }, operation_text("set", "open", yes)};
+    case 3:
+        return {[=](auto& x) { x.allowed = on; }, operation_text("set", "allowed", yes)};
+    case 4:
+        return {[=](auto& x) { x.allowed.reset(); }, operation_text("reset", "allowed", "null")};
+    case 5:
+        return {[=](auto& x) { x.title = key; }, operation_text("set", "title", text)};
+    case 6:
+        return {[=](auto& x) { x.title.reset(); }, operation_text("reset", "title", "null")};
+    case 7:
+        return {[=](auto& x) { x.address = key; }, operation_text("set", "address", text)};
+    case 8:
+        return {[=](auto& x) { x.most.raise(n); }, operation_text("raise", "most", number)};
+    case 9:
+        return {[=](auto& x) { x.least.lower(n); }, operation_text("lower", "least", number)};
+    default:
+        return {[=](auto& x) { x.least.reset(); }, operation_text("reset", "least", "null")};
+    }
+}
+
+/// `which` is from 11 to 23.
+both_ways change_of_a_set_or_map(unsigned which, int n, std::string key, bool on) {
+    auto number = std::to_string(n), text = '"' + key + '"', yes = std::string(on ? "true" : "false");
+    switch (which) {
+    case 11:
+        return {[=](auto& x) { x.tags.insert(key); }, operation_text("insert", "tags", text)};
+    case 12:
+        return {[=](auto& x) { x.tags.erase(key); }, operation_text("erase", "tags", text)};
+    case 13:
+        return {[=](auto& x) { x.tags.clear(); }, operation_text("clear", "tags", "null")};
+    case 14:
+        return {[=](auto& x) { x.banned.insert(n); }, operation_text("insert", "banned", number)};
+    case 15:
+        return {[=](auto& x) { x.banned.erase(n); }, operation_text("erase", "banned", number)};
+    case 16:
+        return {[=](auto& x) { x.banned.clear(); }, operation_text("clear", "banned", "null")};
+    case 17:
+        return {[=](auto& x) { x.banned.reset(); }, operation_text("reset", "banned", "null")};
+    case 18:
+        return {[=](auto& x) { x.votes[key] += n; }, operation_text("add", "votes/" + key, number)};
+    case 19:
+        return {[=](auto& x) { x.votes.erase(key); }, operation_text("erase", "votes", text)};
+    case 20:
+        return {[=](auto& x) { x.bag[key]->runes.insert(key); },
+                operation_text("insert", "bag/" + key + "/runes", text)};
+    case 21:
+        return {[=](auto& x) { x.bag.clear(); }, operation_text("clear", "bag", "null")};
+    case 22:
+        return {[=](auto& x) { x.nested[key][on] = on; }, operation_text("set", "nested/" + key + "/" + yes, yes)};
+    default:
+        return {[=](auto& x) { x.seen.insert(key); }, operation_text("insert", "seen", text)};
+    }
+}
+} // namespace
+
 both_ways any_change(chance& c) {
     auto n = int(draw(c, 5)) - 2;
     auto key = pick(c, "a", "b", "a key that is too long to stand inline");
     auto on = draw(c, 2) == 0;
-    auto of = [](std::string const& name, std::string const& path, std::string const& value) {
-        return R"({"op":")" + name + R"(","path":"/)" + path + R"(","value":)" + value + "}";
-    };
-    auto number = std::to_string(n), text = '"' + key + '"', yes = std::string(on ? "true" : "false");
-    switch (draw(c, 24)) {
-    case 0:
-        return {[=](auto& x) { x.hits += n; }, of("add", "hits", number)};
-    case 1:
-        return {[=](auto& x) { x.hits.reset(); }, of("reset", "hits", "null")};
-    case 2:
-        return {[=](auto& x) { x.open = on; }, of("set", "open", yes)};
-    case 3:
-        return {[=](auto& x) { x.allowed = on; }, of("set", "allowed", yes)};
-    case 4:
-        return {[=](auto& x) { x.allowed.reset(); }, of("reset", "allowed", "null")};
-    case 5:
-        return {[=](auto& x) { x.title = key; }, of("set", "title", text)};
-    case 6:
-        return {[=](auto& x) { x.title.reset(); }, of("reset", "title", "null")};
-    case 7:
-        return {[=](auto& x) { x.address = key; }, of("set", "address", text)};
-    case 8:
-        return {[=](auto& x) { x.most.raise(n); }, of("raise", "most", number)};
-    case 9:
-        return {[=](auto& x) { x.least.lower(n); }, of("lower", "least", number)};
-    case 10:
-        return {[=](auto& x) { x.least.reset(); }, of("reset", "least", "null")};
-    case 11:
-        return {[=](auto& x) { x.tags.insert(key); }, of("insert", "tags", text)};
-    case 12:
-        return {[=](auto& x) { x.tags.erase(key); }, of("erase", "tags", text)};
-    case 13:
-        return {[=](auto& x) { x.tags.clear(); }, of("clear", "tags", "null")};
-    case 14:
-        return {[=](auto& x) { x.banned.insert(n); }, of("insert", "banned", number)};
-    case 15:
-        return {[=](auto& x) { x.banned.erase(n); }, of("erase", "banned", number)};
-    case 16:
-        return {[=](auto& x) { x.banned.clear(); }, of("clear", "banned", "null")};
-    case 17:
-        return {[=](auto& x) { x.banned.reset(); }, of("reset", "banned", "null")};
-    case 18:
-        return {[=](auto& x) { x.votes[key] += n; }, of("add", "votes/" + key, number)};
-    case 19:
-        return {[=](auto& x) { x.votes.erase(key); }, of("erase", "votes", text)};
-    case 20:
-        return {[=](auto& x) { x.bag[key]->runes.insert(key); }, of("insert", "bag/" + key + "/runes", text)};
-    case 21:
-        return {[=](auto& x) { x.bag.clear(); }, of("clear", "bag", "null")};
-    case 22:
-        return {[=](auto& x) { x.nested[key][on] = on; }, of("set", "nested/" + key + "/" + yes, yes)};
-    default:
-        return {[=](auto& x) { x.seen.insert(key); }, of("insert", "seen", text)};
-    }
+    auto which = draw(c, 24);
+    return which <= 10 ? change_of_a_value(which, n, key, on) : change_of_a_set_or_map(which, n, key, on);
 }
 
 /// Three replicas have the same writer id. The first is changed by function calls, the second by name, and the third by

@@ -171,59 +171,82 @@ struct sent {
     vector has, stable;
 };
 
+namespace {
+/// The nodes, the reference node beside each, and a link in each direction between any two nodes.
+class network {
+    unsigned count_;
+    std::vector<node> all_, beside_;
+    std::vector<std::vector<std::vector<sent>>> links_;
+
+    void send(unsigned from, sent const& s) {
+        for (unsigned to = 0; to < count_; ++to)
+            if (to != from) links_[from][to].push_back(s);
+    }
+
+public:
+    network(rule r, unsigned count) : count_(count), links_(count, std::vector<std::vector<sent>>(count)) {
+        for (unsigned k = 0; k < count; ++k) {
+            all_.emplace_back(r, k, count);
+            beside_.emplace_back(rule::none, k, count);
+        }
+    }
+    std::size_t text_size(unsigned k) const { return all_[k].text().size(); }
+    bool agrees() const {
+        return std::all_of(all_.begin(), all_.end(), [&](node const& n) { return n.text() == beside_[0].text(); });
+    }
+
+    void edit(unsigned k, std::size_t at, bool erases, char letter) {
+        sent s{std::pair(all_[k].edit(at, erases, letter), beside_[k].edit(at, erases, letter)), {}, {}};
+        all_[k].take(s.changes->first);
+        beside_[k].take(s.changes->second);
+        send(k, s);
+    }
+    void send_vectors(unsigned k) { send(k, {{}, all_[k].has, all_[k].stable()}); }
+    /// Returns false if the link is empty, or if its first change depends on one that has not arrived.
+    bool deliver(unsigned to, unsigned from) {
+        auto& link = links_[from][to];
+        if (link.empty()) return false;
+        auto s = link.front();
+        if (s.changes) {
+            for (unsigned k = 0; k < count_; ++k)
+                if (s.changes->first.has[k] > all_[to].has[k]) return false;
+            all_[to].take(s.changes->first);
+            beside_[to].take(s.changes->second);
+        } else {
+            all_[to].hear(from, s.has, s.stable);
+        }
+        link.erase(link.begin());
+        return true;
+    }
+};
+} // namespace
+
 /// Returns false if the nodes end with another text than the reference nodes, or if a change names a freed unit.
 bool run(rule r, unsigned seed) {
     std::mt19937 c(seed);
     auto draw = [&](std::size_t n) { return unsigned(c() % n); };
     auto count = 3 + seed % 2;
-    std::vector<node> all, beside;
-    for (unsigned k = 0; k < count; ++k) {
-        all.emplace_back(r, k, count);
-        beside.emplace_back(rule::none, k, count);
-    }
-    std::vector<std::vector<std::vector<sent>>> links(count, std::vector<std::vector<sent>>(count));
-    auto send = [&](unsigned from, sent const& s) {
-        for (unsigned to = 0; to < count; ++to)
-            if (to != from) links[from][to].push_back(s);
-    };
-    auto deliver = [&](unsigned to, unsigned from) {
-        auto& link = links[from][to];
-        if (link.empty()) return false;
-        auto s = link.front();
-        if (s.changes) {
-            for (unsigned k = 0; k < count; ++k)
-                if (s.changes->first.has[k] > all[to].has[k]) return false;
-            all[to].take(s.changes->first);
-            beside[to].take(s.changes->second);
-        } else {
-            all[to].hear(from, s.has, s.stable);
-        }
-        link.erase(link.begin());
-        return true;
-    };
+    network net(r, count);
     try {
         for (auto steps = 80 + draw(240); steps; --steps) {
             auto k = draw(count);
             auto what = draw(100);
             if (what < 35) {
-                auto size = all[k].text().size();
+                auto size = net.text_size(k);
                 bool erases = size && draw(100) < 45;
                 auto at = draw(size + !erases);
                 auto letter = char('a' + draw(26));
-                sent s{std::pair(all[k].edit(at, erases, letter), beside[k].edit(at, erases, letter)), {}, {}};
-                all[k].take(s.changes->first);
-                beside[k].take(s.changes->second);
-                send(k, s);
+                net.edit(k, at, erases, letter);
             } else if (what < 50) {
-                send(k, {{}, all[k].has, all[k].stable()});
+                net.send_vectors(k);
             } else {
                 auto from = draw(count);
-                for (auto times = draw(7) ? 1 + draw(3) : 20; times && deliver(k, from); --times) {}
+                for (auto times = draw(7) ? 1 + draw(3) : 20; times && net.deliver(k, from); --times) {}
             }
         }
-        for (unsigned idle = 0; idle < 60 * count * count;) idle = deliver(draw(count), draw(count)) ? 0 : idle + 1;
+        for (unsigned idle = 0; idle < 60 * count * count;) idle = net.deliver(draw(count), draw(count)) ? 0 : idle + 1;
     } catch (std::logic_error const&) { return false; }
-    return std::all_of(all.begin(), all.end(), [&](node const& n) { return n.text() == beside[0].text(); });
+    return net.agrees();
 }
 
 unsigned failures(rule r, unsigned runs) {

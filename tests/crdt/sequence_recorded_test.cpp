@@ -12,62 +12,83 @@ using namespace sequence_rig;
     auto variable = material(name);                                                                                    \
     if (variable.empty()) GTEST_SKIP() << name << " is not in " << material()
 
+namespace {
+/// The replicas of one recorded history. A merge delivers the missing deltas in causal order.
+class named_replicas {
+    struct sent {
+        message m;
+        std::vector<std::size_t> seen;
+    };
+    std::map<std::string, std::size_t> numbers_;
+    std::vector<std::vector<std::size_t>> seen_; // for each replica: how many deltas it has of each author
+    std::vector<std::vector<sent>> log_;         // for each author
+
+public:
+    std::deque<replica<>> all;
+
+    explicit named_replicas(boost::json::array const& names)
+        : seen_(names.size(), std::vector<std::size_t>(names.size())), log_(names.size()) {
+        for (auto& name : names) {
+            numbers_[std::string(name.as_string())] = all.size();
+            all.emplace_back(std::uint32_t(all.size() + 1));
+        }
+    }
+    std::size_t number_of(boost::json::value const& name) { return numbers_[std::string(name.as_string())]; }
+
+    void change(boost::json::object& step) {
+        auto k = number_of(step["r"]);
+        if (auto i = step.if_contains("ins"))
+            all[k].insert(i->at(0).to_number<std::uint32_t>(), i->at(1).as_string());
+        else
+            all[k].body.erase(step["del"].at(0).to_number<std::uint32_t>(),
+                              step["del"].at(1).to_number<std::uint32_t>());
+        if (auto m = all[k].seal()) {
+            ++seen_[k][k];
+            log_[k].push_back({*m, seen_[k]});
+        }
+    }
+    void merge(std::size_t to, std::size_t from) {
+        for (bool again = true; again;) {
+            again = false;
+            for (std::size_t k = 0; k < all.size(); ++k)
+                while (seen_[to][k] < seen_[from][k]) {
+                    auto& next = log_[k][seen_[to][k]];
+                    bool ready = true;
+                    for (std::size_t j = 0; j < all.size(); ++j) ready &= j == k || next.seen[j] <= seen_[to][j];
+                    if (!ready) break;
+                    ASSERT_TRUE(all[to].take(next.m));
+                    ++seen_[to][k];
+                    again = true;
+                }
+        }
+    }
+    void merge_all() {
+        for (int round = 0; round < 2; ++round)
+            for (std::size_t to = 0; to < all.size(); ++to)
+                for (std::size_t from = 0; from < all.size(); ++from) merge(to, from);
+    }
+};
+} // namespace
+
 TEST(sequence_recorded, recorded_histories_give_every_recorded_text) {
     READ_MATERIAL(lines, "replica-histories.jsonl");
     std::istringstream in(lines);
     unsigned histories = 0;
     for (std::string line; std::getline(in, line); ++histories) {
         auto h = boost::json::parse(line).as_object();
-        std::deque<replica<>> all;
-        std::map<std::string, std::size_t> names;
-        for (auto& name : h["replicas"].as_array()) {
-            names[std::string(name.as_string())] = all.size();
-            all.emplace_back(std::uint32_t(all.size() + 1));
-        }
-        std::vector<std::vector<std::size_t>> seen(all.size(), std::vector<std::size_t>(all.size()));
-        struct sent {
-            message m;
-            std::vector<std::size_t> seen;
-        };
-        std::vector<std::vector<sent>> log(all.size());
-        auto merge = [&](std::size_t to, std::size_t from) {
-            for (bool again = true; again;) {
-                again = false;
-                for (std::size_t k = 0; k < all.size(); ++k)
-                    while (seen[to][k] < seen[from][k]) {
-                        auto& next = log[k][seen[to][k]];
-                        bool ready = true;
-                        for (std::size_t j = 0; j < all.size(); ++j) ready &= j == k || next.seen[j] <= seen[to][j];
-                        if (!ready) break;
-                        ASSERT_TRUE(all[to].take(next.m));
-                        ++seen[to][k];
-                        again = true;
-                    }
-            }
-        };
+        named_replicas group(h["replicas"].as_array());
         for (auto& value : h["steps"].as_array()) {
             auto& step = value.as_object();
             if (auto m = step.if_contains("merge")) {
-                auto to = names[std::string(m->at(1).as_string())];
-                merge(to, names[std::string(m->at(0).as_string())]);
-                ASSERT_EQ(all[to].text(), step["after"].as_string()) << "history " << h["id"];
-                continue;
-            }
-            auto k = names[std::string(step["r"].as_string())];
-            if (auto i = step.if_contains("ins"))
-                all[k].insert(i->at(0).to_number<std::uint32_t>(), i->at(1).as_string());
-            else
-                all[k].body.erase(step["del"].at(0).to_number<std::uint32_t>(),
-                                  step["del"].at(1).to_number<std::uint32_t>());
-            if (auto m = all[k].seal()) {
-                ++seen[k][k];
-                log[k].push_back({*m, seen[k]});
+                auto to = group.number_of(m->at(1));
+                group.merge(to, group.number_of(m->at(0)));
+                ASSERT_EQ(group.all[to].text(), step["after"].as_string()) << "history " << h["id"];
+            } else {
+                group.change(step);
             }
         }
-        for (int round = 0; round < 2; ++round)
-            for (std::size_t to = 0; to < all.size(); ++to)
-                for (std::size_t from = 0; from < all.size(); ++from) merge(to, from);
-        for (auto& r : all) {
+        group.merge_all();
+        for (auto& r : group.all) {
             r.body.check();
             ASSERT_EQ(r.text(), h["converged"].as_string()) << "history " << h["id"];
         }

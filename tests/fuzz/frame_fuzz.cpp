@@ -186,6 +186,96 @@ int sealed(input& in) {
     must(link && link->secure(), "a member has no link");
     return listen(std::move(link));
 }
+
+// ---- samples
+
+/// Adds one frame with these messages, once for each mode that reads messages.
+template <class... Messages> void add_frame(std::vector<std::string>& out, Messages const&... all) {
+    session s;
+    encoder frame;
+    (s.write(all, frame), ...);
+    out.push_back(std::string(1, '\0').append(frame.view()));
+    out.push_back(std::string(1, '\x12').append(frame.view()));
+    auto text = std::string(1, '\0').append(frame.view());
+    out.push_back(std::string(1, '\x18').append(piece(text)).append(piece("\2")));
+    out.push_back(std::string(1, '\x1c').append(piece(text)).append(piece("\2")));
+}
+
+message in_main(space_message said) { return message(in_space{"main", std::move(said)}); }
+
+void add_link_samples(std::vector<std::string>& out) {
+    word::close close;
+    close.text = "good night";
+    word::peers peers;
+    peers.list.push_back({{}, "barn", {"127.0.0.1:1"}});
+    add_frame(out, message(word::ping{}), message(word::pong{}), message(close), message(peers));
+}
+
+/// The messages with which nodes compare what they have.
+void add_vector_samples(std::vector<std::string>& out) {
+    id_vector const vector{{lone::writer_of(1), 1}, {lone::writer_of(2), 2}};
+    word::heads heads;
+    heads.list = {{lone::writer_of(1), 1, 99}, {lone::writer_of(2), 9, 99}};
+    heads.durable = vector;
+    heads.reply = true;
+    word::pull pull;
+    pull.ticket = 3;
+    pull.have = vector;
+    pull.budget_bytes = 1000;
+    word::pull from_nothing = pull;
+    from_nothing.have.clear();
+    word::durable durable;
+    durable.vector = vector;
+    word::behind behind;
+    behind.ticket = 1;
+    behind.last_dropped = vector;
+    add_frame(out, in_main(word::digest{}), message(in_space{"other", space_message(word::busy{})}),
+              in_main(word::same{}));
+    add_frame(out, in_main(heads), in_main(pull), in_main(durable), in_main(behind));
+    add_frame(out, in_main(from_nothing));
+}
+
+word::ephemerals sample_ephemerals() {
+    word::ephemerals ephemerals;
+    ephemerals.has_links = true;
+    ephemerals.links = {lone::writer_of(2).node, lone::writer_of(3).node};
+    for (auto& m : struct_of<sampled::every>().members()) {
+        if (m.type->ephemerals() == ephemerals_in::nothing && m.name != "sum") continue;
+        ephemerals.list.push_back(
+            {"every", "k", m.id, 7u << 16, lone::writer_of(2), true, m.name == "typed" ? "hm" : ""});
+        ephemerals.list.push_back({"every", "k", m.id, 8u << 16, lone::writer_of(2), false, ""});
+    }
+    ephemerals.list.push_back({"every", "k", 0, 9u << 16, lone::writer_of(3), false, ""});
+    ephemerals.list.push_back({"unknown", "other", 5, ~std::uint64_t(0), lone::writer_of(2), true, "bytes"});
+    return ephemerals;
+}
+
+/// The messages that carry entries, states and ephemeral values.
+void add_content_samples(std::vector<std::string>& out) {
+    lone::space author(2), other(3);
+    sampled::change(author.get<sampled::every>(), 1);
+    auto first = author.seal();
+    sampled::change(author.get<sampled::every>(), 3);
+    auto second = author.seal();
+    other.get<sampled::every>().bag["sword"] += 2;
+    auto third = other.seal();
+    word::range range;
+    range.list = {second, third};
+    word::push push_known, push_next, push_other;
+    push_known.series = first;
+    push_next.series = second;
+    push_other.series = third;
+    word::state_chunk chunk;
+    chunk.token = 1;
+    chunk.bytes = chunk.next = "some bytes";
+    auto const ephemerals = sample_ephemerals();
+    add_frame(out, in_main(range), in_main(push_known));
+    add_frame(out, in_main(push_next));
+    add_frame(out, in_main(push_other));
+    add_frame(out, in_main(word::state_pull{}), in_main(chunk));
+    add_frame(out, in_main(ephemerals));
+    add_frame(out, in_main(push_next), in_main(ephemerals));
+}
 } // namespace
 
 int fuzz_one(std::uint8_t const* data, std::size_t size) {
@@ -200,64 +290,13 @@ int fuzz_one(std::uint8_t const* data, std::size_t size) {
 
 std::vector<std::string> fuzz_samples() {
     std::vector<std::string> out;
-    auto add = [&](auto&&... all) {
-        session s;
-        encoder frame;
-        (s.write(all, frame), ...);
-        out.push_back(std::string(1, '\0').append(frame.view()));
-        out.push_back(std::string(1, '\x12').append(frame.view()));
-        auto text = std::string(1, '\0').append(frame.view());
-        out.push_back(std::string(1, '\x18').append(piece(text)).append(piece("\2")));
-        out.push_back(std::string(1, '\x1c').append(piece(text)).append(piece("\2")));
-    };
-    lone::space author(2), other(3);
-    sampled::change(author.get<sampled::every>(), 1);
-    auto first = author.seal();
-    sampled::change(author.get<sampled::every>(), 3);
-    auto second = author.seal();
-    other.get<sampled::every>().bag["sword"] += 2;
-    auto third = other.seal();
-    id_vector const vector{{lone::writer_of(1), 1}, {lone::writer_of(2), 2}};
-    word::close close;
-    close.text = "good night";
-    word::peers peers;
-    peers.list.push_back({{}, "barn", {"127.0.0.1:1"}});
-    word::heads heads;
-    heads.list = {{lone::writer_of(1), 1, 99}, {lone::writer_of(2), 9, 99}}, heads.durable = vector, heads.reply = true;
-    word::pull pull;
-    pull.ticket = 3, pull.have = vector, pull.budget_bytes = 1000;
-    word::pull from_nothing = pull;
-    from_nothing.have.clear();
-    word::range range;
-    range.list = {second, third};
-    word::push push_known, push_next, push_other;
-    push_known.series = first, push_next.series = second, push_other.series = third;
-    word::durable durable;
-    durable.vector = vector;
-    word::behind behind;
-    behind.ticket = 1, behind.last_dropped = vector;
-    word::state_chunk chunk;
-    chunk.token = 1, chunk.bytes = chunk.next = "some bytes";
-    word::ephemerals ephemerals;
-    ephemerals.has_links = true, ephemerals.links = {lone::writer_of(2).node, lone::writer_of(3).node};
-    for (auto& m : struct_of<sampled::every>().members()) {
-        if (m.type->ephemerals() == ephemerals_in::nothing && m.name != "sum") continue;
-        ephemerals.list.push_back(
-            {"every", "k", m.id, 7u << 16, lone::writer_of(2), true, m.name == "typed" ? "hm" : ""});
-        ephemerals.list.push_back({"every", "k", m.id, 8u << 16, lone::writer_of(2), false, ""});
-    }
-    ephemerals.list.push_back({"every", "k", 0, 9u << 16, lone::writer_of(3), false, ""});
-    ephemerals.list.push_back({"unknown", "other", 5, ~std::uint64_t(0), lone::writer_of(2), true, "bytes"});
-    auto in = [](space_message said) { return message(in_space{"main", std::move(said)}); };
-    add(message(word::ping{}), message(word::pong{}), message(close), message(peers));
-    add(in(word::digest{}), message(in_space{"other", space_message(word::busy{})}), in(word::same{}));
-    add(in(heads), in(pull), in(durable), in(behind)), add(in(from_nothing));
-    add(in(range), in(push_known)), add(in(push_next)), add(in(push_other)), add(in(word::state_pull{}), in(chunk)),
-        add(in(ephemerals)), add(in(push_next), in(ephemerals));
-    add(in(word::closed{1, 2, 3, false}), in(word::closed{4, 5, 3, true}));
-    add(in(word::progress{true, {{1}, 2, 3}, 6, 4, {{{{1}, 2, 3}, 5}}}));
-    add(message(word::tool_request{1, "status"}), message(word::tool_answer{1, "{}"}),
-        message(word::holds{"main", true}));
+    add_link_samples(out);
+    add_vector_samples(out);
+    add_content_samples(out);
+    add_frame(out, in_main(word::closed{1, 2, 3, false}), in_main(word::closed{4, 5, 3, true}));
+    add_frame(out, in_main(word::progress{true, {{1}, 2, 3}, 6, 4, {{{{1}, 2, 3}, 5}}}));
+    add_frame(out, message(word::tool_request{1, "status"}), message(word::tool_answer{1, "{}"}),
+              message(word::holds{"main", true}));
     hello greeting;
     greeting.name = "barn", greeting.addresses = {"127.0.0.1:1"};
     out.push_back(std::string(1, '\x10').append(greeting.write()));

@@ -143,6 +143,32 @@ std::string ephemeral_samples() {
         }
     return all;
 }
+
+/// The n-th change of the sample history. Later changes also move, set and erase elements.
+void change_lists(lists& x, unsigned n) {
+    auto size = x.words.size(), at = size / 2;
+    x.words.insert(at, n % 2 ? "odd" : "even, and too long to stand inline");
+    x.numbers.insert(at, std::int64_t(n) * 1000);
+    x.sums.insert(at) += n;
+    x.items.insert(at).b = "b";
+    x.ends.insert(at)(std::chrono::seconds(n));
+    add_visitors(x);
+    x.visitors[0].until(std::chrono::seconds(n));
+    x.visitors[n % 2].here.announce("here", n);
+    if (n < 3) return;
+    x.visitors.move(n % 3, n % 2);
+    x.rooms["a"]->erase(0);
+    x.words[0] = "set";
+    x.numbers[at] = 7;
+    x.sums[at] += 1;
+    x.items[0].c["key"] += n;
+    x.words.move(0, size);
+    x.items.move(size, 0);
+    if (n % 3) return;
+    x.words.erase(1);
+    x.sums.erase(0, 2);
+    x.items.erase(0);
+}
 } // namespace
 
 int fuzz_one(std::uint8_t const* data, std::size_t size) {
@@ -160,33 +186,9 @@ std::vector<std::string> fuzz_samples() {
     auto number_of = [](std::string const& kind) {
         return std::size_t(std::find(std::begin(list_kinds), std::end(list_kinds), kind) - std::begin(list_kinds));
     };
-    auto change = [](lists& x, unsigned n) {
-        auto size = x.words.size(), at = size / 2;
-        x.words.insert(at, n % 2 ? "odd" : "even, and too long to stand inline");
-        x.numbers.insert(at, std::int64_t(n) * 1000);
-        x.sums.insert(at) += n;
-        x.items.insert(at).b = "b";
-        x.ends.insert(at)(std::chrono::seconds(n));
-        add_visitors(x);
-        x.visitors[0].until(std::chrono::seconds(n));
-        x.visitors[n % 2].here.announce("here", n);
-        if (n < 3) return;
-        x.visitors.move(n % 3, n % 2);
-        x.rooms["a"]->erase(0);
-        x.words[0] = "set";
-        x.numbers[at] = 7;
-        x.sums[at] += 1;
-        x.items[0].c["key"] += n;
-        x.words.move(0, size);
-        x.items.move(size, 0);
-        if (n % 3) return;
-        x.words.erase(1);
-        x.sums.erase(0, 2);
-        x.items.erase(0);
-    };
     for (unsigned n = 1; n < 8; ++n) {
-        auto one = a.turn([&] { change(a.get<lists>(), n); });
-        auto two = b.turn([&] { change(b.get<lists>(), n + 1); });
+        auto one = a.turn([&] { change_lists(a.get<lists>(), n); });
+        auto two = b.turn([&] { change_lists(b.get<lists>(), n + 1); });
         for (auto e : {&*one, &*two}) {
             decoder in(e->deltas[0].second);
             auto count = in.u() / 2;

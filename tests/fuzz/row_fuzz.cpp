@@ -231,6 +231,26 @@ int start_of(input& in) {
     }
     return before || ec ? -1 : 0;
 }
+
+/// The deltas of a series as records of pending deltas, with the numbers that the writers have in the shared file.
+std::string pending_records(series const& s) {
+    auto& f = disk();
+    std::string all;
+    series_cursor at(s);
+    entry_body body;
+    while (at.next() && body.read(at.entry().body))
+        each_object_delta(body.delta, [&](object_delta const& one) {
+            if (one.type != "every") return true;
+            auto number = [&](writer_id const& w) { return f.writers[w.run - 1]; };
+            pending_deltas::record r{0, number(s.writer), at.entry().number, at.entry().stamp, {}, one.delta};
+            for (auto& w : body.writers) r.writers.push_back(number(w));
+            encoder bytes;
+            pending_deltas::write(bytes, r);
+            all.append(bytes.view());
+            return true;
+        });
+    return all;
+}
 } // namespace
 
 int fuzz_one(std::uint8_t const* data, std::size_t size) {
@@ -266,23 +286,6 @@ std::vector<std::string> fuzz_samples() {
     out.push_back(std::string("\0\1", 2) + runs_text(two)),
         out.push_back("\1" + encode_directory({1, {{7, 9000}, {8, 300}}}));
     lone::space a(2), b(3);
-    auto record = [&](series const& s, std::uint64_t row, bool by_slot) {
-        std::string all;
-        series_cursor at(s);
-        entry_body body;
-        while (at.next() && body.read(at.entry().body))
-            each_object_delta(body.delta, [&](object_delta const& one) {
-                if (one.type != "every") return true;
-                auto number = [&](writer_id const& w) { return by_slot ? w.run : f.writers[w.run - 1]; };
-                pending_deltas::record r{row, number(s.writer), at.entry().number, at.entry().stamp, {}, one.delta};
-                for (auto& w : body.writers) r.writers.push_back(number(w));
-                encoder bytes;
-                pending_deltas::write(bytes, r);
-                all.append(bytes.view());
-                return true;
-            });
-        return all;
-    };
     std::string tail;
     for (int n = 1; n < 4; ++n) {
         sampled::change(a.get<sampled::every>(), n);
@@ -297,12 +300,12 @@ std::vector<std::string> fuzz_samples() {
         out.push_back("\2" + piece(spans).append(bytes.view()));
         out.push_back("\7" + piece("") + piece(n == 1 ? "" : a.heads()) + piece(spans) + std::string(bytes.view()));
         out.push_back("\7" + piece("\1" + a.heads()) + piece(b.heads()) + piece(""));
-        tail += record(one, 0, false) + record(other, 0, false);
+        tail += pending_records(one) + pending_records(other);
         out.push_back("\3" + tail), out.push_back("\5" + piece("") + tail);
         writer_names by_number{
             [&](encoder& o, std::uint32_t slot) { o.u(f.writers[a.body->table().id(slot).run - 1]); }, {}};
         auto state = encode_object(a.of<sampled::every>(), a.body->table(), by_number);
-        out.push_back("\5" + piece(state)), out.push_back("\5" + piece(state) + record(one, 0, false));
+        out.push_back("\5" + piece(state)), out.push_back("\5" + piece(state) + pending_records(one));
     }
     each_sample([&](std::size_t kind, bool is_state, bytes_view bytes) {
         if (is_state) out.push_back(std::string{'\4', char(kind)} + piece(bytes));

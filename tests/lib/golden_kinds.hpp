@@ -158,8 +158,7 @@ struct space : lone::space {
 inline std::string name_of(int n) { return n % 2 ? "odd" : "even, and too long to stand inline"; }
 inline std::string numbered(char const* before, int n) { return before + (" " + std::to_string(n)); }
 
-/// Something of every type. Writer 1 says it with 1 and 3, writer 2 with 2 and 5: each goes beyond what was seen there.
-inline void fill(space& s, int n) {
+inline void fill_values(space& s, int n) {
     auto& money = s.get<purse>().money;
     money.deposit(100 * n);
     EXPECT_TRUE(money.try_spend(10 * n));
@@ -177,6 +176,8 @@ inline void fill(space& s, int n) {
     v.at = point{n, -n};
     v.reach.join(reach(n));
     v.extent.join(extent{unsigned(10 * n), unsigned(100 - n)});
+}
+inline void fill_sets(space& s, int n) {
     auto& g = s.get<guarded>();
     g.names.insert("kept");
     g.names.insert(name_of(n));
@@ -185,6 +186,8 @@ inline void fill(space& s, int n) {
     g.numbers.insert(1000);
     s.get<grown>().names.insert(name_of(n));
     s.get<grown>().points.insert(point{n, 0});
+}
+inline void fill_timed(space& s, int n) {
     auto& e = s.get<visit>();
     e.user = name_of(n);
     e.requests += n;
@@ -199,6 +202,8 @@ inline void fill(space& s, int n) {
     s.get<room>().seats.announce("ada", point{n, 0});
     s.get<asked>().requests.accept(numbered("request", n));
     s.get<asked>().requests.accept("everybody's");
+}
+inline void fill_choices(space& s, int n) {
     auto& c = s.get<choices>();
     c.maybe = n % 2 ? std::optional<std::int64_t>(n) : std::nullopt;
     c.how = n % 2 ? mood::cross : mood::calm;
@@ -206,6 +211,8 @@ inline void fill(space& s, int n) {
     c.own = reach(n);
     c.some.insert(std::nullopt);
     c.some.insert(n);
+}
+inline void fill_maps(space& s, int n) {
     auto& m = s.get<below>();
     m.banned["x"]->insert(name_of(n));
     m.banned["x"]->erase(numbered("never", n));
@@ -215,6 +222,14 @@ inline void fill(space& s, int n) {
     m.said["x"] = name_of(n);
     m.seen[n]->insert("a");
     m.reaches["x"]->join(reach(n));
+}
+/// Something of every type. Writer 1 says it with 1 and 3, writer 2 with 2 and 5: each goes beyond what was seen there.
+inline void fill(space& s, int n) {
+    fill_values(s, n);
+    fill_sets(s, n);
+    fill_timed(s, n);
+    fill_choices(s, n);
+    fill_maps(s, n);
 }
 /// Of what writer 1 has seen: numbers 1 to 3.
 inline void take_away(space& s) {

@@ -28,8 +28,7 @@ template <class T> std::set<std::string> keys(map<std::string, T> const& m) {
 using strings = std::set<std::string>;
 using ends = std::pair<std::int64_t, std::int64_t>;
 
-/// After a1, a2 and b1: writer 1 has said 1 and, at the same time as writer 2 said 2, 3.
-template <class From> void see_both(From& s) {
+template <class From> void see_both_values(From& s) {
     auto& money = s.template get<purse>().money;
     EXPECT_EQ(money.value(), 540);
     EXPECT_EQ(money.deposited(), 600);
@@ -46,12 +45,16 @@ template <class From> void see_both(From& s) {
     EXPECT_EQ(columns(v.at.values()), (std::set<int>{2, 3}));
     EXPECT_EQ(v.reach->ends(), ends(1, 3));
     EXPECT_EQ(v.extent.value(), (kinds::extent{30, 99}));
+}
+template <class From> void see_both_sets(From& s) {
     auto& g = s.template get<guarded>();
     EXPECT_EQ(names_in(g.names), (strings{name_of(2), "kept", "odd"}));
     EXPECT_EQ(g.numbers.size(), 4u);
     auto& grown_to = s.template get<grown>();
     EXPECT_EQ(names_in(grown_to.names), (strings{name_of(2), "odd"}));
     EXPECT_EQ(columns(grown_to.points), (std::set<int>{1, 2, 3}));
+}
+template <class From> void see_both_timed(From& s) {
     auto& e = s.template get<visit>();
     EXPECT_EQ(e.requests.value(), 6);
     EXPECT_EQ(e.user.value(), "odd");
@@ -67,6 +70,8 @@ template <class From> void see_both(From& s) {
     auto& q = s.template get<asked>().requests;
     EXPECT_TRUE(q.contains("request 1") && q.contains("request 2") && q.contains("request 3"));
     EXPECT_EQ(q.size(), 4u);
+}
+template <class From> void see_both_choices(From& s) {
     auto& c = s.template get<choices>();
     EXPECT_EQ(c.maybe.value(), std::optional<std::int64_t>(3));
     EXPECT_EQ(c.any.value(), number_or_text(kinds::point{3, 3}));
@@ -74,6 +79,8 @@ template <class From> void see_both(From& s) {
     EXPECT_EQ(c.own->ends(), ends(3, 3));
     EXPECT_TRUE(c.some.contains(std::nullopt) && c.some.contains(1) && c.some.contains(2));
     EXPECT_EQ(c.some.size(), 4u);
+}
+template <class From> void see_both_maps(From& s) {
     auto& m = s.template get<below>();
     EXPECT_EQ(names_in(*m.banned.find("x")), (strings{name_of(2), "odd"}));
     EXPECT_EQ(keys(m.doors), strings{"x"});
@@ -83,9 +90,16 @@ template <class From> void see_both(From& s) {
     EXPECT_EQ(m.seen.size(), 3u);
     EXPECT_EQ((*m.reaches.find("x"))->ends(), ends(1, 3));
 }
+/// After a1, a2 and b1: writer 1 has said 1 and, at the same time as writer 2 said 2, 3.
+template <class From> void see_both(From& s) {
+    see_both_values(s);
+    see_both_sets(s);
+    see_both_timed(s);
+    see_both_choices(s);
+    see_both_maps(s);
+}
 
-/// After all: what was taken away is gone, but for what writer 2 said at the same time.
-template <class From> void see_end(From& s, std::uint32_t second) {
+template <class From> void see_end_values(From& s, std::uint32_t second) {
     auto& money = s.template get<purse>().money;
     EXPECT_EQ(money.value(), 984);
     EXPECT_EQ(money.deposited(), 1100);
@@ -106,6 +120,8 @@ template <class From> void see_end(From& s, std::uint32_t second) {
     EXPECT_EQ(columns(v.at.values()), (std::set<int>{5, 9}));
     EXPECT_EQ(v.reach->ends(), ends(1, 5)) << "a join says again all that it has seen";
     EXPECT_EQ(v.extent.value(), (kinds::extent{1000, 99}));
+}
+template <class From> void see_end_sets(From& s) {
     auto& g = s.template get<guarded>();
     EXPECT_EQ(names_in(g.names), (strings{name_of(2), "later", "never 2", "odd"})) << "an erase wins";
     EXPECT_TRUE(g.numbers.contains(5) && g.numbers.contains(1000));
@@ -113,6 +129,8 @@ template <class From> void see_end(From& s, std::uint32_t second) {
     auto& grown_to = s.template get<grown>();
     EXPECT_EQ(names_in(grown_to.names), strings()) << "to insert what is in says nothing";
     EXPECT_EQ(columns(grown_to.points), std::set<int>{5});
+}
+template <class From> void see_end_timed(From& s) {
     auto& e = s.template get<visit>();
     EXPECT_EQ(e.requests.value(), 12);
     EXPECT_EQ(e.expires.deadline_ms(), start_ms + 150 * minute_ms);
@@ -128,6 +146,8 @@ template <class From> void see_end(From& s, std::uint32_t second) {
     auto& q = s.template get<asked>().requests;
     EXPECT_TRUE(q.contains("request 9") && q.contains("request 7"));
     EXPECT_EQ(q.size(), 2u) << "a slice is over";
+}
+template <class From> void see_end_choices(From& s) {
     auto& c = s.template get<choices>();
     EXPECT_EQ(c.maybe.value(), std::optional<std::int64_t>(5));
     EXPECT_EQ(c.own->ends(), ends(5, 5));
@@ -135,6 +155,8 @@ template <class From> void see_end(From& s, std::uint32_t second) {
     EXPECT_TRUE(c.some.contains(std::nullopt));
     EXPECT_FALSE(c.some.contains(1));
     EXPECT_EQ(c.some.size(), 4u);
+}
+template <class From> void see_end_maps(From& s) {
     auto& m = s.template get<below>();
     EXPECT_EQ(names_in(*m.banned.find("x")), strings{"odd"});
     EXPECT_EQ(keys(m.doors), strings{"x"});
@@ -144,6 +166,14 @@ template <class From> void see_end(From& s, std::uint32_t second) {
     EXPECT_FALSE(m.seen.contains(1));
     EXPECT_EQ(m.seen.size(), 3u);
     EXPECT_EQ((*m.reaches.find("x"))->ends(), ends(1, 5));
+}
+/// After all: what was taken away is gone, but for what writer 2 said at the same time.
+template <class From> void see_end(From& s, std::uint32_t second) {
+    see_end_values(s, second);
+    see_end_sets(s);
+    see_end_timed(s);
+    see_end_choices(s);
+    see_end_maps(s);
 }
 
 std::vector<std::string> type_names() {

@@ -121,6 +121,89 @@ bool is_known(std::uint8_t kind) {
     return said || (why && why.what != refusal::fault::unknown_kind);
 }
 
+hash16 some_hash() {
+    hash16 hash{};
+    for (std::uint8_t x = 0; x < 16; ++x) hash[x] = std::uint8_t(0xA0 + x);
+    return hash;
+}
+
+/// A body with everything, taken apart and built again. Returns its bytes in `full`.
+void check_golden_body(golden::file& file, writers& table, std::string& full) {
+    auto author = table.intern(writer(1)), second = table.intern(writer(2)), third = table.intern(writer(3));
+    entry_builder b;
+    b.begin(author);
+    EXPECT_EQ(b.index(third, table), 1u);
+    ASSERT_TRUE(b.depend(second, 300, table));
+    ASSERT_TRUE(b.depend(third, 5, table));
+    predecessor const before{writer(9), 41, some_hash()};
+    b.follow(before);
+    b.delta().raw("a delta");
+    encoder made;
+    b.finish(3, made);
+    full = file.bytes("body_full", made.view(), "step 3; writers 3, 2; depends on 2:300, 3:5; follows 9:41");
+    entry_body body_read;
+    ASSERT_TRUE(body_read.read(full));
+    EXPECT_EQ(body_read.writers, (std::vector<writer_id>{writer(3), writer(2)}));
+    EXPECT_EQ(body_read.pred, before);
+    b.begin(author);
+    for (auto& w : body_read.writers) b.index(table.intern(w), table);
+    for (auto& d : body_read.dependencies)
+        ASSERT_TRUE(b.depend(table.find(body_read.writers[d.writer - 1]), d.number, table));
+    b.follow(*body_read.pred);
+    b.delta().raw(body_read.delta);
+    made.clear();
+    b.finish(body_read.stamp_step, made);
+    EXPECT_EQ(golden::hex(made.view()), golden::hex(full));
+}
+
+void check_golden_series(golden::file& file) {
+    for (auto& [name, what, s] :
+         {std::tuple("series_first", "numbers 1 to 3", some_series(1, 3)),
+          std::tuple("series_later", "number 8, after the prior 0123456789abcdef", some_series(8, 1))}) {
+        encoder out;
+        s.write(out);
+        auto bytes = file.bytes(name, out.view(), what);
+        decoder in(bytes);
+        series read;
+        ASSERT_TRUE(read.read(in) && in.finished());
+        EXPECT_EQ(read, s);
+        out.clear();
+        read.write(out);
+        EXPECT_EQ(golden::hex(out.view()), golden::hex(bytes));
+    }
+}
+
+/// `hash` is that of the first entry of writer 1.
+void check_golden_heads(golden::file& file, writers& table, hash16 const& hash) {
+    auto author = table.intern(writer(1)), second = table.intern(writer(2)), third = table.intern(writer(3));
+    heads known(table);
+    for (auto [slot, number] : {std::pair(second, 300), std::pair(third, 5)}) {
+        head h;
+        h.number = std::uint64_t(number);
+        h.stamp = std::uint64_t(number) << 16;
+        h.hash = some_hash();
+        known.adopt(slot, h);
+    }
+    head mine;
+    mine.number = 1;
+    mine.stamp = 1'700'000'000'000ull << 16;
+    mine.hash = hash;
+    mine.dependencies.raise(second, 300);
+    mine.dependencies.raise(table.intern(writer(8)), 2); // of whom no head is known
+    known.adopt(author, mine);
+    encoder out;
+    known.write(out);
+    auto bytes = file.bytes("heads", out.view(), "heads of writers 1 (depends on 2:300, 8:2), 2, 3; writer 8 has none");
+    writers other_table;
+    heads other(other_table);
+    decoder in(bytes);
+    ASSERT_TRUE(other.read(in) && in.finished());
+    EXPECT_EQ(other.digest(), known.digest());
+    out.clear();
+    other.write(out);
+    EXPECT_EQ(golden::hex(out.view()), golden::hex(bytes));
+}
+
 } // namespace
 
 TEST(golden, has_every_message_kind) {
@@ -189,78 +272,12 @@ TEST(golden, has_numbers_and_values) {
 TEST(golden, has_entries_series_and_heads) {
     golden::file file("entries.txt");
     writers table;
-    auto author = table.intern(writer(1)), second = table.intern(writer(2)), third = table.intern(writer(3));
-
-    // A body with everything, taken apart and built again.
-    entry_builder b;
-    b.begin(author);
-    EXPECT_EQ(b.index(third, table), 1u);
-    ASSERT_TRUE(b.depend(second, 300, table));
-    ASSERT_TRUE(b.depend(third, 5, table));
-    predecessor before{writer(9), 41, {}};
-    for (std::uint8_t x = 0; x < 16; ++x) before.hash[x] = std::uint8_t(0xA0 + x);
-    b.follow(before);
-    b.delta().raw("a delta");
-    encoder made;
-    b.finish(3, made);
-    auto full = file.bytes("body_full", made.view(), "step 3; writers 3, 2; depends on 2:300, 3:5; follows 9:41");
-    entry_body body_read;
-    ASSERT_TRUE(body_read.read(full));
-    EXPECT_EQ(body_read.writers, (std::vector<writer_id>{writer(3), writer(2)}));
-    EXPECT_EQ(body_read.pred, before);
-    b.begin(author);
-    for (auto& w : body_read.writers) b.index(table.intern(w), table);
-    for (auto& d : body_read.dependencies)
-        ASSERT_TRUE(b.depend(table.find(body_read.writers[d.writer - 1]), d.number, table));
-    b.follow(*body_read.pred);
-    b.delta().raw(body_read.delta);
-    made.clear();
-    b.finish(body_read.stamp_step, made);
-    EXPECT_EQ(golden::hex(made.view()), golden::hex(full));
+    std::string full;
+    ASSERT_NO_FATAL_FAILURE(check_golden_body(file, table, full));
     auto hash = entry_hash(0, writer(1), 1, 1'700'000'000'000ull << 16, full);
     file.bytes("hash_full", view_of(hash), "its hash as number 1 of writer 1, stamp 1700000000000 ms");
-
-    for (auto& [name, what, s] :
-         {std::tuple("series_first", "numbers 1 to 3", some_series(1, 3)),
-          std::tuple("series_later", "number 8, after the prior 0123456789abcdef", some_series(8, 1))}) {
-        encoder out;
-        s.write(out);
-        auto bytes = file.bytes(name, out.view(), what);
-        decoder in(bytes);
-        series read;
-        ASSERT_TRUE(read.read(in) && in.finished());
-        EXPECT_EQ(read, s);
-        out.clear();
-        read.write(out);
-        EXPECT_EQ(golden::hex(out.view()), golden::hex(bytes));
-    }
-
-    heads known(table);
+    ASSERT_NO_FATAL_FAILURE(check_golden_series(file));
     entry_body read;
     ASSERT_TRUE(read.read(full));
-    for (auto [slot, number] : {std::pair(second, 300), std::pair(third, 5)}) {
-        head h;
-        h.number = std::uint64_t(number);
-        h.stamp = std::uint64_t(number) << 16;
-        h.hash = before.hash;
-        known.adopt(slot, h);
-    }
-    head mine;
-    mine.number = 1;
-    mine.stamp = 1'700'000'000'000ull << 16;
-    mine.hash = hash;
-    mine.dependencies.raise(second, 300);
-    mine.dependencies.raise(table.intern(writer(8)), 2); // of whom no head is known
-    known.adopt(author, mine);
-    encoder out;
-    known.write(out);
-    auto bytes = file.bytes("heads", out.view(), "heads of writers 1 (depends on 2:300, 8:2), 2, 3; writer 8 has none");
-    writers other_table;
-    heads other(other_table);
-    decoder in(bytes);
-    ASSERT_TRUE(other.read(in) && in.finished());
-    EXPECT_EQ(other.digest(), known.digest());
-    out.clear();
-    other.write(out);
-    EXPECT_EQ(golden::hex(out.view()), golden::hex(bytes));
+    check_golden_heads(file, table, hash);
 }

@@ -47,65 +47,92 @@ struct plain_index { // a slow but simple reference implementation
         }
     }
 };
-} // namespace
 
-TEST(object_index, is_a_sorted_list_of_what_is_in_it) {
-    dunlin::sim::generator chance(7, "index");
-    std::string const values[] = {"", "a", "ab", "b", std::string(40, 'c'), std::string("\0", 1), "\xFF"};
-    for (int run = 0; run < 60; ++run) {
-        object_index x;
-        plain_index plain;
-        std::int64_t now = 0;
-        for (int k = 0; k < 60; ++k) {
-            auto key = (chance.happens(0.2) ? std::string(30, 'k') : "k") + std::to_string(chance.below(20));
-            auto found = plain.rows.find(key);
-            switch (chance.below(8)) {
-            case 0:
-                EXPECT_EQ(x.erase(key), found != plain.rows.end());
-                plain.rows.erase(key);
-                break;
-            case 1:
-                now += std::int64_t(chance.below(5));
-                for (auto& [ends, expired] : x.expired(now)) {
-                    EXPECT_EQ(ends, plain.rows[expired].ends_ms);
-                    ASSERT_TRUE(plain.rows.contains(expired) && plain.rows[expired].ends_ms <= now);
-                    EXPECT_EQ(x.ends_surely(expired), !plain.rows[expired].held);
-                    if (chance.happens(0.5)) {
-                        x.erase(expired);
-                        plain.rows.erase(expired);
-                    } else {
-                        x.forget_end(expired);
-                        plain.rows[expired].ends_ms = dunlin::never_ms;
-                    }
-                }
-                for (auto& [one, r] : plain.rows) EXPECT_GT(r.ends_ms, now) << one;
-                break;
-            default: {
-                auto value = values[chance.below(std::size(values))];
-                auto ends = chance.happens(0.3) ? now + 1 + std::int64_t(chance.below(9)) : dunlin::never_ms;
-                bool held = chance.happens(0.5);
-                EXPECT_EQ(x.put(key, value, ends, !held, held),
-                          found == plain.rows.end() || found->second.value != value);
-                plain.rows[key] = {value, ends, held};
-            }
+/// Makes the same random changes to an index and to the reference, and compares their answers.
+class compared_index {
+    dunlin::sim::generator& chance_;
+    object_index index_;
+    plain_index plain_;
+    std::int64_t now_ = 0;
+
+    std::string const& any_value() {
+        static std::string const values[] = {"", "a", "ab", "b", std::string(40, 'c'), std::string("\0", 1), "\xFF"};
+        return values[chance_.below(std::size(values))];
+    }
+    void erase(std::string const& key) {
+        EXPECT_EQ(index_.erase(key), plain_.rows.contains(key));
+        plain_.rows.erase(key);
+    }
+    void let_time_pass() {
+        now_ += std::int64_t(chance_.below(5));
+        for (auto& [ends, expired] : index_.expired(now_)) {
+            EXPECT_EQ(ends, plain_.rows[expired].ends_ms);
+            ASSERT_TRUE(plain_.rows.contains(expired) && plain_.rows[expired].ends_ms <= now_);
+            EXPECT_EQ(index_.ends_surely(expired), !plain_.rows[expired].held);
+            if (chance_.happens(0.5)) {
+                index_.erase(expired);
+                plain_.rows.erase(expired);
+            } else {
+                index_.forget_end(expired);
+                plain_.rows[expired].ends_ms = dunlin::never_ms;
             }
         }
-        EXPECT_EQ(x.size(), plain.rows.size());
+        for (auto& [one, r] : plain_.rows) EXPECT_GT(r.ends_ms, now_) << one;
+    }
+    void put(std::string const& key) {
+        auto found = plain_.rows.find(key);
+        auto value = any_value();
+        auto ends = chance_.happens(0.3) ? now_ + 1 + std::int64_t(chance_.below(9)) : dunlin::never_ms;
+        bool held = chance_.happens(0.5);
+        EXPECT_EQ(index_.put(key, value, ends, !held, held),
+                  found == plain_.rows.end() || found->second.value != value);
+        plain_.rows[key] = {value, ends, held};
+    }
+
+public:
+    explicit compared_index(dunlin::sim::generator& source) : chance_(source) {}
+
+    void change() {
+        auto key = (chance_.happens(0.2) ? std::string(30, 'k') : "k") + std::to_string(chance_.below(20));
+        switch (chance_.below(8)) {
+        case 0:
+            return erase(key);
+        case 1:
+            return let_time_pass();
+        default:
+            return put(key);
+        }
+    }
+    void expect_same_pages() {
+        EXPECT_EQ(index_.size(), plain_.rows.size());
         for (bool descending : {false, true})
             for (int k = 0; k < 10; ++k) {
                 index_range r;
                 r.descending = descending;
-                r.skip = chance.below(10);
-                r.limit = chance.below(12);
-                if (chance.happens(0.5)) r.from = values[chance.below(std::size(values))];
-                if (chance.happens(0.5)) r.to = values[chance.below(std::size(values))];
-                plain.expect_same(x, r);
+                r.skip = chance_.below(10);
+                r.limit = chance_.below(12);
+                if (chance_.happens(0.5)) r.from = any_value();
+                if (chance_.happens(0.5)) r.to = any_value();
+                plain_.expect_same(index_, r);
             }
-        while (!plain.rows.empty()) {
-            x.erase(plain.rows.begin()->first);
-            plain.rows.erase(plain.rows.begin());
+    }
+    void erase_all_and_expect_nothing_left() {
+        while (!plain_.rows.empty()) {
+            index_.erase(plain_.rows.begin()->first);
+            plain_.rows.erase(plain_.rows.begin());
         }
-        EXPECT_EQ(x.bytes(), 0u);
-        EXPECT_EQ(x.first_end_ms(), dunlin::never_ms) << "nothing is left of who had a deadline";
+        EXPECT_EQ(index_.bytes(), 0u);
+        EXPECT_EQ(index_.first_end_ms(), dunlin::never_ms) << "nothing is left of who had a deadline";
+    }
+};
+} // namespace
+
+TEST(object_index, is_a_sorted_list_of_what_is_in_it) {
+    dunlin::sim::generator chance(7, "index");
+    for (int run = 0; run < 60; ++run) {
+        compared_index x(chance);
+        for (int k = 0; k < 60; ++k) ASSERT_NO_FATAL_FAILURE(x.change());
+        x.expect_same_pages();
+        x.erase_all_and_expect_nothing_left();
     }
 }

@@ -168,64 +168,48 @@ TEST_F(program_of_dunlin, shows_objects_of_any_size_and_with_any_field) {
     thread.join();
 }
 
-// Over real links and with real files. The second node has stopped, and is started again after its removal.
-TEST_F(program_of_dunlin, removes_a_member_which_begins_anew_when_it_returns) {
-    using boost::asio::use_future;
+namespace {
+/// Two nodes with real links and files. They have a thread of their own, because the test waits for the program.
+struct two_members {
     dunlin::test::temporary_folder folder;
     boost::asio::io_context io;
-    auto guard = boost::asio::make_work_guard(io);
-    std::thread thread([&] { io.run(); });
-    auto on_node = [&](auto work) { return boost::asio::co_spawn(io, std::move(work), use_future).get(); };
+    boost::asio::executor_work_guard<boost::asio::io_context::executor_type> guard{io.get_executor()};
+    std::thread thread{[this] { io.run(); }};
     std::unique_ptr<dunlin::node> first, second;
-    std::promise<void> told;
-    auto start = [&](std::unique_ptr<dunlin::node>& n, dunlin::options o) -> dunlin::awaitable<void> {
+    std::promise<void> told_of_removal;
+
+    template <class Work> auto wait_for(Work work) {
+        return boost::asio::co_spawn(io, std::move(work), boost::asio::use_future).get();
+    }
+    void join_thread() {
+        guard.reset();
+        thread.join();
+    }
+
+    dunlin::awaitable<void> start(std::unique_ptr<dunlin::node>& n, dunlin::options o) {
         n = std::make_unique<dunlin::node>(io.get_executor(), o.listen("127.0.0.1:0"));
-        n->on_alarm([&](std::string const& text) {
-            if (text.find("dunlin.node.removed") != text.npos) told.set_value();
+        n->on_alarm([this](std::string const& text) {
+            if (text.find("dunlin.node.removed") != text.npos) told_of_removal.set_value();
         });
         co_await n->start();
-    };
-    on_node(start(first, dunlin::options().data(folder.file("first.db"))));
-    auto address = first->address();
-    auto joining = dunlin::options().data(folder.file("second.db")).join(address);
-    on_node(start(second, joining));
-    auto meet = [&]() -> dunlin::awaitable<void> {
+    }
+    dunlin::awaitable<void> count_a_visit_on_both() {
         dunlin::ref<visits> v = co_await second->open<visits>("all");
         v->sum += 1;
         dunlin::receipt r = second->seal();
         co_await r.copies(2, std::chrono::seconds(20));
-    };
-    auto leave = [&]() -> dunlin::awaitable<void> {
+    }
+    dunlin::awaitable<void> stop_second() {
         co_await second->stop();
         second.reset();
-    };
-    auto old = id_text(second->id());
-    on_node(meet());
-    auto in_the_roster = [&] { // the roster is written a little later
-        auto status = run("status " + address).text;
-        return status.substr(0, status.find("\"links\"")).find(old) != std::string::npos;
-    };
-    while (!in_the_roster()) {}
-    on_node(leave());
-
-    expect("remove " + address + " " + id_text(first->id()), 1, {address, "is the node that was asked"});
-    expect("remove " + address + " " + old.substr(0, 10), 0, {"{\"removed\":\"" + old + "\"}"});
-    expect("remove " + address + " " + old, 1, {address, "'" + old + "' was removed before"});
-
-    on_node(start(second, joining));
-    told.get_future().get();
-    auto renew = [&]() -> dunlin::awaitable<void> {
+    }
+    dunlin::awaitable<void> expect_second_removed_and_stop_it() {
         auto [ec, v] = co_await second->open<visits>("all", boost::asio::as_tuple(boost::asio::deferred));
         EXPECT_EQ(ec, make_error_code(dunlin::node_errc::removed));
         co_await second->stop();
         second.reset();
-    };
-    on_node(renew());
-    on_node(start(second, joining));
-    EXPECT_NE(id_text(second->id()), old);
-    EXPECT_TRUE(std::filesystem::exists(folder.file("second.db.removed-1")));
-    EXPECT_TRUE(std::filesystem::exists(folder.file("second.db.removed-1.identity")));
-    auto look = [&]() -> dunlin::awaitable<std::int64_t> {
+    }
+    dunlin::awaitable<std::int64_t> read_visits_and_stop_both() {
         dunlin::ref<visits> v = co_await second->open<visits>("all");
         std::int64_t sum = v->sum;
         v = {};
@@ -234,10 +218,39 @@ TEST_F(program_of_dunlin, removes_a_member_which_begins_anew_when_it_returns) {
         second.reset();
         first.reset();
         co_return sum;
+    }
+};
+} // namespace
+
+// The second node has stopped, and is started again after its removal.
+TEST_F(program_of_dunlin, removes_a_member_which_begins_anew_when_it_returns) {
+    two_members t;
+    t.wait_for(t.start(t.first, dunlin::options().data(t.folder.file("first.db"))));
+    auto address = t.first->address();
+    auto joining = dunlin::options().data(t.folder.file("second.db")).join(address);
+    t.wait_for(t.start(t.second, joining));
+    auto old = id_text(t.second->id());
+    t.wait_for(t.count_a_visit_on_both());
+    auto in_the_roster = [&] { // the roster is written a little later
+        auto status = run("status " + address).text;
+        return status.substr(0, status.find("\"links\"")).find(old) != std::string::npos;
     };
-    EXPECT_EQ(on_node(look()), 1);
-    guard.reset();
-    thread.join();
+    while (!in_the_roster()) {}
+    t.wait_for(t.stop_second());
+
+    expect("remove " + address + " " + id_text(t.first->id()), 1, {address, "is the node that was asked"});
+    expect("remove " + address + " " + old.substr(0, 10), 0, {"{\"removed\":\"" + old + "\"}"});
+    expect("remove " + address + " " + old, 1, {address, "'" + old + "' was removed before"});
+
+    t.wait_for(t.start(t.second, joining));
+    t.told_of_removal.get_future().get();
+    t.wait_for(t.expect_second_removed_and_stop_it());
+    t.wait_for(t.start(t.second, joining));
+    EXPECT_NE(id_text(t.second->id()), old);
+    EXPECT_TRUE(std::filesystem::exists(t.folder.file("second.db.removed-1")));
+    EXPECT_TRUE(std::filesystem::exists(t.folder.file("second.db.removed-1.identity")));
+    EXPECT_EQ(t.wait_for(t.read_visits_and_stop_both()), 1);
+    t.join_thread();
 }
 
 TEST_F(program_of_dunlin, changes_an_object_and_says_what_is_wrong) {

@@ -201,12 +201,11 @@ TEST(store_damage, damaged_small_rows_are_reported_and_a_lost_checkpoint_row_doe
     EXPECT_EQ(results[0].row, 301u);
 }
 
-/// Any flipped bit is detected by a checksum, makes the opening fail, or has no effect. It never causes a wrong answer.
-TEST(store_damage, no_flipped_bit_is_ever_believed) {
-    rotten r;
-    r.open();
+using states_by_key = std::map<std::string, std::string>;
+
+states_by_key write_forty_objects(rotten& r) {
     std::vector<store_write> writes{name_write{name_kind::type, 1, "t"}, space_write{1, "v", "h"}};
-    std::map<std::string, std::string> states;
+    states_by_key states;
     for (std::uint64_t n = 1; n <= 40; ++n) {
         auto key = "key " + std::to_string(n);
         states[key] = std::string(n * 7, char('a' + n % 26));
@@ -214,10 +213,37 @@ TEST(store_damage, no_flipped_bit_is_ever_believed) {
         writes.push_back(state_write{named(key), states[key]});
     }
     r.write(writes);
-    auto whole = r.seen;
+    return states;
+}
+
+/// Loads every object, and expects that none is wrong or absent. `at` is the byte with the flipped bit.
+bool loads_find_damage(store_file& file, states_by_key const& states, std::uint64_t at) {
+    bool damaged = false;
+    for (auto& [key, state] : states) {
+        auto got = load(file, named(key));
+        if (file.broken()) break;
+        damaged = damaged || got.is == row_presence::damaged;
+        if (got.is == row_presence::present) { EXPECT_EQ(got.state, state) << "bit of byte " << at; }
+        EXPECT_NE(got.is, row_presence::absent) << "a flipped bit became an absence: byte " << at;
+    }
+    return damaged || file.broken();
+}
+
+void expect_a_window_for_each(store_file& file, states_by_key const& states, std::uint64_t at) {
+    std::set<std::int64_t> there;
+    if (!all_windows(file, there)) return;
+    for (auto& [key, state] : states)
+        EXPECT_TRUE(there.contains(window_of(1, named(key).hash))) << "said to be absent: byte " << at;
+}
+
+/// Any flipped bit is detected by a checksum, makes the opening fail, or has no effect. It never causes a wrong answer.
+TEST(store_damage, no_flipped_bit_is_ever_believed) {
+    rotten r;
+    r.open();
+    auto const states = write_forty_objects(r);
     r.file.close();
     r.open();
-    whole = r.seen;
+    auto whole = r.seen;
     r.file.close();
     std::string sound;
     {
@@ -243,21 +269,8 @@ TEST(store_damage, no_flipped_bit_is_ever_believed) {
             continue;
         }
         bool damaged = !seen.damage.empty();
-        for (auto& [key, state] : states) {
-            auto got = load(file, named(key));
-            if (file.broken()) break;
-            damaged = damaged || got.is == row_presence::damaged;
-            if (got.is == row_presence::present) { EXPECT_EQ(got.state, state) << "bit of byte " << at; }
-            EXPECT_NE(got.is, row_presence::absent) << "a flipped bit became an absence: byte " << at;
-        }
-        damaged = damaged || file.broken();
-        if (!file.broken()) {
-            std::set<std::int64_t> there;
-            if (all_windows(file, there)) {
-                for (auto& [key, state] : states)
-                    EXPECT_TRUE(there.contains(window_of(1, named(key).hash))) << "said to be absent: byte " << at;
-            }
-        }
+        if (loads_find_damage(file, states, at)) damaged = true;
+        if (!file.broken()) expect_a_window_for_each(file, states, at);
         if (!damaged) {
             EXPECT_EQ(seen.bytes, whole.bytes) << "byte " << at;
             EXPECT_EQ(seen.names, whole.names);

@@ -122,6 +122,30 @@ TEST(heavy_store_rot, of_one_bit_of_the_database_is_found_or_without_effect) {
               << " pages, " << damaged_rows << " rows, " << without_effect << " without effect\n";
 }
 
+/// Of four trials, one erases its object, one writes it anew, and two add a delta.
+struct trial_write {
+    bool erases, writes_anew;
+    std::string bytes = "and this";
+
+    explicit trial_write(int trial) : erases(trial % 4 == 0), writes_anew(trial % 4 == 1) {}
+    store_write of(std::string const& key) const {
+        if (erases) return erase_write{named(key)};
+        if (writes_anew) return state_write{named(key), bytes};
+        return delta_write{named(key), bytes, 0};
+    }
+    void expect_kept(object_state const& before, object_state const& after, std::string const& where) const {
+        if (erases) {
+            EXPECT_EQ(after.is, row_presence::absent) << where << ": an erase that was confirmed";
+        } else if (writes_anew) {
+            EXPECT_EQ(after.state, bytes) << where << ": a state that was confirmed";
+            EXPECT_EQ(after.deltas, "") << where;
+        } else {
+            EXPECT_EQ(after.state, before.state) << where;
+            EXPECT_EQ(after.deltas, before.deltas + bytes) << where;
+        }
+    }
+};
+
 // One read of a sound page returns a flipped bit. Then the index may have a row that the table does not show. A write
 // must not ignore that row: the write would be lost, and the old row would still look sound.
 TEST(heavy_store_rot, of_one_bit_that_is_read_loses_nothing_that_is_written_then) {
@@ -149,11 +173,8 @@ TEST(heavy_store_rot, of_one_bit_that_is_read_loses_nothing_that_is_written_then
         ASSERT_FALSE(file.scan(ignored, summary));
         disk.flip_read(1 + chance.below(2)); // a read of the index or of the table
         auto before = load(whole, named(key));
-        std::string const delta = "and this";
-        bool erases = trial % 4 == 0, whole_anew = trial % 4 == 1;
-        std::vector<store_write> const writes = {erases       ? store_write(erase_write{named(key)})
-                                                 : whole_anew ? store_write(state_write{named(key), delta})
-                                                              : store_write(delta_write{named(key), delta, 0})};
+        trial_write const change(trial);
+        std::vector<store_write> const writes = {change.of(key)};
         std::vector<write_result> results;
         auto done = file.write_batch(1, writes, &results);
         if (done.outcome != commit_outcome::ok || results[0].error) {
@@ -166,18 +187,8 @@ TEST(heavy_store_rot, of_one_bit_that_is_read_loses_nothing_that_is_written_then
         if (again || file.scan(ignored, summary)) continue;
         auto after = load(file, named(key));
         if (file.broken() || after.is == row_presence::damaged) continue;
-        if (erases) {
-            ++erased;
-            EXPECT_EQ(after.is, row_presence::absent) << where << ": an erase that was confirmed";
-        } else if (whole_anew) {
-            ++anew;
-            EXPECT_EQ(after.state, delta) << where << ": a state that was confirmed";
-            EXPECT_EQ(after.deltas, "") << where;
-        } else {
-            ++added;
-            EXPECT_EQ(after.state, before.state) << where;
-            EXPECT_EQ(after.deltas, before.deltas + delta) << where;
-        }
+        ++(change.erases ? erased : change.writes_anew ? anew : added);
+        change.expect_kept(before, after, where);
     }
     EXPECT_GT(added, trials);
     EXPECT_GT(erased, trials / 4);

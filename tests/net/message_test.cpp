@@ -53,21 +53,37 @@ struct maker {
         }
         return s;
     }
+    word::heads any_heads() {
+        word::heads h;
+        h.complete = below(2);
+        h.reply = below(2);
+        h.synced = below(2);
+        h.durable = vector();
+        for (auto& w : distinct(5)) h.list.push_back({w, number(), random()});
+        return h;
+    }
+    word::ephemerals any_ephemerals() {
+        word::ephemerals c;
+        c.has_links = below(2);
+        for (auto n = c.has_links ? below(4) : 0; n--;) c.links.push_back(writer().node);
+        std::sort(c.links.begin(), c.links.end());
+        c.links.erase(std::unique(c.links.begin(), c.links.end()), c.links.end());
+        for (auto n = below(5); n--;) {
+            bool held = below(2);
+            auto field = std::uint32_t(held ? 1 + below(1u << 31) : below(2) * random() >> 32);
+            c.list.push_back({"t" + text(1 + below(2)), "k" + text(20), field, any(), writer(), held,
+                              held ? text(40) : "", field && below(2) ? "b" + text(30) : ""});
+        }
+        return c;
+    }
     space_message in_a_space(std::size_t index) {
         switch (index) {
         case 0:
             return word::digest{random(), random(), bool(below(2))};
         case 1:
             return word::same{random(), bool(below(2))};
-        case 2: {
-            word::heads h;
-            h.complete = below(2);
-            h.reply = below(2);
-            h.synced = below(2);
-            h.durable = vector();
-            for (auto& w : distinct(5)) h.list.push_back({w, number(), random()});
-            return h;
-        }
+        case 2:
+            return any_heads();
         case 3:
             return word::pull{any(), vector(), any()};
         case 4: {
@@ -87,20 +103,8 @@ struct maker {
             return word::state_chunk{any(), text(40), text(200), text(40), bool(below(2))};
         case 10:
             return word::busy{any(), std::chrono::milliseconds(below(3'600'001))};
-        case 11: {
-            word::ephemerals c;
-            c.has_links = below(2);
-            for (auto n = c.has_links ? below(4) : 0; n--;) c.links.push_back(writer().node);
-            std::sort(c.links.begin(), c.links.end());
-            c.links.erase(std::unique(c.links.begin(), c.links.end()), c.links.end());
-            for (auto n = below(5); n--;) {
-                bool held = below(2);
-                auto field = std::uint32_t(held ? 1 + below(1u << 31) : below(2) * random() >> 32);
-                c.list.push_back({"t" + text(1 + below(2)), "k" + text(20), field, any(), writer(), held,
-                                  held ? text(40) : "", field && below(2) ? "b" + text(30) : ""});
-            }
-            return c;
-        }
+        case 11:
+            return any_ephemerals();
         case 13:
             return word::progress{bool(below(2)), writer(), any(), any(), vector()};
         default:

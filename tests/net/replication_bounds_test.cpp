@@ -181,64 +181,70 @@ TEST_F(bound, an_entry_that_the_space_refuses_is_not_asked_for_again) {
     EXPECT_LE(pulls, 1u);
 }
 
+namespace {
+/// Makes random messages about the writers of a world, and about writers that nobody knows.
+class hostile_speaker {
+    world& w_;
+    std::mt19937_64& r_;
+
+    std::uint64_t number() { return 1 + r_() % (r_() % 2 ? 5 : dot::number_max - 1); }
+    writer_id someone() {
+        if (r_() % 2) return w_.nodes[r_() % 3]->own;
+        return {node_named(50 + r_() % 5), std::uint32_t(r_() % 3), 7};
+    }
+    id_vector vector() {
+        std::map<writer_id, std::uint64_t> m;
+        for (auto n = r_() % 5; n--;) m[someone()] = number();
+        id_vector v;
+        for (auto& [x, k] : m) v.push_back({x, k});
+        return v;
+    }
+    series stranger_series() { return bound::alone({node_named(60 + r_() % 3), 1, 7}, 1 + r_() % 4, r_() % 20); }
+
+public:
+    hostile_speaker(world& w, std::mt19937_64& r) : w_(w), r_(r) {}
+
+    space_message any_message() {
+        switch (r_() % 11) {
+        case 0:
+            return word::digest{r_(), r_(), false};
+        case 1:
+            return word::same{r_(), false};
+        case 2: {
+            word::heads h{bool(r_() % 2), bool(r_() % 2), false, {}, vector()};
+            for (auto& x : vector()) h.list.push_back({x.writer, x.number, r_()});
+            return h;
+        }
+        case 3:
+            return word::pull{r_(), vector(), r_()};
+        case 4:
+            return word::range{r_() % 20, vector(), {stranger_series(), stranger_series()}, true};
+        case 5:
+            return word::push{stranger_series()};
+        case 6:
+            return word::durable{vector()};
+        case 7:
+            return word::behind{r_() % 20, vector()};
+        case 8:
+            return word::state_pull{r_() % 3, std::to_string(r_() % 3)};
+        case 9:
+            return word::state_chunk{1 + r_() % 2, "", "junk", "1", false};
+        default:
+            return word::busy{r_() % 20, std::chrono::milliseconds(r_() % 3'600'000)};
+        }
+    }
+};
+} // namespace
+
 TEST(hostile_peer, says_anything_at_all_and_stops_nothing) {
     for (std::uint64_t seed = 1; seed <= 30; ++seed) {
         world w(seed, 4, {});
         for (std::size_t b = 1; b < 3; ++b) w.up(0, b);
         std::mt19937_64 r(seed);
-        auto number = [&] { return 1 + r() % (r() % 2 ? 5 : dot::number_max - 1); };
-        auto someone = [&]() -> writer_id {
-            if (r() % 2) return w.nodes[r() % 3]->own;
-            return {node_named(50 + r() % 5), std::uint32_t(r() % 3), 7};
-        };
-        auto vector = [&] {
-            std::map<writer_id, std::uint64_t> m;
-            for (auto n = r() % 5; n--;) m[someone()] = number();
-            id_vector v;
-            for (auto& [x, k] : m) v.push_back({x, k});
-            return v;
-        };
-        auto stranger_series = [&] { return bound::alone({node_named(60 + r() % 3), 1, 7}, 1 + r() % 4, r() % 20); };
+        hostile_speaker enemy(w, r);
         w.nodes[0]->machine.peer_up(9, node_named(9), false, w.now, w.nodes[0]->out);
         for (int i = 0; i < 400; ++i) {
-            space_message m;
-            switch (r() % 11) {
-            case 0:
-                m = word::digest{r(), r(), false};
-                break;
-            case 1:
-                m = word::same{r(), false};
-                break;
-            case 2: {
-                word::heads h{bool(r() % 2), bool(r() % 2), false, {}, vector()};
-                for (auto& x : vector()) h.list.push_back({x.writer, x.number, r()});
-                m = h;
-                break;
-            }
-            case 3:
-                m = word::pull{r(), vector(), r()};
-                break;
-            case 4:
-                m = word::range{r() % 20, vector(), {stranger_series(), stranger_series()}, true};
-                break;
-            case 5:
-                m = word::push{stranger_series()};
-                break;
-            case 6:
-                m = word::durable{vector()};
-                break;
-            case 7:
-                m = word::behind{r() % 20, vector()};
-                break;
-            case 8:
-                m = word::state_pull{r() % 3, std::to_string(r() % 3)};
-                break;
-            case 9:
-                m = word::state_chunk{1 + r() % 2, "", "junk", "1", false};
-                break;
-            default:
-                m = word::busy{r() % 20, std::chrono::milliseconds(r() % 3'600'000)};
-            }
+            auto m = enemy.any_message();
             w.nodes[0]->machine.receive(9, std::move(m), w.now, w.nodes[0]->out);
             if (r() % 4 == 0) {
                 w.nodes[r() % 3]->write("text");
