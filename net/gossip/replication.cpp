@@ -266,7 +266,7 @@ void replication::ask(instant now, chance& random, actions& out) {
         if (p.congested || pick--) continue;
         if (wanted_ && now >= p.not_before) return take_state_from(p, now, out);
         if (holding()) return send_heads(p, true, true, out);
-        return ask_for_difference(p, out);
+        return send_digest(p, space_.known().digest(), out);
     }
 }
 

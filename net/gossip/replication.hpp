@@ -176,13 +176,13 @@ class replication {
         unsigned states_advised = 0; // how often we advised the peer to take the state since it last caught up
         // The number of closings in the last `closed` message from the peer, and to the peer. Empty before the first.
         std::optional<std::uint64_t> closing, told_closing;
-        bool apart = false;     // we take no entries from the peer: it has missed closings, or is `foreign`
-        bool foreign = false;   // the peer's closings differ from ours: it belongs to another cluster
-        instant silent_since{}; // since when we wait for the peer's `closed`; max() once too_old was reported
-        unsigned asked = 0;     // digests that the peer has not answered yet
-        unsigned stale = 0;     // how many of the `asked` digests were sent before has_sent_all() was called
-        bool asked_last = false, answered_last = false;
-        std::uint64_t digest_sent = 0; // the digest of our heads that we sent last
+        bool apart = false;            // we take no entries from the peer: it has missed closings, or is `foreign`
+        bool foreign = false;          // the peer's closings differ from ours: it belongs to another cluster
+        instant silent_since{};        // since when we wait for the peer's `closed`; max() once too_old was reported
+        unsigned asked = 0;            // digests that the peer has not answered yet
+        std::uint64_t digest_sent = 0; // the digest that we sent last
+        enum class check { not_asked, asked, answered };
+        check last_check = check::not_asked; // has_sent_all() asks for the peer's heads once
     };
     struct pull_under_way {
         peer_number from = 0;
@@ -279,7 +279,7 @@ public:
     /// True if every peer has sent its heads, and this node has all these entries.
     bool is_level() const;
     /// Whether every peer has all entries of this run. Call it when the run writes no more. The first call asks the
-    /// peers, and only their answers to this question count.
+    /// peers for their heads.
     bool has_sent_all(actions& out);
     /// Whether the node is linked, or counts (see count()). Only such nodes are given rights of bounded counters, so no
     /// rights go to a node that is gone.
@@ -313,8 +313,7 @@ private:
     void offer(peer& p, actions& out);
     void flush_heads(instant now, actions& out);
     void ask(instant now, chance& random, actions& out);
-    void ask_for_difference(peer& p, actions& out);
-    void answered(peer& p);
+    void send_digest(peer& p, std::uint64_t digest, actions& out);
     void pull_from(peer& p, instant now, actions& out);
     void take_state_from(peer& p, instant now, actions& out);
     void ask_for_piece(peer& p, actions& out);

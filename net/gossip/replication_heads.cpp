@@ -18,8 +18,7 @@ void replication::on(peer& p, word::digest& w, instant, actions& out) {
 
 void replication::on(peer& p, word::same& w, instant, actions& out) {
     p.synced = w.synced;
-    answered(p);
-    if (p.answered_last) p.known.raise(own_slot(), space_.known().of(own_).number);
+    if (p.asked) --p.asked;
     if (w.synced) become_synced(out);
     if (!p.asked && p.digest_sent == space_.known().digest()) confirmed_.hear(p.node, space_.known().applied());
     if (w.durable != copies_.digest(p.node)) send_heads(p, true, true, out);
@@ -31,7 +30,8 @@ void replication::on(peer& p, word::heads& w, instant now, actions& out) {
         p.known = {};
         p.heard = true;
         p.unknown_more = p.has_refused = false;
-        answered(p);
+        if (p.asked) --p.asked;
+        if (p.last_check == peer::check::asked) p.last_check = peer::check::answered;
     }
     p.synced = w.synced;
     bool is_old = false;
@@ -64,35 +64,26 @@ void replication::on(peer& p, word::heads& w, instant now, actions& out) {
     if (lacks(p)) pull_from(p, now, out);
 }
 
+/// A push may be lost, and a `same` does not say which digest it answers. So this sends a digest that does not match:
+/// the peer answers with all its heads, which replace what we assumed that it has.
 bool replication::has_sent_all(actions& out) {
     if (holding()) return peers_.empty();
     bool all = true;
     auto number = space_.known().of(own_).number;
     for (auto& p : peers_) {
-        if (!p.asked_last && !p.congested) {
-            p.asked_last = true;
-            p.stale = p.asked;
-            ask_for_difference(p, out);
+        if (p.last_check == peer::check::not_asked && !p.congested) {
+            p.last_check = peer::check::asked;
+            send_digest(p, ~space_.known().digest(), out);
         }
-        all = all && p.answered_last && p.known[own_slot()] >= number;
+        all = all && p.last_check == peer::check::answered && p.known[own_slot()] >= number;
     }
     return all;
 }
 
-void replication::ask_for_difference(peer& p, actions& out) {
+void replication::send_digest(peer& p, std::uint64_t digest, actions& out) {
     ++p.asked;
-    p.digest_sent = space_.known().digest();
-    send(p, word::digest{p.digest_sent, durable_digest(), synced_}, out);
-}
-
-/// Digests are answered in the order in which they were sent. The answer to a digest from before has_sent_all() does
-/// not count, because that digest may be older than our last entry.
-void replication::answered(peer& p) {
-    if (p.asked) --p.asked;
-    if (p.stale)
-        --p.stale;
-    else
-        p.answered_last = p.asked_last;
+    p.digest_sent = digest;
+    send(p, word::digest{digest, durable_digest(), synced_}, out);
 }
 
 /// Sends all heads if `complete` is set, and otherwise only the heads that are new to the peer. Adds the durable vector
