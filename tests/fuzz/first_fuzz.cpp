@@ -8,7 +8,7 @@
 //
 // A node with a key must give no link to a peer that has not proved that it knows the key. Until the check of mac1 has
 // passed, the node must draw no random bytes, which shows that it has generated no key. It may write only a refusal of
-// 3 bytes, and keep at most 2 KiB of the peer's bytes.
+// 3 bytes.
 #include "driver.hpp"
 #include "memory_stream.hpp"
 #include <dunlin/net/error.hpp>
