@@ -9,10 +9,11 @@
 //
 // docs/changes_by_name.md lists the operations of each type. Types and spaces whose names begin with `dunlin` belong to
 // dunlin: they can be read and watched, but not changed.
-// Threads the executor of the space.
-// Errors  open, list: unknown_type, and the errors of space::open. Changes: bad_operation (a wrong name, path or
-//         value; the message says what is allowed), read_only, too_few_rights (a bounded counter), and the errors that
-//         any change can have. subject_of(error) in net/explain.hpp returns the message for people.
+// Threads  Use it on the executor of the space.
+// Errors   open() and list() can fail with unknown_type, and with the errors of space::open. A change fails with
+//          bad_operation if a name, path or value is wrong; the message says what is allowed. It can also fail with
+//          read_only, with too_few_rights (a bounded counter), and with the errors of any other change.
+//          subject_of(error) in net/explain.hpp returns the message as readable text.
 #pragma once
 #include "../crdt/type/operation.hpp"
 #include "node.hpp"

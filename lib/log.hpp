@@ -4,7 +4,7 @@
 //   node.on_log(dunlin::log_to_standard_error);
 //
 // Without a handler, the node writes its alarms to standard error. A handler also receives events, which need no
-// action: the node has started or stopped, a peer was linked or lost.
+// action: the node has started or stopped, a peer was linked or lost. A message can have these fields:
 //
 //   field      value
 //   time       2026-12-18T19:32:07Z

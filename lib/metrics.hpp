@@ -1,6 +1,7 @@
-// Metrics: the figures of a node as text for Prometheus, and the answers to the probes of Kubernetes.
+// Metrics: formats the statistics of a node for Prometheus, and answers the probes of Kubernetes. docs/monitoring.md
+// lists all metrics. Use these functions to answer the usual HTTP paths:
 //
-//   /metrics   metrics_text(node.stats())       docs/monitoring.md lists all metrics
+//   /metrics   metrics_text(node.stats())
 //   /livez     live_answer(node.readiness())
 //   /readyz    ready_answer(node.readiness())
 //

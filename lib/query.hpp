@@ -1,4 +1,4 @@
-// Query: the objects of a type in the order of an indexed field.
+// Query: lists the objects of a type in the order of an indexed field. For example, the ten best players:
 //
 //   auto top = node.all<player>().order_by(&player::score, dunlin::descending).limit(10);
 //
@@ -11,10 +11,12 @@
 // that are only in the file. Then an index in memory follows every change, made here or at peers (indexes.hpp). Objects
 // with equal values are ordered by their keys; descending is the exact reverse of ascending. A row contains the key and
 // the value of the field: to get the object, open it by its key.
-// Concurrent  a query shows what this node has seen. Nodes that have seen the same changes give the same answer.
-// Cost    a page O(log n + rows), a rank O(log n), a change of an object O(log n).
-// Bounds  a page has at most 10,000 rows, and 100 if you set no limit.
-// Errors  memory_full: the index needs more than half of options().memory.   Threads  the executor of the space.
+// Concurrent  A query shows what this node has seen. Nodes that have seen the same changes give the same answer.
+// Cost        With n objects, reading a page takes O(log n + rows). Finding a rank takes O(log n), and so does updating
+//             the index after a change of an object.
+// Bounds      A page has at most 10,000 rows, and 100 if you set no limit.
+// Errors      A query fails with memory_full if the index needs more than half of options().memory.
+// Threads     Use it on the executor of the space.
 #pragma once
 #include "../crdt/indexed.hpp"
 #include "index/indexes.hpp"

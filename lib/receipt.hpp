@@ -1,7 +1,8 @@
-// Receipt: stands for changes, and lets you wait until they are on disk.
+// Receipt: stands for some changes, and lets you wait until they are on disk. There are two ways to wait:
 //
-//   co_await r.saved()              on this node's disk: survives kill -9 and power loss here
-//   co_await r.copies(3, 500ms)     on three disks in all, this one included: survives the loss of two of these nodes
+//   co_await r.saved()              waits for this node's disk. The changes then survive kill -9 and power loss here
+//   co_await r.copies(3, 500ms)     waits for three disks, this one included. The changes then survive the loss of two
+//                                   of these nodes
 //
 // If nothing was changed, these calls return at once. If an atomic was undone, its receipt converts to false. Waiting
 // on such a receipt is a programming error. If a deadline passes, the changes stay.

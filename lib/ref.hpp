@@ -3,7 +3,7 @@
 // A ref pins its object: the object stays in memory while the ref exists. key<T> names an object without pinning it.
 // After erase() a ref shows an empty object. The next write through it creates the object again.
 // A ref may outlive its node, but you must not write through it then.
-// Threads  the executor of the space.
+// Threads  Use a ref on the executor of its space.
 #pragma once
 #include "pinned.hpp"
 #include "watch.hpp"

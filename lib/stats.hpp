@@ -1,4 +1,4 @@
-// Stats: the figures of a node at one moment, as node.stats() returns them. /metrics shows the same ones.
+// Stats: the statistics of a node at one moment, as node.stats() returns them. The page /metrics shows the same values.
 //
 // The name of a field ends with its unit. Counters begin at 0 at each start of the node. One "change" here is
 // everything that the program changed in one turn. All nodes receive it as one entry.

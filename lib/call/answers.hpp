@@ -35,7 +35,8 @@ public:
                 if (!host_.stopped()) f(std::move(answer)...);
                 return;
             }
-            auto there = on_executor_; // a copy: the host may be gone before this call has returned
+            // Copy the function, because the host may be destroyed before the call below returns.
+            auto there = on_executor_;
             auto kept = std::make_shared<std::tuple<decltype(answer)...>>(std::move(answer)...);
             // The function holds a reference to the host, so that the host is destroyed on its own executor.
             there([this, f = std::move(f), kept, alive = std::move(alive)]() mutable {

@@ -1,10 +1,10 @@
 // Thread check: stops the program when two threads are inside one node at the same time.
 //
 // A node runs on one executor. Its handlers may move between threads, as on a strand, but only one may run at a time.
-// Each call into a node or space, and each of their event handlers, holds a `scope`. A node and the spaces on its
-// executor share one thread_check.
-// Cost    6 ns for the first scope, 0.6 ns for one inside it (benchmarks/lib/thread_check_bench.cpp). Only the first
-//         change of a struct in a turn is checked.
+// To check this, each call into a node or a space holds a `scope` object, and so does each of their event handlers. A
+// node and the spaces on its executor share one thread_check.
+// Cost  The outermost scope takes 6 ns, and a nested one 0.6 ns (benchmarks/lib/thread_check_bench.cpp). Only the first
+//       change of a struct in a turn is checked.
 #pragma once
 #include "../../crdt/error.hpp"
 #include <atomic>

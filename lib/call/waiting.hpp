@@ -1,11 +1,12 @@
-// Waiting: how the asynchronous calls of dunlin take a completion token.
+// Waiting: lets each asynchronous call of dunlin take a completion token of Asio.
 //
-// The last argument of such a call is any Asio token, and it is optional. The default is `deferred`: co_await the
-// result, or give it a token later. co_await throws errors; as_tuple(deferred) returns them. Cancelling ends the wait
-// with operation_aborted and drops the answer. It does not undo the change. Handlers run on their own executor.
+// The token is the last argument of the call, and is optional. The default is `deferred`: you can co_await the result,
+// or give it a token later. co_await throws errors, unless the token is as_tuple(deferred). A cancellation ends the
+// wait with operation_aborted and drops the answer, but it does not undo the change. Each handler runs on its own
+// executor.
 //
-// Every co_await in a user's program compiles this header. So it contains only what depends on the type of the handler.
-// The rest is compiled once, behind `waiter` (any_waiter.hpp).
+// The code in this header is compiled for every co_await in a user's program. So the header contains only code that
+// depends on the type of the handler. The rest is compiled once, behind `waiter` (any_waiter.hpp).
 //
 // Folder lib/call/: how asynchronous calls take handlers, and on which thread. Read next: any_waiter.hpp, and
 // while_alive.hpp for handlers whose owner may be gone.

@@ -1,15 +1,21 @@
-// Alarm lines: alarms as lines of text, for a program that has set no on_alarm handler.
+// Alarm lines: turns alarms into lines of text, and limits how often they are written. A node writes these lines if the
+// program has set no on_alarm handler. A line looks like this:
 //
 //   2026-12-18T19:32:07Z dunlin 127.0.0.1:7700 warning: link 127.0.0.1:7701: dunlin.net.wrong_key: ...
 //
 // A problem that lasts raises the same alarm again and again. The first alarm of a cause is written at once. Repeats
 // are written after 1 minute at the earliest, then after 10 more minutes, and then every hour. Each line gives the
-// number of alarms since the last line. A cause is over when it raises no alarm for 5 minutes. Some problems end by
-// themselves, for example when a peer restarts: they are written only if they last longer than their `patience`. Other
-// machines can cause many warnings, and these must not hide an error: so each severity may write 20 lines a minute. A
-// handler set with on_log gets alarms and events in the same way.
+// number of alarms since the last line. A cause is forgotten when it raises no alarm for 5 minutes.
 //
-// Pure: time is an argument. State: 1024 causes of 64 bytes. Threads: one executor.
+// Some problems end by themselves, for example when a peer restarts. Their alarms are written only if the problem lasts
+// longer than the alarm's `patience`.
+//
+// Other machines can cause many warnings, and these must not hide an error. So each severity has its own limit of 20
+// lines a minute. The same rules apply to the alarms and events that an on_log handler gets.
+//
+// Time     The class alarm_lines reads no clock and does no I/O. The caller passes the time.
+// State    It remembers at most 1,024 causes, of 64 bytes each.
+// Threads  Use it on one executor only.
 #pragma once
 #include "../log.hpp"
 #include <array>

@@ -1,7 +1,8 @@
-// Figures: what the parts of a node count for its stats (stats.hpp). Private to lib.
+// Figures: the counts and times that a node collects for its statistics (stats.hpp). Private to lib.
 //
-// Each part counts its own events in plain integers. A space that has its own executor sends its figures to the node,
-// because no other thread may read the space. It sends them after a change, and at most once per `pause`.
+// Each part of a node counts its own events in plain integers. A space that has its own executor sends its figures to
+// the node, because no other thread may read the space. It sends them after a change, but at most once per `pause`
+// (lib/space/figure_sender.hpp).
 //
 // Folder lib/figures/: what a node counts and reports for its operators. The public side is in stats.hpp and log.hpp,
 // one folder above. Read next: alarm_lines.hpp (alarms as text).

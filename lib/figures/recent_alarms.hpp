@@ -1,6 +1,8 @@
 // Recent alarms: the last alarms of a node, kept so that an operator can read them later.
 //
-// Alarms with the same cause share one line, with a count. State: 50 lines of at most 1 KiB. Threads: one executor.
+// Alarms with the same cause share one item of the list, and the item counts them.
+// State    The list has at most 50 items of at most 1 KiB each.
+// Threads  Use it on one executor only.
 #pragma once
 #include "../log.hpp"
 #include <algorithm>

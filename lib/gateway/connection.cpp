@@ -47,7 +47,8 @@ void connection::look(std::uint64_t second) {
     case phase::watching:
         if (passed < beat) break;
         since_ = second;
-        output_ = ":\n\n"; // an event-stream comment, so that each side notices if the other is gone
+        // Send an empty comment of the event stream as a heartbeat, so that each side notices if the other is gone.
+        output_ = ":\n\n";
         if (!send_now()) close();
         break;
     case phase::idle:
@@ -161,7 +162,8 @@ connection::step connection::begin_one() {
 void connection::limit_answer() {
     auto size = output_.size() + response_.body.size();
     if (server_->has_room(size)) return;
-    if (is_write(reader_.found()) && response_.status == 200) { // the write succeeded, so do not report an error
+    // A write that has succeeded must not be reported as an error. So only its body is left out.
+    if (is_write(reader_.found()) && response_.status == 200) {
         response_.status = 204;
         response_.body.clear();
     } else {

@@ -1,11 +1,11 @@
-// Connection: reads requests from a socket and writes the answers, one after the other.
+// Connection: reads HTTP requests from a socket and writes the answers, one after the other. A request takes this way:
 //
-//   bytes ──▶ request_reader ──▶ router::begin ──▶ answers in one text ──▶ one write
-//                                     │ waits
+//   bytes ──▶ request_reader ──▶ router::begin ──▶ answers, collected in one text ──▶ one write
+//                                     │ if the request has to wait
 //                                     └──▶ router::finish
 //
-// All requests that have arrived are answered before anything is written. There is no timer per request: the server
-// looks at every connection once a second.
+// All requests that have arrived are answered before anything is written. A request has no timer of its own. Instead,
+// the server checks every connection for timeouts once a second.
 #pragma once
 #include "input.hpp"
 #include "memory_share.hpp"

@@ -1,13 +1,20 @@
-// Edited texts: the versions of texts that browsers show. With each edit, a browser names the version that it edited.
+// Edited texts: lets browsers edit a text that others change at the same time. This class remembers the versions of
+// texts that browsers show. With each edit, a browser names the version that it edited.
 //
-//   GET   /v1/SPACE/TYPE/KEY?text=PATH      {"text":"Milk","version":"5f2c-17"}
-//   PATCH /v1/SPACE/TYPE/KEY?text=PATH      {"version":"5f2c-17","at":4,"erase":0,"insert":"!"}
-//                                           {"version":"5f2c-18"}: the same text, with this edit and no other
-//   GET   ...?text=PATH&since=5f2c-17       {"since":"5f2c-17","edits":[{"at":4,"erase":0,"insert":"!"}],"version":...}
+// A browser reads a text, edits it, and asks for the edits since a version:
+//
+//   GET /v1/SPACE/TYPE/KEY?text=PATH
+//       answer  {"text":"Milk","version":"5f2c-17"}
+//   PATCH /v1/SPACE/TYPE/KEY?text=PATH
+//       body    {"version":"5f2c-17","at":4,"erase":0,"insert":"!"}
+//       answer  {"version":"5f2c-18"}      this version is 5f2c-17 with this edit and no other
+//   GET /v1/SPACE/TYPE/KEY?text=PATH&since=5f2c-17
+//       answer  {"since":"5f2c-17","edits":[{"at":4,"erase":0,"insert":"!"}],"version":...}
 //
 // `at` and `erase` count units of UTF-16, as JavaScript does. text_place.hpp says what a path is.
-// Bounds   64 MiB of versions for each space: the oldest are forgotten.
-// Errors   bad_operation.   Threads  the executor of the space.
+// Bounds   Each space keeps at most 64 MiB of versions. The oldest versions are forgotten first.
+// Errors   A wrong request fails with bad_operation.
+// Threads  It runs on the executor of the space.
 #pragma once
 #include "text_place.hpp"
 #include <deque>

@@ -1,4 +1,5 @@
-// Feed: the states that a client watches, one after the other. There is no queue: a slow reader gets the latest state.
+// Feed: gives a watching client the states of the watched objects, one after the other. A feed has no queue, so a slow
+// client gets only the latest state.
 #pragma once
 #include "../any_objects.hpp"
 #include <boost/asio/awaitable.hpp>

@@ -1,10 +1,12 @@
-// Guard: decides from the header of a request who sent it, and whether it may read or write.
+// Guard: decides from the header of a request who sent it, and whether it may read or write. It checks these fields:
 //
-//   Host       an IP address, localhost or a name in the options. This prevents DNS rebinding: a site could point its
-//              own name at this machine, and the browser would treat the gateway as part of that site.
-//   Origin     the gateway itself, or an origin in the options. Browsers send this header whenever a page writes.
-//   Sec-Fetch-Site   catches pages that load from here without an Origin, such as <img src="http://localhost/...">.
-//   Authorization    a token. Compared in constant time.
+//   Host             must be an IP address, localhost or a name in the options. This prevents DNS rebinding: a site
+//                    could point its own name at this machine, and the browser would treat the gateway as part of that
+//                    site.
+//   Origin           must be the gateway itself, or an origin in the options. Browsers send it whenever a page writes.
+//   Sec-Fetch-Site   reveals pages of other sites that load from here without an Origin, for example with
+//                    <img src="http://localhost/...">.
+//   Authorization    carries the token. Tokens are compared in constant time.
 #pragma once
 #include "options.hpp"
 #include "request.hpp"

@@ -1,4 +1,5 @@
-// Input: the bytes of a connection that were not used yet. One block of memory, which grows for large requests only.
+// Input: holds the bytes that a connection has received but not used yet. They are in one block of memory, and the
+// block grows only for large requests.
 #pragma once
 #include <boost/asio/buffer.hpp>
 #include <cstring>

@@ -1,9 +1,10 @@
-// Inspector: a page for browsers at /inspector that shows the node, its links and its objects, and changes nothing.
+// Inspector: a web page at /inspector that shows the node, its links and its objects. The page changes nothing. It uses
+// these requests:
 //
-//   GET /inspector, /inspector/main.js, ...    the page: the files in lib/gateway/inspector/, embedded by the build.
-//                                              They need no token; the page asks the user for one.
-//   GET /inspector/node                        the figures of this node (stats.hpp) and its last alarms
-//   watch /inspector/SPACE/TYPE/KEY            an object, and who has written its values:
+//   GET /inspector, /inspector/main.js, ...    the files of the page, which the build embeds from
+//                                              lib/gateway/inspector/. They need no token; the page asks for one.
+//   GET /inspector/node                        the statistics of this node (stats.hpp) and its last alarms
+//   watch /inspector/SPACE/TYPE/KEY            an object, and who has written its values, in this form:
 //
 //     {"value":{"title":"Start"},"fields":{"title":{"kind":"Rs","writers":[{"node":"0c2b...","run":3}],
 //      "writes":[{"path":[],"value":"Start","node":"0c2b...","run":3,"time":1766361600000,"shown":true}]}}}

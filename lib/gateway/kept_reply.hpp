@@ -1,9 +1,11 @@
-// Kept reply: the first answer to a request with an Idempotency-Key. A repeated request gets the same answer.
+// Kept reply: stores the first answer to a request with an Idempotency-Key, so that a repeated request gets the same
+// answer.
 //
 // The reply is an object in the space of the request, and is written in the same atomic as the change. So every node
 // that has the change also has the reply. A node that has not received them yet accepts the request again, and the
 // change is made twice. docs/gateway.md says when that can happen.
-// Size   about 200 bytes and the body of the answer, for a day. daily_total limits the sum.
+// Size  A reply takes about 200 bytes plus the body of the answer, and is kept for a day. daily_total adds up these
+//       sizes, so that the gateway can limit them.
 #pragma once
 #include "../../crdt/counter.hpp"
 #include "../../crdt/expiry.hpp"

@@ -1,4 +1,4 @@
-// Memory share: the bytes that one connection uses. They count towards a limit that all connections share.
+// Memory share: counts the bytes that one connection uses. They count towards a limit that all connections share.
 #pragma once
 #include <cstddef>
 

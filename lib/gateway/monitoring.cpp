@@ -1,4 +1,4 @@
-// The pages about a node for monitoring: docs/monitoring.md.
+// Monitoring: the pages from which monitoring systems read the state of a node. See docs/monitoring.md.
 #include "../metrics.hpp"
 #include "../node/node_body.hpp"
 #include "pages.hpp"

@@ -1,4 +1,4 @@
-// PATCH and DELETE of objects.
+// Object changes: answers the requests PATCH and DELETE, which change or erase an object.
 #include "../node/node_body.hpp"
 #include "../space/space_body.hpp"
 #include "kept_reply.hpp"

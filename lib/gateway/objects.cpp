@@ -70,9 +70,12 @@ objects::served_space* objects::find(std::string_view space) {
     bool is_here = itself.executor() == node_->executor();
     auto begun = node_->seams().clock.wall_now().count();
     auto prefix = to_hex(view_of(node_->id())).substr(0, 8) + "-" + std::to_string(begun) + "-";
-    spaces_.push_back(std::make_unique<served_space>(
-        served_space{std::string(space), any_objects(itself), std::make_shared<shared_save>(itself), is_here, {},
-                     std::make_shared<edited_texts>(prefix)}));
+    spaces_.push_back(std::make_unique<served_space>(served_space{std::string(space),
+                                                                  any_objects(itself),
+                                                                  std::make_shared<shared_save>(itself),
+                                                                  is_here,
+                                                                  {},
+                                                                  std::make_shared<edited_texts>(prefix)}));
     return spaces_.back().get();
 }
 
@@ -123,7 +126,8 @@ outcome objects::begin(request const& q, target& t, response& a) {
 /// Reads an object that is in memory. Returns false if the request has to wait.
 bool objects::read_now(served_space& s, target const& t, response& a) const {
     auto& body = *s.all.space().body();
-    auto type = body.synced() ? body.find_type(t[2]) : nullptr; // not synced: wait for the peers
+    // If the space is not synced yet, `type` is null, and the request has to wait for the peers.
+    auto type = body.synced() ? body.find_type(t[2]) : nullptr;
     auto found = type ? body.find(*type, t[3]) : nullptr;
     if (!found || !found->shows()) return false;
     a.body = object_json(*found);

@@ -1,11 +1,15 @@
-// Objects: the requests below /v1, on the objects of all spaces that the node has.
+// Objects: answers the requests below /v1. With them, clients read, change and watch the objects of all spaces of the
+// node:
 //
-//   GET /v1                     the names of the spaces      GET /v1/SPACE           the names of its types
-//   GET /v1/SPACE/TYPE          a page of keys, in any order GET /v1/SPACE/TYPE/KEY  an object
-//   PATCH                       changes an object: one atomic                        DELETE erases it
-//   GET ...?watch               the present state, and then each change
+//   GET    /v1                  returns the names of the spaces
+//   GET    /v1/SPACE            returns the names of the types in the space
+//   GET    /v1/SPACE/TYPE       returns a page of keys, in any order
+//   GET    /v1/SPACE/TYPE/KEY   returns an object
+//   PATCH  /v1/SPACE/TYPE/KEY   changes the object in one atomic
+//   DELETE /v1/SPACE/TYPE/KEY   erases the object
+//   GET    ...?watch            sends the present state, and then each change
 //
-// Threads  the node's executor. If a space has its own executor, the work on that space runs there.
+// Threads  It runs on the node's executor. If a space has its own executor, the work on that space runs there.
 #pragma once
 #include "../any_objects.hpp"
 #include "edited_texts.hpp"

@@ -1,5 +1,5 @@
-// Ordered lists: GET /v1/SPACE/TYPE?order=FIELD, for the fields that the program allows. An index needs memory, so
-// clients cannot order by other fields.
+// Ordered lists: answers GET /v1/SPACE/TYPE?order=FIELD, which lists objects in the order of a field. Each such field
+// needs an index in memory. So clients can order only by the fields that the program allows.
 #pragma once
 #include "../query.hpp"
 #include "feed.hpp"

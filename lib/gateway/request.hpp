@@ -1,9 +1,11 @@
-// Request: one HTTP request, as string views into the bytes that the client has sent.
+// Request: parses one HTTP request. The result consists of string views into the bytes that the client has sent.
 //
-// The reader is called with the same bytes again whenever more have arrived. It is strict wherever parsers could
-// disagree about the end of a request. Otherwise a proxy and the gateway could split the bytes into different requests.
-// Errors   a request that cannot be read is refused with an HTTP status and a text; close the connection then.
-// Cost     each byte is looked at a constant number of times, also if the bytes arrive one by one.
+// Whenever more bytes have arrived, the caller passes all bytes of the request to the reader again. The reader is
+// strict wherever parsers could disagree about the end of a request. Otherwise a proxy and the gateway could split the
+// bytes into different requests.
+// Errors  If a request cannot be read, the reader refuses it with an HTTP status and a text. The caller must then close
+//         the connection.
+// Cost    Each byte is looked at a constant number of times, even if the bytes arrive one by one.
 #pragma once
 #include <boost/beast/http/verb.hpp>
 #include <cstddef>

@@ -1,7 +1,7 @@
 // Response: the answer to a request, before it is serialized.
 //
-// Text from users is only ever in the body, where JSON escapes it, or in a header field made by add_header(), which
-// removes all characters that could end the line.
+// Text from users can appear in only two places. In the body, JSON escapes it. In a header field, add_header() removes
+// all characters that could end the line.
 #pragma once
 #include "request.hpp"
 #include <boost/system/system_error.hpp>

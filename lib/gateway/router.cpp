@@ -52,7 +52,8 @@ outcome router::route(request const& q, bool is_local, response& a) {
     target t(q.target);
     bool is_object = t[0] == "v1";
     auto page = is_object ? nullptr : page_at(t.path());
-    if (guard_.is_known_page(q)) { // add the CORS headers first, so that the web page can also read a refusal
+    // Add the CORS headers first, so that the web page can also read a refusal.
+    if (guard_.is_known_page(q)) {
         a.add_header("Access-Control-Allow-Origin", q.origin);
         a.add_header("Vary", "Origin");
     }

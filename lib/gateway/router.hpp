@@ -2,10 +2,10 @@
 // the user's program.
 //
 //   begin()    answers at once, if the request does not have to wait for the file or for other nodes
-//   finish()   answers the requests for which begin() said `waits`
-//   watch()    the states that a `watches` request wants to see, one after the other
+//   finish()   answers a request for which begin() returned `waits`
+//   watch()    supplies the states, one after the other, for a request for which begin() returned `watches`
 //
-// Threads  the node's executor.
+// Threads  It runs on the node's executor.
 #pragma once
 #include "guard.hpp"
 #include "objects.hpp"

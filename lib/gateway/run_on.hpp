@@ -1,4 +1,4 @@
-// Run on: a coroutine of the gateway waits for another coroutine that runs on the executor of a space.
+// Run on: lets a coroutine of the gateway wait for another coroutine that runs on the executor of a space.
 //
 // co_spawn(executor, work, use_awaitable) does the same, but forwards a cancellation through a pointer. That pointer
 // dangles if the cancellation arrives after the work has ended.

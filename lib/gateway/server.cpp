@@ -54,7 +54,8 @@ void server::listen() {
     where = acceptor_.local_endpoint();
     address_ = address_text(where.address().to_string(), where.port());
     work_.spawn(accept(), shared_from_this());
-    asio::post(executor_, [node = node_] { node->start([](error_code) {}); }); // a failure is an alarm of the node
+    // The result is ignored here, because the node itself reports a failed start as an alarm.
+    asio::post(executor_, [node = node_] { node->start([](error_code) {}); });
 }
 
 awaitable<void> server::accept() {
@@ -62,7 +63,7 @@ awaitable<void> server::accept() {
         bool has_room = true;
         try {
             has_room = co_await accept_one();
-        } catch (std::exception const&) { has_room = false; } // no memory
+        } catch (std::exception const&) { has_room = false; }   // no memory
         if (!has_room && acceptor_.is_open()) co_await pause(); // wait until some connections have ended
     }
 }
@@ -95,7 +96,8 @@ awaitable<void> server::pause() {
 
 void server::serve(tcp::socket from, std::string_view already_read, certificate const* with) {
     if (stopping_) return;
-    if (work_.running() > options_.connections_max()) { // not >=, because one of the running tasks is accept()
+    // The test is > and not >=, because accept() is one of the running tasks.
+    if (work_.running() > options_.connections_max()) {
         if (!with) refuse(std::move(from));
         return;
     }

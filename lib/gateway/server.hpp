@@ -1,4 +1,4 @@
-// Server: the port of a gateway, its connections and their limits.
+// Server: listens on the port of a gateway, accepts connections, and enforces the limits on them.
 #pragma once
 #include "../../net/system/task_group.hpp"
 #include "connection.hpp"

@@ -1,12 +1,12 @@
-// Shared save: requests that change a space at about the same time wait for the disk together.
+// Shared save: lets requests that change a space at about the same time wait for the disk together. For three requests:
 //
 //   change, wait ─┐
-//   change, wait ─┼─▶ one seal: one entry ─▶ saved ─▶ all of them are answered
+//   change, wait ─┼─▶ one seal makes one entry ─▶ the entry is saved ─▶ all three are answered
 //   change, wait ─┘
 //
 // The seal is posted, so it runs after all requests that have already arrived. These requests share one entry and one
 // write, and no timer delays them.
-// Threads  the executor of the space.
+// Threads  It runs on the executor of the space.
 #pragma once
 #include "../space.hpp"
 #include <boost/asio/any_completion_handler.hpp>

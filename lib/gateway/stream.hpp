@@ -1,4 +1,5 @@
-// Stream: the bytes of one connection, with or without TLS. It has the functions of a socket that does not block.
+// Stream: reads and writes the bytes of one connection, with or without TLS. It has the same functions as a
+// non-blocking socket.
 #pragma once
 #include "tls.hpp"
 #include <boost/asio/any_completion_handler.hpp>

@@ -1,6 +1,7 @@
-// Target: the path and the query of a request, decoded.
+// Target: splits and decodes the path and the query of a request.
 //
-//   /v1/main/page/a%2Fb?copies=2     segments: v1, main, page, a/b     query: copies = 2
+// For example, /v1/main/page/a%2Fb?copies=2 has the segments "v1", "main", "page" and "a/b", and the query parameter
+// `copies` with the value 2.
 //
 // The path is split before it is decoded, so a key may contain every character. Query parameters are taken out one by
 // one. Parameters that are left at the end are unknown, and cause an error.

@@ -1,9 +1,9 @@
-// Text place: where a text is in an object: in a field, or below elements of maps and lists.
+// Text place: finds a text in an object by its path. The text may be a field, or may be inside maps and lists.
 //
-//   body    notes/shopping    chapters/3/body     paths as in operations (crdt/type/operation.hpp)
-//
-// A position in a list selects an element at the first call of find(). Later calls follow that element if it moves.
-// Errors  bad_operation: the path leads to no text, or its element of a list was erased.
+// Paths are written as in operations (crdt/type/operation.hpp), for example `body`, `notes/shopping` or
+// `chapters/3/body`. A position in a list selects an element at the first call of find(). Later calls follow that
+// element if it moves.
+// Errors  find() fails with bad_operation if the path leads to no text, or if the selected list element was erased.
 #pragma once
 #include "../../crdt/list.hpp"
 #include "../../crdt/text.hpp"

@@ -184,7 +184,8 @@ std::size_t tls::write_some(asio::const_buffer from, error_code& ec) {
         from += n;
         all += n;
     }
-    if (all > 0) ec = {}; // report the partial write now; the next call reports the error
+    // If some bytes were written, report only these. The next call reports the error.
+    if (all > 0) ec = {};
     return all;
 }
 
@@ -192,7 +193,7 @@ void tls::end() {
     if (failed_ || !is_ready()) return;
     ERR_clear_error();
     SSL_shutdown(ssl_.get());
-    failed_ = true; // nothing may be written any more
+    failed_ = true; // not an error: the flag only prevents further writes
 }
 
 } // namespace dunlin::web

@@ -1,8 +1,8 @@
-// TLS: the certificate of the gateway, and the encryption of one connection.
+// TLS: encrypts the connections of the gateway. Only tls.cpp uses OpenSSL.
 //
-//   certificate ──▶ tls ──▶ read_some(), write_some()     on a non-blocking socket; the first calls do the handshake
-//
-// Only tls.cpp knows OpenSSL. Limits: each record has at most 16 KiB, and nothing is queued.
+// The class `certificate` holds the certificate of the gateway. The class `tls` uses it to encrypt one connection on a
+// non-blocking socket. The first calls of read_some() and write_some() do the handshake.
+// Bounds  Each TLS record has at most 16 KiB, and nothing is queued.
 #pragma once
 #include <array>
 #include <boost/asio/buffer.hpp>

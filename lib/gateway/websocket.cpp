@@ -1,8 +1,10 @@
-// WebSocket: many watches on one connection. The client names targets, as in GET ...?watch:
+// WebSocket: lets a client run many watches on one connection. The client names each target by its path, as in GET
+// ...?watch. These are the messages:
 //
-//   client  {"watch":"/v1/main/page/home"}      {"unwatch":"/v1/main/page/home"}
-//   server  {"watch":"/v1/main/page/home","state":{"visits":2}}          at once, and after each change
-//           {"watch":"/v1/main/page/home","error":{...}}                 a problem, as over HTTP; the watch has ended
+//   client  {"watch":"/v1/main/page/home"}                         starts a watch
+//   client  {"unwatch":"/v1/main/page/home"}                       ends it
+//   server  {"watch":"/v1/main/page/home","state":{"visits":2}}    is sent at once, and after each change
+//   server  {"watch":"/v1/main/page/home","error":{...}}           reports an error as over HTTP; the watch has ended
 //
 // A message is built only when the client can receive it, and only one at a time. So a slow client gets the latest
 // states. The client's own messages count towards its request limit.
@@ -146,7 +148,8 @@ class many_watches : public std::enable_shared_from_this<many_watches> {
     void end(std::shared_ptr<subscription> w) {
         all_.erase(w->target);
         w->is_over = true;
-        if (!w->is_sending) w->work.cancel(); // a message must not be cut off
+        // Do not cancel while a message is being sent, because the message would be cut off.
+        if (!w->is_sending) w->work.cancel();
     }
 
     /// Parses the upgrade request here, because Beast's WebSocket stream accepts only 1,536 bytes. A request with

@@ -57,7 +57,9 @@ void departures::load(std::int64_t after) {
                              if (!ec && !end) return load(last);
                              if (auto then = std::exchange(then_, nullptr)) then();
                              if (!ec) return advance();
-                             unread_ = true; // the space waits for the state of a peer: read again later
+                             // The records cannot be read while the space waits for the state of a peer. Try again
+                             // later.
+                             unread_ = true;
                              wake(retry);
                          }));
 }
@@ -67,7 +69,8 @@ void departures::watch_records() {
         if (!alive.lock() || stopped_ || ec || !c) return;
         watch_records();
         node_id n;
-        if (!read_hex(c->key, n)) return load(-1); // more records have changed than the watch can list
+        // The key is no node id if more records have changed than the watch can list. Then read all records again.
+        if (!read_hex(c->key, n)) return load(-1);
         roster_->open(removed_type_, c->key, [this, alive, space = roster_](auto failed, object* o) {
             if (failed) return;
             if (alive.lock() && !stopped_) {
@@ -124,7 +127,8 @@ void departures::advance() {
 
 void departures::answer(node_id const& n, removals::step what) {
     auto self = hex_of(node_.id());
-    auto done = [this, n](bool was_possible) { // on success the record changes, and read() takes the next step
+    // Only a failure is handled here. A success changes the removal record, and that change starts the next step.
+    auto done = [this, n](bool was_possible) {
         if (!was_possible) {
             under_way_.erase(n);
             wake(retry);
@@ -138,7 +142,7 @@ void departures::answer(node_id const& n, removals::step what) {
         auto all = tells ? here : removals_.has_been_told(n);
         if (!on_disk || !covers(here, all)) return done(false);
         auto text = removals::write(all);
-        // The node's list of runs is too large for a record, so the removal stays incomplete.
+        // The node's list of runs is too large for a removal record, so the removal stays incomplete.
         if (text.size() > (512u << 10)) return;
         // The record may have changed meanwhile, so check that this step is not written yet.
         auto write = [self, tells, text](object& o) {
@@ -188,6 +192,7 @@ void departures::look(std::vector<known_peer> const& roster, std::set<node_id> c
     advance();
 }
 
+/// A "line" is an object in the roster that says since when a node is silent (attendance.hpp).
 void departures::lines_read(std::vector<std::shared_ptr<object>> const& lines) {
     std::map<node_id, attendance::line> in_roster;
     for (auto& o : lines) {
@@ -214,8 +219,8 @@ void departures::remove_silent() {
     std::chrono::milliseconds most = time_span<std::chrono::milliseconds>(node_.settings().remove_after());
     if (most == std::chrono::seconds(0)) return;
     roster_->look_whether_awake();
-    if (!roster_->machine().linked().empty() && !roster_->hears_somebody())
-        return wake(retry); // this node lacks entries of its peers, which may show that a silent node is back
+    // Wait while this node lacks entries of its peers. These entries may show that a silent node is back.
+    if (!roster_->machine().linked().empty() && !roster_->hears_somebody()) return wake(retry);
     for (auto& n : attendance_.gone(now(), most)) {
         if (!ids_.contains(n) || !leaving_.insert(n).second) continue;
         auto minutes = std::to_string(
@@ -274,8 +279,8 @@ void departures::remove(std::string const& member, removal_answer done) {
     remove(found, [done, found](std::string const& failed) { done(failed, found); });
 }
 
-/// Chooses a node with a file as the heir, if there is one. Once the record is written, any node can complete the
-/// removal.
+/// Chooses a node with a file as the heir, if there is one. Once the removal record is written, any node can complete
+/// the removal.
 void departures::remove(node_id const& n, std::function<void(std::string const&)> then) {
     auto heir = node_.id();
     for (auto& m : members_)

@@ -1,13 +1,18 @@
 // Departures: removes nodes from the cluster for good, by command or after a long silence, and completes each removal.
 //
-//   remove()             writes the record and the roster  ──▶ the node is no longer linked, counted or added again
-//   the roster changes   attendance: which nodes are silent, since when, and which for too long
-//   a record changes     removals: what this node must write next; removed_nodes of each space: which entries it takes
+// Each removal has a record: a replicated object in which the nodes write how far they have got. This class reacts to
+// three events:
 //
-// The rules are in attendance.hpp and removals.hpp, which do no I/O. This class applies them to the roster, the links
-// and the spaces of the node (departures_spaces.cpp).
-// Cost     a change of a record: O(its answers); the start reads all records once.
-// Threads  the executor of the node. Calls to the spaces are posted.
+//   - remove() is called. It writes the record and changes the roster. From then on, no node links to the removed node,
+//     counts it, or adds it to the roster again.
+//   - The roster changes. attendance.hpp then decides which nodes are silent, since when, and which for too long.
+//   - A record changes. removals.hpp then decides what this node must write next. Each space is told which entries of
+//     the removed node it may still accept (removed_nodes.hpp, departures_spaces.cpp).
+//
+// attendance.hpp and removals.hpp contain only the rules, and do no I/O. This class applies the rules to the roster,
+// the links and the spaces of the node.
+// Cost     A change of a record takes time linear in the number of answers in it. The start reads all records once.
+// Threads  It runs on the executor of the node, and posts its calls to the spaces.
 #pragma once
 #include "../../net/mesh/mesh.hpp"
 #include "../members/attendance.hpp"
@@ -60,7 +65,7 @@ private:
     std::set<node_id> ids_, members_;
     std::set<node_id> open_;      // removed nodes whose removal is not complete
     std::set<node_id> under_way_; // open removals whose next step this node is writing
-    std::set<node_id> leaving_;   // nodes that this node is removing, whose record is not written yet
+    std::set<node_id> leaving_;   // nodes that this node is removing, until their removal record is written
     std::unique_ptr<object_watch> watch_;
     std::unique_ptr<timer> timer_;
     std::function<void()> then_;

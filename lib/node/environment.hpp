@@ -1,8 +1,8 @@
-// Environment: the variables DUNLIN_... that options::from_env reads, and warnings about misspelt ones.
+// Environment: lists the environment variables DUNLIN_... that options::from_env reads, and warns of misspelt ones.
 //
-// Other variables DUNLIN_... need not be mistakes: an application may have its own, and Kubernetes sets DUNLIN_PORT,
-// DUNLIN_SERVICE_HOST and more for a service called dunlin. So only names that nearly match a known one cause a
-// warning.
+// An unknown variable DUNLIN_... need not be a mistake. An application may have its own variables, and Kubernetes sets
+// DUNLIN_PORT, DUNLIN_SERVICE_HOST and more for a service called dunlin. So a name causes a warning only if it nearly
+// matches a known name.
 #pragma once
 #include <string>
 #include <string_view>

@@ -1,8 +1,8 @@
-// File content: what a scan of the node's file has found, sorted by space.
+// File content: collects the data that a scan of the node's file finds, and sorts it by space.
 //
-// Spaces have no locks: only their own executor may call them. So the thread of the store fills this object, and each
-// space gets its part afterwards.
-// Size  as large as the log above the checkpoint row. The spaces free each row when they have replayed it.
+// A space has no locks, so only its own executor may call it. Therefore the thread of the store fills this object, and
+// each space gets its part afterwards.
+// Size  It is as large as the log above the checkpoint row. The spaces free each row when they have replayed it.
 #pragma once
 #include "../space/stored_space.hpp"
 

@@ -1,8 +1,10 @@
-// Link troubles: decides which errors of links become alarms. Each cause raises one alarm until it is over.
+// Link troubles: decides which errors of links become alarms, so that a lasting problem raises only one alarm.
 //
-//   first error ──▶ still fails after `patience` ──▶ one alarm ──▶ over: linked, or no error for 10 minutes
+// A cause of errors raises its alarm if it still occurs when the time `patience` has passed since its first error. The
+// cause is forgotten when the link works, or after 10 minutes without an error. Then it can raise a new alarm.
 //
-// Does no I/O: the caller passes the time. Remembers at most 1,024 causes. Use it on one executor only.
+// This class does no I/O, and the caller passes the time. It remembers at most 1,024 causes. Use it on one executor
+// only.
 #pragma once
 #include <algorithm>
 #include <chrono>

@@ -1,4 +1,5 @@
-// Names of members: node ids in hex. The roster uses them as keys, and people type them in commands.
+// Member names: a member of the cluster is named by its node id in hex. The roster uses these names as keys, and people
+// type them in commands.
 #pragma once
 #include "../../crdt/causal/writer.hpp"
 #include <string>

@@ -1,4 +1,5 @@
-// Node alarms: makes alarms and errors for people, which name the setting, the file, the node or the object concerned.
+// Node alarms: writes the texts of alarms and errors. Each text names the setting, file, node or object that it is
+// about.
 #include "../../net/error.hpp"
 #include "../../net/explain.hpp"
 #include "../../net/system/address.hpp"
@@ -32,7 +33,8 @@ void node_body::report(node_alarm const& a) {
     if (!log_ && !is_for_lines) return;
     auto fields = lines_.fields(a, own_place(), seams_->clock.steady_now(), seams_->clock.wall_now());
     if (!fields) return;
-    if (auto handler = log_) return handler(a.severity, text, *fields); // a copy, as the handler may replace log_
+    // Call a copy of the handler, because the handler may replace log_.
+    if (auto handler = log_) return handler(a.severity, text, *fields);
     write_line_(log_line(a.severity, text, *fields));
 }
 
@@ -82,7 +84,7 @@ node_alarm link_event(known_peer const& p, bool up) {
     return a;
 }
 
-/// Names this node in alarm lines, because several nodes may write to the same output.
+/// Names this node in the text of an alarm, because several nodes may write to the same output.
 std::string node_body::own_place() const {
     if (auto listens = address(); !listens.empty()) return listens;
     if (!options_.listen().empty()) return options_.listen();

@@ -1,5 +1,5 @@
-// Node asked: answers the questions of tools as JSON: the status, the schema, an object. Requests that change or watch
-// an object are handled in tool_objects.hpp.
+// Node asked: answers requests from tools such as `dunlin status`. It returns the status, the schema or an object as
+// JSON. Requests that change or watch an object are handled in tool_objects.hpp.
 #include "../../crdt/json/json_text.hpp"
 #include "../call/while_alive.hpp"
 #include "../space/listing.hpp"
@@ -56,7 +56,8 @@ std::string node_body::status() {
         one["tool"] = l.tool;
         one["unsent_bytes"] = l.unsent_bytes;
     }
-    links_->departures().show(out); // must be last: it adds to `out`, which invalidates the references above
+    // This call must come last. It adds to `out`, and that invalidates the references above.
+    links_->departures().show(out);
     return json_text(std::move(out));
 }
 
@@ -84,7 +85,8 @@ void node_body::get(std::string const& type, std::string const& key,
     };
     boost::asio::post(main->executor(), [main, type, key, reply] {
         auto t = main->find_type(type);
-        if (!t && main->kinds().knows(type)) t = &main->types().named(type); // none of its objects was used here yet
+        // The schema may know a type although none of its objects was used on this node yet.
+        if (!t && main->kinds().knows(type)) t = &main->types().named(type);
         if (!t) return reply(true, "this node knows no such type; `dunlin schema` lists the types");
         main->open(*t, key, [main, reply](boost::system::error_code ec, object* o) {
             if (ec) return reply(true, ec.message());

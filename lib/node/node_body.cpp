@@ -26,7 +26,7 @@ node_body::node_body(any_io_executor executor, options const& o, std::optional<s
     }
     if (!options_.data().empty()) {
         data_path_ = options_.data();
-        std::error_code failed; // then the path stays relative
+        std::error_code failed; // after an error, the path stays relative
         auto whole = std::filesystem::absolute(data_path_, failed);
         if (!failed && (!outside_ || outside_->vfs.empty())) data_path_ = whole.string();
         auto queue_bytes = std::clamp<std::size_t>(options_.memory() / 8, 1u << 20, 64u << 20);
@@ -211,7 +211,8 @@ void node_body::finish_start(boost::system::error_code ec) {
     started_ = !ec;
     figures_.started = seams_->clock.steady_now();
     take_back_identity(ec);
-    if (ec && ec != node_errc::stopped && !alarm_) // start() returns the error too, but programs may ignore it
+    // start() returns the error too. But programs may ignore that result, so also log the error.
+    if (ec && ec != node_errc::stopped && !alarm_)
         alarm({alarm_kind::setting, "the node did not start: " + ec.message(), severity::error});
     if (!ec) alarm(started_event());
     answer_all(starting_, ec);

@@ -1,10 +1,12 @@
-// Node body: what a node owns, and how its parts are connected. Private to lib.
+// Node body: the implementation of dunlin::node. It owns the parts of a node and connects them. Private to lib.
 //
-//   file --- store --- spaces --- machine --- mesh --- links
+// Data flows between the disk (left) and the network (right) through these parts:
+//
+//   file --- store --- spaces --- protocol machine --- mesh --- links
 //                        |
-//                      roster (a space of its own, `dunlin`)
+//                      roster (a space of its own, named `dunlin`)
 //
-// Threads  the node's executor. If a space has an executor of its own, the node and the space post to each other.
+// Threads  It runs on the node's executor. If a space has its own executor, the node and the space post to each other.
 //
 // Folder lib/node/: a node: its file, its links, its members and its alarms. Read next: node_links.hpp (spaces and the
 // mesh) and departures.hpp (removing a node).

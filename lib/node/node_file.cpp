@@ -1,8 +1,9 @@
-// Node file: opens the node's file and passes its contents to the spaces. Opens it again after a failure.
+// Node file: opens the node's file and passes its contents to the spaces. Opens the file again after a failure.
 //
-//   thread of the store   scan ──> file_content
-//   node's executor                    └─ opened: creates the spaces, and posts each space its part
-//   space's executor                                └─ loads heads, replays the log above the checkpoint row, starts
+// At the start, the contents pass through three stages:
+//   1. The thread of the store scans the file, and fills a file_content.
+//   2. On the node's executor, opened() creates the spaces, and posts to each space its part of the contents.
+//   3. On its own executor, each space loads its heads, replays the log above the checkpoint row, and starts.
 #include "../../net/explain.hpp"
 #include "../call/while_alive.hpp"
 #include "../entries/log_row.hpp"
@@ -19,7 +20,8 @@ namespace {
 /// number is the current time in seconds.
 std::uint32_t number_after(std::uint32_t run, std::chrono::milliseconds wall_now) {
     auto seconds = wall_now.count() / 1000;
-    constexpr std::int64_t most = 0xFFFF'0000; // if the clock is far off, later runs still need greater numbers
+    // A clock beyond this limit is ignored, so that greater numbers are left for later runs.
+    constexpr std::int64_t most = 0xFFFF'0000;
     return seconds > run && seconds < most ? std::uint32_t(seconds) : run + 1;
 }
 
@@ -70,7 +72,8 @@ void node_body::open_file() {
         if (s == store_state::open && ec) file_was_deleted(ec);
         if (s == store_state::broken) file_moved_ |= ec == store_errc::replaced_file;
         if (s == store_state::broken) file_failed(ec);
-        if (s == store_state::disk_full) saved(ec); // the store tries again, but stop() does not wait for it
+        // The store tries again after a full disk, but stop() does not wait for that.
+        if (s == store_state::disk_full) saved(ec);
         if (s == store_state::disk_full)
             for (auto& [name, full] : spaces_)
                 boost::asio::post(full->executor(), [full = full] { full->file_full(); });
@@ -243,7 +246,8 @@ void node_body::reopened(file_content& found, boost::system::error_code ec, stor
         return alarm({"the file " + options_.data() +
                           " has lost what was saved: nothing more is saved; restart this node, and peers refill it",
                       severity::error});
-    if (found.run > std::max(writer_.run, run_noted_)) // another process has used the file: we do not know its entries
+    // A later run number shows that another process has used the file. This node does not know its entries.
+    if (found.run > std::max(writer_.run, run_noted_))
         return alarm({"another process has used the file " + options_.data() +
                           " meanwhile: nothing more is saved; restart this node",
                       severity::error});
@@ -263,8 +267,8 @@ void node_body::reopened(file_content& found, boost::system::error_code ec, stor
 /// Called when the node stops. If the file has failed, the changes since the failure are only in memory. So this
 /// function makes one attempt to open the file again.
 void node_body::mend_file(std::function<void()> then) {
-    if (store_ && writer_.run && starting_.empty() && !cannot_start_)
-        reopen(); // only a node that has started can have unsaved changes
+    // Only a node that has started can have unsaved changes.
+    if (store_ && writer_.run && starting_.empty() && !cannot_start_) reopen();
     if (!reopening_) return then();
     after_reopening_ = std::move(then);
 }

@@ -44,7 +44,8 @@ void node_body::start_links() {
         links_->keep(machine_);
         links_->start();
     } catch (boost::system::system_error const& e) {
-        links_.reset(); // the port could not be opened; all other settings were checked earlier
+        // The port could not be opened. No other setting can be the cause, because those were checked earlier.
+        links_.reset();
         return finish_start(explained(e.code(), setting_text("listen", options_.listen())));
     }
     finish_start({});

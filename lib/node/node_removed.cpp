@@ -1,9 +1,10 @@
 // Node removed: removes a node from the cluster, and handles the removal of this node itself.
 //
 // A removed node accepts no more changes, and becomes a new, empty node at its next start. The other nodes reject its
-// later changes, and its heir has taken over its rights to spend. So its file must not be used again. The file is not
-// deleted, but marked: the next start moves it to FILE.removed-1, together with the identity file. A program that
-// neither listens nor joins can still open the old file and read everything in it.
+// later changes, and its heir has taken over its rights to spend. So its file must not be used again.
+//
+// The node does not delete the file, but marks it. The next start moves it to FILE.removed-1, together with the
+// identity file. A program that neither listens nor joins can still open the old file and read everything in it.
 #include "../../net/explain.hpp"
 #include "environment.hpp"
 #include "node_links.hpp"

@@ -1,6 +1,9 @@
-// Roster: a node keeps the list of nodes in the cluster, and tells its spaces who these are.
+// Node roster: keeps the list of the nodes in the cluster up to date, and tells the spaces which nodes these are.
 //
-//   link, new entry ──▶ refresh: read_roster ──▶ tell_cluster, register_nodes; sponsor ──▶ write
+// refresh() runs after a peer was linked, and after the roster has changed. It calls two functions:
+//   read_roster()   reads the list and passes it to the spaces (tell_cluster). When the list is on the disk, the peers
+//                   in it may use the other spaces (register_nodes)
+//   sponsor()       adds linked peers that are not in the list yet, and updates the data of this node
 #include "../../net/system/address.hpp"
 #include "../call/while_alive.hpp"
 #include "node_links.hpp"
@@ -127,6 +130,7 @@ void node_links::read_roster(std::vector<std::shared_ptr<object>> const& objects
     register_nodes();
 }
 
+/// True if every linked peer is in the roster that this node has on its disk.
 bool node_links::all_registered() const {
     return std::all_of(linked_.begin(), linked_.end(), [&](auto& one) { return registered_.contains(one.first); });
 }
@@ -208,7 +212,8 @@ void node_links::write_reader(known_peer const& who, std::function<void()> then)
 }
 
 void node_links::write(known_peer const& who, bool member) {
-    if (roster_space_->overloaded()) { // a change would throw: retry later, unless too many callers wait already
+    // A change of an overloaded space would throw. So try again later, unless too many callers wait already.
+    if (roster_space_->overloaded()) {
         if (roster_space_->waits().size() < 256)
             roster_space_->waits().for_room(while_alive(std::weak_ptr(alive_), [this, who, member](auto ec) {
                 if (!ec) write(who, member);

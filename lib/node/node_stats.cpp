@@ -1,4 +1,4 @@
-// Node stats: the figures of a node, and whether it is ready.
+// Node stats: collects the statistics of a node, and says whether the node is ready.
 #include "node_body.hpp"
 #include "node_links.hpp"
 

@@ -1,4 +1,5 @@
-// Node stop: stops a node, in this order:
+// Node stop: stops a node, and saves all changes that it has accepted, whatever the network does. These functions run
+// in this order:
 //
 //   leave_silent_spaces  gives up spaces whose executor does not answer for ten seconds
 //   end_changes          each space, on its executor, queues all its changes for the file; later changes throw
@@ -7,8 +8,6 @@
 //   send_goodbye         closes each link when the other end has read everything, or after three seconds
 //   close_file           checkpoints and closes the file
 //   end                  stops the spaces, and answers stop()
-//
-// So all accepted changes are saved, whatever the network does.
 #include "../call/while_alive.hpp"
 #include "node_body.hpp"
 #include <boost/asio/post.hpp>

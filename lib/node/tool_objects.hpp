@@ -1,12 +1,12 @@
-// Tool objects: changes and watches objects for tools (`dunlin set`, `dunlin watch`).
+// Tool objects: changes and watches objects for tools (`dunlin set`, `dunlin watch`). It handles two requests:
 //
 //   ["set", type, key, operations]     makes the changes, waits until they are saved, and answers with the object
-//   ["watch", type, key, seen]         answers with the object as soon as the hash of its JSON is not `seen`. After
-//                                      20 s without a change, answers with an empty text, and the tool asks again
+//   ["watch", type, key, seen]         answers with the object as soon as the hash of its JSON differs from `seen`
 //
-// So a node forgets a tool at most 20 s after the tool has gone. Operations are those of
-// crdt/type/operation.hpp.
-// Bounds   24 tools that wait for a change.   Threads  the executor of the space.
+// crdt/type/operation.hpp describes the operations. If a watched object does not change for 20 s, the answer is an
+// empty text, and the tool asks again. So a node forgets a tool at most 20 s after the tool has gone.
+// Bounds   At most 24 tools may wait for a change.
+// Threads  It runs on the executor of the space.
 #pragma once
 #include "../../net/mesh/tool.hpp"
 #include "../any_objects.hpp"

@@ -13,23 +13,25 @@
 // T is a field (one of dunlin's, or a class built on one), a struct with DUNLIN_OBJECT, or a lattice, which is tested
 // as joined<T>.
 //
-// Laws        These are always checked. The join of states is idempotent, commutative and associative. Entries and
-//             whole states lead to the same bytes. Replicas with equal version vectors have equal bytes. Decoding gives
-//             back what was encoded. An atomic that was undone leaves no trace. An erase removes exactly the changes
-//             that its author has seen. For a lattice, its join, its bottom, its encoding, and the decoding of damaged
-//             bytes are checked too.
+// These laws are always checked:
+//   - The join of states is idempotent, commutative and associative. Decoding gives back what was encoded.
+//   - Entries and whole states lead to the same bytes. Replicas with equal version vectors have equal bytes.
+//   - An atomic that was undone leaves no trace. An erase removes exactly the changes that its author has seen.
+//   - For a lattice, its own join, bottom and encoding are checked too, and so is the decoding of damaged bytes.
+//
 // You can add rules, in any order. A rule returns a bool, or a text that says what is wrong (empty: nothing is wrong):
 //   rule(T const&)                      an invariant: must hold after every step
 //   rule(T const&, done<Op> const&)     a specification: the value must be the result of these operations. A lattice
 //                                       needs none: its value must be the join of all values that were joined
-//   checks                              not a rule: sets the number of seeds and steps, and limits of bytes
+// A `checks` object among the rules sets the number of seeds and steps, and limits the bytes.
+//
 // `change` returns an Op, a std::optional<Op> (empty if it changed nothing), or void. It must take all random numbers
 // from its `chance`, and must keep nothing from one call to the next.
 //
 // The report converts to false if something is broken. It names the law, the seed, and the shortest history that was
 // found: EXPECT_TRUE prints it, and so does <<. With DUNLIN_SEED=n in the environment only that seed is played.
-// Cost    100 seeds of about 60 steps: half a second if optimised, about three seconds under AddressSanitizer.
-// Bounds  set by checks; see play.hpp.
+// Cost    100 seeds of about 60 steps take half a second if optimised, and about three seconds under AddressSanitizer.
+// Bounds  The `checks` object sets the limits. See also play.hpp.
 #pragma once
 #include "../../crdt/joined.hpp"
 #include "play.hpp"
@@ -106,7 +108,7 @@ public:
         Op const* operator->() const { return what_; }
     };
     struct record {
-        std::optional<Op> what; // the operation; empty if it erased the whole object
+        std::optional<Op> what;   // the operation; empty if it erased the whole object
         sim::rig::moment past;    // the operations that its author had seen
         sim::rig::moment carried; // this operation, and the earlier ones that it keeps alive (see carried())
     };

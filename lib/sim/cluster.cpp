@@ -181,7 +181,7 @@ bool cluster::converged() {
         for (auto i = *first + 1; i < size(); ++i)
             if (running(i) && digest(i) != expected) return false;
     } catch (boost::system::system_error const&) {
-        return false; // a row is damaged, or the file is being opened again: the digest is not known yet
+        return false; // no digest is known while a row is damaged or the file is being opened again
     }
     return true;
 }

@@ -1,4 +1,5 @@
-// A simulated cluster: complete nodes in one sim::world, on a network that fails and on disks that lose power.
+// A simulated cluster: runs complete nodes in one sim::world, so that tests can make the network fail and the disks
+// lose power. For example:
 //
 //   sim::cluster c(3, sim::world::seed_from_env(1));             three nodes, each with a file, linked
 //   c.run(0, [](node& n) -> awaitable<void> {
@@ -10,21 +11,21 @@
 //
 // The nodes run the same code as in production: codec, Noise, protocol and SQLite. The simulator replaces only the
 // executor, the clock, the random numbers, the network and the disk. The seed decides everything that looks random, so
-// equal seeds give equal runs. Time is virtual: nothing sleeps.
+// equal seeds give equal runs. Time is virtual: nothing sleeps. A test can do these things to a node:
 //
-//   crash    the power fails: writes that were not synced are lost, reordered or torn; peers are not notified
-//   kill     as by kill -9: the kernel keeps every byte that was written
+//   crash    cuts the power: writes that were not synced are lost, reordered or torn; peers are not notified
+//   kill     ends the process as kill -9 does: the kernel keeps every byte that was written
 //   restart  starts the node again from its disk
-//   hold     as by kill -STOP: the node runs nothing until release
-//   sleep    the machine is suspended until wake: its steady clock stands still too
-//   twin     adds a host with a copy of a node's file and identity
+//   hold     pauses the process as kill -STOP does: the node runs nothing until release()
+//   sleep    suspends the machine until wake(): its steady clock stands still too
+//   twin     adds a host with a copy of the node's file and identity
 //
 // Node i is the host "n<i>". It listens there and joins the nodes before it. `adjust` may change the options of a node
 // before its first start.
-// Lifetime  destroy refs, watches and receipts of a node before it crashes. Those in spawned coroutines are destroyed
-//           by the crash.
-// Threads   one.
-// Errors    run() throws what the coroutine throws, and std::logic_error if the coroutine does not end.
+// Lifetime  Destroy the refs, watches and receipts of a node before it crashes. The crash itself destroys those that
+//           are in spawned coroutines.
+// Threads   The whole cluster runs on one thread.
+// Errors    run() passes on an exception of the coroutine. It throws std::logic_error if the coroutine does not end.
 #pragma once
 #include "../node.hpp"
 #include "disk.hpp"

@@ -3,24 +3,27 @@
 //   sim::disk disk("n1", seed);
 //   sqlite3_open_v2("game.db", &db, flags, disk.vfs_name());
 //
-//   add(fault)       the n-th write, sync, truncate or read fails, once or from then on; see disk_fault
+// A test can use these functions:
+//
+//   add(fault)       makes the n-th write, sync, truncate or read fail, once or from then on; see disk_fault
 //   set_room         limits the bytes on the disk: a write beyond them returns SQLITE_FULL and writes nothing
-//   flip_...         one bit changes on the disk, or only in what a read returns
-//   cut_power_after  power fails while the node works: from the n-th change on, every call fails and changes nothing
-//   lose_power       unsynced changes may be lost or torn (disk_model::cut); open handles become invalid
-//   leave            the process was killed: its handles become invalid, but the kernel keeps every byte
+//   flip_...         changes one bit on the disk, or only in the result of a read
+//   cut_power_after  cuts the power while the node works: from the n-th change on, every call fails and changes nothing
+//   lose_power       may lose or tear the changes that were not synced (disk_model::cut); open handles become invalid
+//   leave            simulates a killed process: its handles become invalid, but the kernel keeps every byte
 //   record           stores every change as an event, so that one run can test a power cut after each change
 //
 // The disk does not sleep. It only adds up time: take_time() returns how long the calls of SQLite took since the last
-// take_time(). The caller delays the completion of its job by this time. The seed decides everything if
-// disk_registration makes one disk the default VFS. Otherwise SQLite seeds its own generator from the real default VFS,
-// once in each process.
+// take_time(). The caller delays the completion of its job by this time.
 //
-// A file can have only one connection. In WAL mode this needs locking_mode=EXCLUSIVE, otherwise SQLite returns
-// SQLITE_CANTOPEN: the VFS has no shared memory. The disk must outlive its connections.
-// Size     two copies of each file, and the writes that are not synced.
-// Threads  one at a time.
-// Errors   SQLite's codes; no exceptions.
+// The seed decides all random numbers only if disk_registration makes one disk the default VFS. Otherwise SQLite seeds
+// its own generator from the real default VFS, once in each process.
+//
+// A file can have only one connection. The VFS has no shared memory, so WAL mode needs locking_mode=EXCLUSIVE. Without
+// this setting SQLite returns SQLITE_CANTOPEN. The disk must outlive its connections.
+// Size     The disk keeps two copies of each file, and the writes that are not synced.
+// Threads  Only one thread at a time may use it.
+// Errors   It returns SQLite's error codes, and throws no exceptions.
 #pragma once
 #include "disk_model.hpp"
 

@@ -1,9 +1,10 @@
-// Disk model: holds the files of a simulated disk, knows which bytes are synced, and simulates a power cut.
+// Disk model: holds the files of a simulated disk, knows which bytes are synced, and simulates a power cut. These are
+// its operations:
 //
-//   write, truncate   reads see the change at once; it stays pending until the file is synced
-//   sync              makes the pending changes of a file durable; with `folder` also all names
-//   create, remove    add or remove a name; durable after a sync of the folder
-//   lose              a failed sync dropped the dirty pages: reads still see them, but they never become durable
+//   write, truncate   change a file. Reads see the change at once, but it stays pending until the file is synced
+//   sync              makes the pending changes of a file durable. With `folder`, it also makes all names durable
+//   create, remove    add or remove a name. This becomes durable at the next sync of the folder
+//   lose              drops the dirty pages, as a failed sync does. Reads still see them, but they never become durable
 //
 // After a power cut, each 512-byte sector may have any content that it had since the last sync of the file, as with a
 // real page cache. So writes are lost, reordered and torn in every combination. The file may have any size that it had
@@ -12,7 +13,8 @@
 //
 // With a `recording`, one run is enough to test every possible moment of a power cut. Apply its events one by one to a
 // copy of its `start`, and call cut() after each event.
-// State    two copies of every file, and its pending changes. At pending_max changes, they all become durable.
+// State  The model keeps two copies of every file, and its pending changes. When there are pending_max such changes,
+//        they all become durable.
 #pragma once
 #include "random.hpp"
 

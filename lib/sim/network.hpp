@@ -8,17 +8,22 @@
 // out of order. So one connection never loses, repeats or reorders *messages*. That can happen only across connections,
 // and the tests of the protocol machine cover it.
 //
-//   blocked path    bytes are held; after stall_limit the sender gets timed_out, its peer learns nothing: half open
-//   heal            held bytes arrive, or (with probability heal_break) the connection breaks
-//   broken, closed  a peer that sends to this end gets a reset, as soon as the path back is open
-//   crash: process  the kernel still runs: peers see the end or a reset, new connections are refused
-//   crash: power    peers see nothing; after restart() a peer that sends on an old connection gets a reset
+// The network can fail in these ways:
+//   - While a path is blocked, its bytes are held back. After stall_limit the sender gets timed_out. Its peer notices
+//     nothing, so the connection is half open.
+//   - When the path heals, the held bytes arrive, or the connection breaks (with probability heal_break).
+//   - A peer that sends to a broken or closed end gets a reset, as soon as the path back is open.
+//   - If a process crashes, its kernel still runs. Peers see the end of the stream or a reset, and new connections are
+//     refused.
+//   - If a host loses power, peers see nothing. After restart(), a peer that sends on an old connection gets a reset.
 //
 // To crash a node, call network::crash, then world::kill, then destroy the node.
-// Bounds    window_bytes in each direction (a write waits for the reader), backlog_max connections not yet accepted.
-// Lifetime  the world must outlive the network. Streams may outlive the network: they get connection_reset.
-// Errors    connect: host_not_found, connection_refused, timed_out; streams: eof, connection_reset, timed_out, and
-//           operation_aborted after close() or a cancellation; listen: address_in_use.
+// Bounds    A connection holds window_bytes in each direction; beyond that, a write waits for the reader. At most
+//           backlog_max connections may wait to be accepted.
+// Lifetime  The world must outlive the network. Streams may outlive the network, and then get connection_reset.
+// Errors    Connecting can fail with host_not_found, connection_refused or timed_out, and listening with
+//           address_in_use. A stream can fail with eof, connection_reset or timed_out, and with operation_aborted after
+//           close() or a cancellation.
 #pragma once
 #include "world.hpp"
 

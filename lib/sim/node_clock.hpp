@@ -1,11 +1,11 @@
-// The clock of a simulated node: a steady clock that only goes forward, and a wall clock that can be wrong.
+// Node clock: gives a simulated node a steady clock that only goes forward, and a wall clock that can be wrong.
 //
-//   wall = 2026-01-01 + virtual time * (1 + drift) + offset,  or the value it was frozen at
+// Unless a test has frozen it, the wall clock shows 2026-01-01 + virtual time * (1 + drift) + offset.
 //
 // The steady clock of each node starts at a different value, which depends on the seed and the name. So code that
 // compares the steady times of two nodes fails here, as it would on real machines. A timer calls its handler in the
 // process of its executor. If that process is killed, the handler never runs. The clock must outlive its timers.
-// Threads  one.
+// Threads  Use it on one thread only.
 // Errors   make_timer throws std::logic_error if the executor is not a plain sim::executor, for example a strand.
 #pragma once
 #include "world.hpp"

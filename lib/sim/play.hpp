@@ -1,11 +1,16 @@
-// Play: plays random histories of 2 to 5 replicas of a type, and checks them after every step. If one fails, it looks
-// for a shorter history that fails in the same way.
+// Play: tests a replicated type with random histories of 2 to 5 replicas, and checks the replicas after every step. If
+// a history fails, play looks for a shorter history that fails in the same way.
 //
-//   step := a turn of 1 to 4 operations | an atomic, undone or not | an entry absorbed | a whole-state join | an erase
+// In each step of a history, a replica does one of these things:
+//   - it makes 1 to 4 operations in one turn;
+//   - it runs an atomic, which may be undone;
+//   - it absorbs an entry;
+//   - it joins the whole state of another replica;
+//   - it erases the object.
 //
 // After every step, play checks that:
 //   - the value is correct (subject::compare);
-//   - the replica and its shadow (rig.hpp) are equal;
+//   - the replica equals its shadow, a second replica that gets only the encoded bytes (rig.hpp);
 //   - the state has the same bytes as every earlier state with the same version vector;
 //   - the limits of bytes hold.
 // After some steps, it also checks the laws of join with three states, and that an erase keeps concurrent changes. At
@@ -13,7 +18,8 @@
 // times.
 //
 // Each step has a seed of its own. So a step can be left out without changing the others, to make the history shorter.
-// Bounds  60 steps and 300 attempts to find a shorter history, unless the subject sets other numbers.
+// Bounds  By default, a history has 60 steps, and play makes 300 attempts to shorten it. The `subject`, which describes
+//         the type under test, can set other numbers.
 #pragma once
 #include "random.hpp"
 #include "rig.hpp"

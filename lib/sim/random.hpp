@@ -1,11 +1,11 @@
-// A seeded random generator: everything in a simulation that looks random comes from one of these.
+// Random: a seeded random generator. Everything in a simulation that looks random comes from such a generator.
 //
-//   generator(seed, "n1", 3)    for the third run of node n1, in the world with that seed
+// For example, generator(seed, "n1", 3) makes the numbers for the third run of node n1, in the world with that seed.
 //
 // The algorithm is xoshiro256** (Blackman, Vigna 2018). splitmix64 fills its state from the seed and a label, so each
 // part of the simulation has a stream of its own: if a node draws one more number, the network behaves as before. Never
 // use it for secrets: it is for simulations only.
-// Size    48 bytes.
+// Size  A generator takes 48 bytes.
 #pragma once
 #include "../../net/system/seams.hpp"
 

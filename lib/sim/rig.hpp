@@ -1,10 +1,13 @@
 // Rig: a replica without a node, for testing types. It has a few objects, a table of writers and a version vector. Its
-// entries and states are encoded as bytes.
+// entries and states are encoded as bytes. These are its main functions:
 //
-//   turn, atomic  -> entry     an entry as a space would make it: a delta for each object, writers, dependencies
-//   absorb(entry)              check, then join_delta; only if all entries that it depends on were absorbed
-//   join(state)                decodes the state and joins it, as a space does with the whole state of a peer
-//   shadow                     a second replica that gets only the bytes: it must be equal after every entry
+//   turn, atomic    run changes, and return an entry as a space would make it: with a delta for each object, the
+//                   writers and the dependencies
+//   absorb(entry)   checks the entry and joins its deltas, but only if all entries that it depends on were absorbed
+//   join(state)     decodes the state and joins it, as a space does with the whole state of a peer
+//
+// A test can give a replica a shadow: a second replica that gets only the encoded bytes. The two must be equal after
+// every entry.
 //
 // A check that fails throws `broken`. The caller can then add the seed and the step.
 #pragma once

@@ -1,11 +1,16 @@
-// Wire: the inside of the simulated network, for network.cpp and wire.cpp only: hosts, connections and their pipes.
+// Wire: implements the hosts and connections of the simulated network. Private to network.cpp and wire.cpp.
 //
-//   end 0 ── pipe 0 ──> end 1        pipe: one ring of bytes, first those that arrived, then those in flight,
-//   end 0 <── pipe 1 ── end 1              and the time when each segment in flight arrives
+// A connection has two ends, and one pipe for each direction:
 //
-// Each pipe has one alarm, for its first segment in flight, so segments arrive in order. An end is open, closed by its
-// owner, or broken by the simulation. A broken end keeps its error for all later calls. The wire forgets a connection
-// when both ends are closed or broken and nothing is in flight.
+//   end 0 ── pipe 0 ──> end 1
+//   end 0 <── pipe 1 ── end 1
+//
+// A pipe keeps its bytes in one ring buffer: first the bytes that have arrived, then those in flight. It also knows
+// when each segment in flight will arrive.
+//
+// Each pipe has one alarm (a timer of the simulation), for its first segment in flight. So segments arrive in order. An
+// end is open, closed by its owner, or broken by the simulation. A broken end keeps its error for all later calls. The
+// wire forgets a connection when both ends are closed or broken and nothing is in flight.
 #pragma once
 #include "network.hpp"
 

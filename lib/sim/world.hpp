@@ -1,29 +1,33 @@
-// A world: virtual time, and the executors of everything that is simulated.
+// World: runs everything that is simulated, in virtual time, and provides the executors for it.
 //
-//   world ── process "n1" ── lane ── FIFO of handlers      process: one run of a node, killed as one
-//     │         └─────────── lane ── FIFO of handlers      lane:    the handlers of one executor, never reordered
+// A process is one run of a node, and is killed as a whole. A lane holds the handlers of one executor, and never
+// reorders them. An alarm is a function that is due at a virtual time. The world owns them in this way:
+//
+//   world ── process "n1" ── lane ── FIFO of handlers
+//     │         └─────────── lane ── FIFO of handlers
 //     ├── process "n2" ── ...
-//     └── alarms, ordered by (deadline, sequence)          time moves only when no handler is ready
+//     └── alarms, ordered by (deadline, sequence)
 //
-// `step` runs one handler. With `shuffle` the seed picks the lane, otherwise the oldest handler runs. If no handler is
-// ready, time moves to the next alarm, and the alarm calls its function. So the seed decides every order, a simulated
-// year costs only its events, and nothing sleeps. asio's awaitable, co_spawn, channel and awaitable_operators run
-// unchanged through any_io_executor.
+// step() runs one handler. With `shuffle` the seed picks the lane, otherwise the oldest handler runs. Time moves only
+// if no handler is ready. It then jumps to the next alarm, and the alarm calls its function. So the seed decides every
+// order, a simulated year costs only its events, and nothing sleeps. asio's awaitable, co_spawn, channel and
+// awaitable_operators run unchanged through any_io_executor.
 //
 // kill(process) is a crash. It destroys the queued handlers, alarms and suspended operations of the process, and runs
 // none of them. Whatever is posted to the process later is destroyed too. First kill the process, then destroy the
 // objects that its coroutines use. If a process kills itself, all this happens when the running handler returns.
+//
 // hold(process) is a pause, as by SIGSTOP: its handlers and alarms wait for release(). To simulate a suspended machine,
 // whose timers stand still, release() can delay the alarms by the length of the sleep.
 //
 // The world must outlive everything that runs in it. It keeps dead processes until its end, because channels and timers
 // may still point to them.
-// Size     about 500 bytes a process, 64 bytes a handler; an alarm allocates nothing.
-// Threads  one.
-// Errors   step() throws what a handler throws, and the world can go on; wrong use throws std::logic_error.
+// Size     A process takes about 500 bytes, and a handler 64 bytes. An alarm allocates nothing.
+// Threads  The whole world runs on one thread.
+// Errors   step() passes on an exception of a handler, and the world can go on. Wrong use throws std::logic_error.
 //
-// Folder lib/sim/: the simulator: virtual time, a network and a disk that fail; tests of types without a node. Read
-// next: network.hpp, disk.hpp and cluster.hpp (whole nodes). check_type.hpp and play.hpp test a type alone.
+// Folder lib/sim/: the simulator, with virtual time, and a network and a disk that fail. Read next: network.hpp,
+// disk.hpp and cluster.hpp (whole nodes). check_type.hpp and play.hpp test a type without a node.
 #pragma once
 #include "job.hpp"
 #include "random.hpp"

@@ -1,14 +1,17 @@
 // Name collector: finds the writers that the objects in a file still refer to. The store erases the names of all other
 // writers, so that the file does not grow with each start of a node.
 //
+// One such search is called a collection. The collector goes through these states:
+//
 //   idle ── begin() ─▶ reading: a page of objects in each step ─┬─▶ complete
 //                                                               └─▶ idle, if a row cannot be read
 //
-// The store goes on writing during a collection. A new row refers only to writers that this process has interned, and
-// their names are never erased (store_names.hpp). The names of the writers in the log are kept too.
+// The store goes on writing during a collection. This is safe, because a new row refers only to writers that this
+// process has interned (store_names.hpp), and the store never erases their names. It also keeps the names of the
+// writers in the log.
 // Cost     A collection reads all objects. It runs only when the number of writers has grown by a quarter, and by at
 //          least 1,024, since the last collection.
-// Threads  the thread that uses the file.
+// Threads  Use it on the thread that uses the file.
 #pragma once
 #include "store_file.hpp"
 #include <boost/unordered/unordered_flat_set.hpp>

@@ -1,12 +1,14 @@
-// Packed: compresses the states of texts and lists in the file to a third of their size.
+// Packed: compresses ("packs") the states of texts and lists in the file, to a third of their size.
 //
-//   to the store    := state | u8 255, state                may_be_packed has put the byte there
-//   in a row        := state | u8 255, a frame of zstd      format 2
-//   from the store  := state
+// A first byte of 255 marks a state that may be packed, or that is packed. A state has these forms on its way:
 //
-// No state begins with 255, because that would mean a table of 2^56 writers. The storage thread packs and unpacks, so
-// the executor does not wait for it. A state is packed only inside its row. Other versions of zstd may produce other
-// bytes, so packed bytes are never compared, and never sent to another node.
+//   passed to the store     the plain state, or the byte 255 and the plain state (may_be_packed() adds the byte)
+//   in a row of the file    the plain state, or the byte 255 and a zstd frame (only in files of format 2)
+//   returned by the store   always the plain state
+//
+// No plain state begins with 255, because it would then have a table of 2^56 writers. The storage thread packs and
+// unpacks, so the executor does not wait for this work. A state is packed only inside its row. Other versions of zstd
+// may produce other bytes, so packed bytes are never compared, and never sent to another node.
 #pragma once
 #include "store_rows.hpp"
 

@@ -1,10 +1,11 @@
 // Row filter: tells which objects certainly have no row in the file. So a new object is opened without reading the
 // disk.
 //
-// It is a Bloom filter of all objects that have a row, or may soon have one. The answer "no" is always correct. For one
-// in a hundred objects without a row, the answer is "maybe". Erased rows stay in the filter until the file is opened
-// again.
-// Size    2 to 4 bytes an object, up to bytes_max. With more objects, the file is read each time.
+// It is a Bloom filter of all objects that have a row, or may soon have one. If may_have() returns false, the object
+// has no row. It wrongly returns true for one in a hundred objects without a row. Erased rows stay in the filter until
+// the file is opened again.
+// Size  The filter needs 2 to 4 bytes for each object, and at most bytes_max. If there are too many objects for this
+//       limit, the store reads the file for every object that is opened.
 #pragma once
 #include <array>
 #include <cstdint>

@@ -1,31 +1,37 @@
-// Store: the file of a node. Any thread may use it without waiting for the disk: a callback gets the answer.
+// Store: reads and writes the file of a node in the background. Any thread may use the store without waiting for the
+// disk, because each answer is passed to a callback.
 //
-//   write ─┐                       ┌─ one transaction: all that arrived while the last one ran
-//   write ─┼─ FIFO ── step ────────┤  (at most 4 MiB or 10,000 entries), one sync, one post with all answers
-//   load ──┘          loads first ─┘  (at most 64 or 1 ms between two commits)
+// Requests wait in queues, and the storage thread handles them in steps:
+//
+//   writes ──▶ queue ──▶ one transaction ──▶ one sync ──▶ one post with all answers
+//   loads  ──▶ queue ──▶ run between two transactions
+//
+// A transaction takes all writes that arrived while the previous one ran, up to 4 MiB or 10,000 entries. Between two
+// transactions, the thread runs at most 64 loads, for at most 1 ms.
 //
 // Rules
 //   - Writes keep their order. A state reaches the disk after the entries that were queued before it, and before the
 //     entries that were queued after it (store_rows.hpp).
 //   - A load overtakes queued writes. So an object whose state is queued stays in memory until that write is answered.
 //   - Every write is answered exactly once, when its outcome is final. A full disk is not final: on_state reports
-//     disk_full, and the queue waits. The store tries again every second (checkpoint, cut the log to the checkpoint
-//     row, checkpoint, commit). Loads go on meanwhile.
-//   - unknown_outcome is final. All queued writes are answered with it, the file is closed, and on_state reports
-//     broken. Until open() is called again, every request fails with reopen_needed. After open(), the owner compares
-//     the file with its memory, and repeats the writes that the file lacks.
+//     disk_full, and the queue waits. Every second the store tries to make room, and commits again. To make room, it
+//     checkpoints, cuts the log up to the checkpoint row, and checkpoints again. Loads go on meanwhile.
+//   - The error unknown_outcome is final. All queued writes are answered with it, the file is closed, and on_state
+//     reports broken. Until open() is called again, every request fails with reopen_needed. After open(), the owner
+//     compares the file with its memory, and repeats the writes that the file lacks.
 //   - The numbers assigned to names stay valid after such a failure: open() first writes the names that the file lacks.
-// States   closed -> open <-> disk_full; open -> broken -> open; any -> stopped.
+// States   The store goes from `closed` to `open`. From `open` it can go to `disk_full` or `broken`, and back. It can
+//          go to `stopped` from every state.
 // Bounds   full() is true once queue_bytes_max bytes are queued. The caller must then accept no new changes until it is
 //          false. The store itself never refuses a write because it is full: that would leave a gap among the writes.
-// Threads  open(), stop() and the destructor are called on the executor, all else on any thread. Answers come on the
-//          executor, in order. The storage thread calls clock.steady_now() and wall_now(). Destruction without stop()
-//          loses what is queued, and answers nothing. After fork(), the child process may only destroy the store: the
-//          owner must prevent all other calls.
-// Errors   store_errc.
+// Threads  Call open(), stop() and the destructor on the executor, and all other functions on any thread. Answers come
+//          on the executor, in order. The storage thread calls clock.steady_now() and wall_now().
+// Ending   If the store is destroyed without stop(), the queued requests are lost and get no answer. After fork(), the
+//          child process may only destroy the store. The owner must prevent all other calls there.
+// Errors   All errors are values of store_errc.
 //
-// Folder lib/store/: the file of a node: a queue before SQLite, tables and their bytes. Read next: store_rows.hpp (what
-// goes in and out), store_file.hpp (the tables) and store_format.hpp (the bytes in them).
+// Folder lib/store/: the file of a node, with its tables and the queue in front of SQLite. Read next: store_rows.hpp
+// (requests and answers), store_file.hpp (the tables) and store_format.hpp (the bytes in them).
 #pragma once
 #include "name_numbers.hpp"
 #include "store_error.hpp"

@@ -92,7 +92,8 @@ boost::system::error_code store_file::move_aside(store_options const& options, s
 }
 
 boost::system::error_code store_file::put_back(store_options const& options) {
-    constexpr int looked_at_least = 16; // always try N = 1 to 16: somebody may have deleted some of the moved files
+    // Moved files are numbered. Always try the numbers 1 to 16, because somebody may have deleted some of the files.
+    constexpr int looked_at_least = 16;
     auto vfs = vfs_of(options);
     for (auto why : {"damaged", "removed", "outdated"})
         for (int n = 1; n < 1000; ++n) {
@@ -124,7 +125,8 @@ boost::system::error_code store_file::look_again(store_options const& options) {
         whole = rc == SQLITE_ROW && q.blob(0) == "ok";
     }
     bool damaged = rc == SQLITE_ROW ? !whole : (rc & 0xFF) == SQLITE_CORRUPT || (rc & 0xFF) == SQLITE_NOTADB;
-    broken_ = damaged ? store_errc::damaged_file : store_errc::reopen_needed; // so that closing writes nothing
+    // Mark the file as broken even if it is intact, so that closing it writes nothing.
+    broken_ = damaged ? store_errc::damaged_file : store_errc::reopen_needed;
     auto error = whole ? boost::system::error_code() : broken_;
     return error;
 }

@@ -1,7 +1,9 @@
-// Store connection: SQLite's handle and prepared statements. Private to store_file*.cpp.
+// Store connection: holds SQLite's handle and the prepared statements. Private to store_file*.cpp.
 //
 // A statement that stays open blocks every checkpoint, and the WAL grows. So each execution goes through a `use`
-// object, whose destructor resets the statement. If a bind fails (a blob is too large), step() fails too. Otherwise it
+// object, whose destructor resets the statement.
+//
+// If a value cannot be bound, for example a blob that is too large, then step() fails too. Otherwise the statement
 // would write an empty value.
 #pragma once
 #include "../../crdt/bytes/codec.hpp"

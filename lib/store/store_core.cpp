@@ -1,4 +1,4 @@
-// The steps of the storage thread: read, commit, checkpoint, close.
+// Store core: the work of the storage thread. Each step reads, commits, checkpoints or closes the file.
 #include "store_core.hpp"
 #include <algorithm>
 
@@ -39,7 +39,8 @@ bool store::core::run_reads() {
     std::vector<completion> done;
     done.reserve(jobs.size());
     auto now = clock_.steady_now(), end = now + loads_time_max;
-    if (file_.is_open() && now >= read_until_) { // check the path: another file may have replaced ours
+    // Before reading, check that no other file has replaced ours at the path.
+    if (file_.is_open() && now >= read_until_) {
         read_until_ = now + std::chrono::milliseconds(50);
         keep_place();
     }
@@ -98,7 +99,8 @@ store::core::nanoseconds store::core::run_writes() {
             make_room();
             if (!file_.is_open()) return nanoseconds(0);
         }
-        read_in_background(); // not only when idle: a busy node gains most from a complete row filter
+        // Fill the row filter between commits too, because a busy node gains most from a complete filter.
+        read_in_background();
         if (!file_.is_open()) return nanoseconds(0);
         bool full = !commit_some();
         gives_up_ = full && stopping;
@@ -115,7 +117,8 @@ store::core::nanoseconds store::core::run_writes() {
     if (!file_.wal_frames()) return rest(now);
     if (now < last_commit_ + idle_before_checkpoint) return last_commit_ + idle_before_checkpoint - now;
     checkpoint(true);
-    last_commit_ = now; // if the checkpoint has failed, it is not tried again at once
+    // Restart the idle time, so that a failed checkpoint is not tried again at once.
+    last_commit_ = now;
     return file_.is_open() && !file_.wal_frames() ? rest(now) : idle_before_checkpoint;
 }
 
@@ -235,7 +238,8 @@ void store::core::make_room() {
 }
 
 void store::core::checkpoint(bool resting) {
-    bool ours = keep_place(); // check the path first: if another file has replaced ours, write nothing
+    // If another file has replaced ours at the path, nothing may be written. So check the path first.
+    bool ours = keep_place();
     if (ours && (resting ? file_.check_in() : file_.checkpoint())) return note_sizes();
     checkpoint_at_ = clock_.steady_now() + full_retry;
     if (file_.is_open() && file_.broken()) give_up(file_.broken_reason());
@@ -260,7 +264,8 @@ void store::core::finish_stop() {
     }
     if (!done) return;
     bool wrote_anew = false;
-    if (file_.is_open()) file_.keep_place(wrote_anew); // no retry: stop() does not wait for free disk space
+    // If this call fails, it is not repeated, because stop() does not wait for free disk space.
+    if (file_.is_open()) file_.keep_place(wrote_anew);
     if (file_.is_open() && !file_.broken()) file_.checkpoint();
     file_.close();
     set_state(store_state::stopped, store_errc::stopped);

@@ -1,4 +1,4 @@
-// The steps of the storage thread that open the file, and then read its contents in the background.
+// Store core open: the storage thread opens the file, and then reads its contents in the background.
 #include "store_core.hpp"
 #include "store_format.hpp"
 

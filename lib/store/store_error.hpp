@@ -1,13 +1,19 @@
-// Store errors: the category "dunlin.store". Each error has a stable name, and a text that says what to do.
+// Store errors: what can go wrong with the file of a node. The error category is "dunlin.store". Each error has a
+// stable name, and a text that says what to do. docs/errors.md has a row for each error.
 //
-//   opening  locked, no_locks, newer_file, foreign_file, unwritable, not_a_database, damaged_file
-//   saving   disk_full (nothing was saved; everything is kept and tried again),
-//            unknown_outcome (it may have been saved: reopen the file and look),
-//            busy (the write queue is full), too_large, object_damaged, no_slot
-//   running  reopen_needed (after unknown_outcome), stopped, replaced_file,
-//            deleted_file (everything was written to a new file)
+// When the file is opened:
+//   locked, no_locks, newer_file, foreign_file, unwritable, not_a_database, damaged_file
+// When a write is saved:
+//   disk_full         nothing was saved; the store keeps everything and tries again
+//   unknown_outcome   the write may have been saved; open the file again to find out
+//   busy              the write queue is full
+//   too_large, object_damaged, no_slot
+// While the node runs:
+//   reopen_needed     the file must be opened again, after unknown_outcome
+//   deleted_file      the file was deleted, and the store has written everything to a new file
+//   stopped, replaced_file
 //
-// docs/errors.md has a row for each error. Threads: any.
+// Threads  Any thread may use these errors.
 #pragma once
 #include <boost/system/error_category.hpp>
 #include <boost/system/error_code.hpp>

@@ -1,19 +1,19 @@
 // Store file: the file of a node. It is one SQLite database with the log of entries, the states of objects, and all
-// other stored data.
+// other stored data. These are its tables (docs/disk.md explains each column):
 //
-//   table        columns                                              holds
-//   log          id, at, heads, sum, bytes                            all entries of a commit; at most 256 KiB a row,
-//                                                                     unless one write is larger
-//   object       h, type, key, upto, sum, parts, tail, state, ends    an object; h = space | hash | slot. The index on
-//                                                                     `type` gives listings by type, in hash order
-//   part         id, h, sum, bytes                                    states above 16 KiB in pieces of 1 MiB, and the
-//                                                                     deltas of large objects
-//   space        n, at, sum, vector, heads                            heads of a space as of log row `at`
-//   name         k = kind << 32 | number, sum, bytes                  names of spaces, types and writers
-//   meta         k, sum, v                                            1: the checkpoint row
-//   quarantine   id, h, at, type, key, bytes                          rows that failed their checksum
+//   table        columns                                              a row holds
+//   log          id, at, heads, sum, bytes                            the entries of a commit; at most 256 KiB, unless
+//                                                                     one write is larger
+//   object       h, type, key, upto, sum, parts, tail, state, ends    one object
+//   part         id, h, sum, bytes                                    a piece (up to 1 MiB) of a state above 16 KiB, or
+//                                                                     deltas of a large object
+//   space        n, at, sum, vector, heads                            the heads of a space as of log row `at`
+//   name         k, sum, bytes                                        the name of a space, a type or a writer
+//   meta         k, sum, v                                            one value; key 1 holds the checkpoint row
+//   quarantine   id, h, at, type, key, bytes                          a row that failed its checksum
 //
-// A window is the four object ids (slots) that have the same space and hash. `h` of an object lies in its window.
+// The key `k` of a name is kind << 32 | number. The id `h` of an object consists of the number of its space, its hash,
+// and two more bits, called the slot. So four ids have the same space and hash. These four ids are called a window.
 //
 // Rules, each with its reason:
 //   - `upto` of a state is the last log row that was queued before the state. A log row never mixes entries that were
@@ -27,15 +27,16 @@
 //     are dropped, and log rows above it are reported.
 //   - There is one connection, with locking_mode=EXCLUSIVE. SQLite 3.40.1 has a WAL-reset bug that occurs only with two
 //     connections. Also, no second process may open the file.
-//   - Listings by type use an index on `type` alone. SQLite appends the rowid h to the index, so finding (type, h > x)
-//     takes one B-tree search. The index costs about 12 bytes and one more leaf for each *created* object, and nothing
-//     for later writes.
+//   - Listings by type use an index on `type` alone, and are in the order of the hashes. SQLite appends the rowid h to
+//     the index, so finding (type, h > x) takes one B-tree search. The index costs about 12 bytes and one more leaf for
+//     each *created* object, and nothing for later writes.
 //
-// Use      begin, add ..., commit. Do not read between begin and commit. If broken(), only close or destroy it.
-// Threads  one at a time.
-// Size     cache_bytes, and 256 KiB.
-// Errors   store_errc.
-// Source   group commit (DeWitt et al. 1984), fuzzy checkpoint with log sequence numbers (ARIES).
+// Use      Call begin(), then add() for each write, then commit(). Do not read between begin() and commit(). If
+//          broken() is true, you may only close or destroy the store_file.
+// Threads  Only one thread at a time may use it.
+// Size     It uses cache_bytes of memory, plus 256 KiB.
+// Errors   All errors are values of store_errc.
+// Source   The design uses group commit (DeWitt et al. 1984), and fuzzy checkpoints with log sequence numbers (ARIES).
 #pragma once
 #include "store_error.hpp"
 #include "store_rows.hpp"
@@ -258,7 +259,7 @@ private:
     std::map<std::int64_t, std::vector<mark>> quarantined_; // key: the row's id without its slot bits
     std::map<std::uint32_t, std::uint64_t> heads_at_;       // for each space: the last log row in its stored heads
     bool quarantine_changed_ = false;
-    bool index_is_wrong_ = false; // the SQLite index object_type has rows that the table lacks
+    bool index_is_wrong_ = false;        // the SQLite index object_type has rows that the table lacks
     std::uint64_t first_row_wanted_ = 0; // log rows before this one are cut, to stay within log_writers_max
     std::int64_t next_mark_ = 1;
     std::int64_t now_ms_ = 0;

@@ -1,5 +1,5 @@
-// Store file ids: finds out which objects have a row. A flipped bit in a B-tree of the file can hide a row. So two
-// B-trees are read: the table, and its index on type. The result is used only if both agree.
+// Store file ids: finds out which objects have a row. A flipped bit in a B-tree of the file can hide a row. So this
+// code reads two B-trees: the table of objects, and its index on `type`. It uses the result only if both agree.
 #include "store_connection.hpp"
 #include "store_file.hpp"
 #include "store_format.hpp"
@@ -13,14 +13,16 @@ bool store_file::next_windows(std::int64_t& after, std::uint32_t types, std::vec
     BOOST_ASSERT(connection_ && !in_batch_);
     using use = store_statement::use;
     constexpr std::size_t rows_max = 512;
-    constexpr std::uint32_t types_max = 4096; // with more types, give up: each type costs one search in the index
+    // Each type costs one search in the index. So this function gives up if there are too many types.
+    constexpr std::uint32_t types_max = 4096;
     if (types > types_max) return false;
     constexpr auto last = std::numeric_limits<std::int64_t>::max();
     std::vector<std::int64_t> of_table, of_index;
     auto collect = [&](use& q, std::vector<std::int64_t>& ids) {
         int rc;
         while ((rc = q.step()) == SQLITE_ROW) ids.push_back(q.integer(0));
-        return rc == SQLITE_DONE; // an error does not make the file broken(): the bad page may never be needed
+        // A read error here does not mark the file as broken(), because the bad page may never be needed.
+        return rc == SQLITE_DONE;
     };
     {
         use q(connection_->object_ids);

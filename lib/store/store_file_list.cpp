@@ -1,4 +1,5 @@
-// Store file list: lists objects page by page in the order of their hashes, and objects with a deadline.
+// Store file list: lists objects page by page, in the order of their hashes. Also lists the objects that have a
+// deadline.
 #include "store_connection.hpp"
 #include "store_file.hpp"
 #include "store_format.hpp"
@@ -97,7 +98,8 @@ list_page store_file::list_type(list_query const& query, std::vector<object_copy
         }
         auto row = object_of(at);
         bool sound = is_whole(row, at);
-        if (sound && row.type != query.type) continue; // the index is damaged
+        // A damaged index can lead to an intact row of another type. Skip such a row.
+        if (sound && row.type != query.type) continue;
         room = list_row(query, row, sound, page, damaged);
     }
     if (rc != SQLITE_ROW && rc != SQLITE_DONE) {
@@ -158,7 +160,9 @@ bool store_file::count_index(std::int64_t first, std::int64_t last, std::vector<
             break_with(rc);
             return false;
         }
-        if (rc == SQLITE_DONE || next.integer(0) <= type) return true; // types out of order mean a damaged index
+        // The count ends after the last type. It also ends if the types are out of order, because the index is then
+        // damaged. That is no error here: the caller compares the count with the number of rows in the table.
+        if (rc == SQLITE_DONE || next.integer(0) <= type) return true;
         types.push_back(std::uint32_t(type = next.integer(0)));
         use count(connection_->count_type);
         rc = count.bind(1, first).bind(2, last).bind(3, type).step();

@@ -113,7 +113,8 @@ void store_file::drop_log_rows(std::vector<std::uint64_t> const& rows) {
     begin(now_ms_);
     for (auto id : rows)
         if (id <= now_.checkpoint_row) step(use(connection_->log_delete).bind(1, id));
-    commit(); // if the disk is full, the rows stay and are found again
+    // The result is ignored. If the disk is full, the rows stay in the log and are found again later.
+    commit();
 }
 
 write_result store_file::apply(checkpoint_write const& w) {

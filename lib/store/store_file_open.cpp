@@ -224,7 +224,8 @@ boost::system::error_code store_file::set_up() {
     }
     if (!rc) rc = checked(c.prepare_all());
     if (rc) return meaning(rc);
-    c.wal_frames = 1; // an earlier run may have left frames in the WAL: checkpoint them when idle
+    // An earlier run may have left frames in the WAL. Count one frame, so that the store checkpoints when it is idle.
+    c.wal_frames = 1;
     sqlite3_wal_hook(c.db, count_frames, &c);
     return {};
 }

@@ -176,7 +176,8 @@ bool store_file::quarantine(std::vector<object_copy> const& rows) {
     if (own) begin(now_ms_);
     for (auto& row : rows) {
         bytes_view bytes = row.bytes;
-        bool astray = false; // the row has a wrong id, and its object is already in quarantine under the right id
+        // A row is astray if it has a wrong id, and its object is already in quarantine under the right id.
+        bool astray = false;
         for (auto& [window, marks] : quarantined_)
             for (auto& m : marks)
                 astray = astray || (window != (row.h & ~std::int64_t(3)) && m.type == row.type && m.key == row.key &&
@@ -187,7 +188,8 @@ bool store_file::quarantine(std::vector<object_copy> const& rows) {
         }
         if (bytes.size() > quarantine_bytes_max || quarantined_.size() >= quarantine_rows_max) bytes = {};
         auto& marks = quarantined_[row.h & ~std::int64_t(3)];
-        bool is_ghost = row.bytes.empty(); // the row is in the SQLite index, but not in the table
+        // A ghost is a row that is in the SQLite index, but not in the table.
+        bool is_ghost = row.bytes.empty();
         index_is_wrong_ = index_is_wrong_ || is_ghost;
         auto is_known = [&](mark const& m) { return m.type == row.type && m.key == row.key; };
         if (is_ghost && std::any_of(marks.begin(), marks.end(), is_known)) continue;

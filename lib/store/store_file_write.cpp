@@ -45,7 +45,8 @@ commit_result store_file::commit() {
     end_row();
     std::int64_t oldest_ms = options_.log_budget_age_ms ? now_ms_ - options_.log_budget_age_ms : INT64_MIN;
     if (scanned_) cut(log_bytes_kept(), oldest_ms, cut_rows_max);
-    connection_->log_frames = 0; // stays 0 if the commit writes nothing; otherwise the WAL hook sets it
+    // If the commit writes something, the WAL hook sets log_frames again. Otherwise it stays 0.
+    connection_->log_frames = 0;
     step(use(connection_->commit));
     in_batch_ = false;
     if (!failed_) {
@@ -111,7 +112,8 @@ bool store_file::find_slot(object_name const& object, std::int64_t& h, bool& exi
 
 void store_file::erase_parts(std::int64_t h, bytes_view bytes) {
     part_directory directory;
-    if (!decode_directory(bytes, directory)) { // damaged: use the slow way, which searches the whole table
+    // If the list of parts is damaged, search the whole table for the parts of this object. That is slow.
+    if (!decode_directory(bytes, directory)) {
         step(use(connection_->part_erase_all).bind(1, h));
         return;
     }
@@ -237,7 +239,8 @@ write_result store_file::apply(delta_write const& w) {
     if (!exists && taken_) find_unsound(window, damaged);
     if (!exists && !w.object.is_new) find_lost(window, w.object.type, taken_, damaged, w.object.key);
     std::string state, old_tail, tail, parts;
-    if (exists) { // check the old row first: a new checksum would hide its damage
+    // Check the old row before it is rewritten, because a new checksum would hide its damage.
+    if (exists) {
         use q(connection_->object_read);
         q.bind(1, window);
         int rc;

@@ -1,13 +1,22 @@
-// Store format: the bytes inside the rows of the file (docs/disk.md). Private to store_file*.cpp.
+// Store format: encodes and decodes the bytes inside the rows of the file (docs/disk.md). Private to store_file*.cpp.
+// Below, `u` is an unsigned varint, and "n x (...)" repeats the bracket n times.
 //
-//   h         := space (20 bits) | hash (41 bits) | slot (2 bits)      rowid of an object
-//   heads     := sum 8, runs                                           sum: first 8 bytes of BLAKE2b-128 of (id, runs)
-//   runs      := u count, count x (u space, u writer, u first, u last - first)
-//   directory := u count of base parts, u count of all, all x (u id, u bytes)
-//   sum       := BLAKE2b-128 over the row's fields: integers as u64, blobs as u64 length and bytes
+// The rowid `h` of an object has three groups of bits. The slot tells apart objects that have the same hash:
+//   h         := space (20 bits), hash (41 bits), slot (2 bits)
 //
-// `heads` has its own sum, so that the scan at start does not have to read the bytes. Any bit of a file may be damaged,
-// so the decoders check everything.
+// The column `heads` of a log row says which entries the row holds. It lists spans. A span is a range of entries that
+// one writer made in one space. The checksum is the first 8 bytes of BLAKE2b-128 of the row's id and the spans:
+//   heads     := checksum, spans
+//   spans     := u n, n x (u space, u writer, u first, u last - first)
+//
+// A large object is stored in several rows of the table `part`. Its directory lists these parts. The first `base` parts
+// hold its last whole state, and the others hold later deltas:
+//   directory := u base, u n, n x (u id, u size in bytes)
+//
+// The column `sum` of a row is BLAKE2b-128 of the row's fields. An integer is hashed as u64, and a blob as its u64
+// length and its bytes. `heads` has its own checksum, so that the scan at start does not have to read the entries.
+//
+// Any bit of a file may be damaged, so the decoders check everything.
 #pragma once
 #include "store_rows.hpp"
 #include <array>
@@ -67,7 +76,7 @@ row_sum sum_of_log(std::uint64_t row, std::int64_t at_ms, bytes_view heads, byte
 row_sum sum_of_part(std::uint64_t id, std::int64_t h, bytes_view bytes);
 row_sum sum_of_name(std::uint64_t k, bytes_view bytes);
 row_sum sum_of_meta(std::uint64_t k, bytes_view value);
-constexpr std::uint64_t meta_checkpoint = 1; // the key `k` under which the table `meta` stores the checkpoint row
+constexpr std::uint64_t meta_checkpoint = 1;   // the key `k` under which the table `meta` stores the checkpoint row
 constexpr std::uint32_t meta_writers_kept = 2; // `meta` key: how many writers the last name collection kept
 row_sum sum_of_space(std::uint64_t n, std::uint64_t at, bytes_view vector, bytes_view heads);
 

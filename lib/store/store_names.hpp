@@ -1,11 +1,12 @@
 // Store names: gives each space, type and writer a small number, and knows which names this process has used.
 //
-//   number  1, 2, ... for each kind, in the order of first use; 0 means none. A number is never used for another name,
-//           not even if its row is damaged or erased
+// Spaces, types and writers are numbered separately: 1, 2, ... in the order of first use. The number 0 means none. A
+// number is never used for another name, not even if its row is damaged or erased.
 //
 // If no row refers to a writer any more, its name is erased from the file (name_collector.hpp). The name stays here
 // until the process ends, because a row that was read earlier may still refer to it.
-// Bound  greatest_number() of each kind; beyond that intern() returns 0. Threads: one at a time.
+// Bounds   Numbers go up to greatest_number(). When they are used up, intern() returns 0.
+// Threads  Only one thread at a time may use it.
 #pragma once
 #include "store_rows.hpp"
 #include <array>

@@ -81,7 +81,8 @@ boost::system::error_code store_opener::without_names(store_options const& optio
     if (!error) error = file_.scan(again, summary);
     file_.close();
     if (error) return error;
-    if (!again.lost) return store_errc::reopen_needed; // the file is fine: the first scan had a read error
+    // If the second scan finds no lost names, the file is intact, and the first scan had a read error.
+    if (!again.lost) return store_errc::reopen_needed;
     if (auto failure = store_file::move_aside(options, summary.moved_to)) return failure;
     return store_errc::damaged_file;
 }

@@ -2,7 +2,7 @@
 //
 // A damaged page may be damaged on the disk, or may only have been read wrongly. So the whole file is checked before it
 // is used again. If it is damaged, the opening fails, and the file is moved aside if the options say so.
-// Threads  one at a time: the steps of the store (store_core.hpp).
+// Threads  Only the steps of the store use it (store_core.hpp), and they run one at a time.
 #pragma once
 #include "store_file.hpp"
 

@@ -1,11 +1,14 @@
-// Store place: checks whether the path still leads to the open file.
+// Store place: checks whether the path still leads to the open file. Somebody may delete or replace files while the
+// node runs. There are three cases:
 //
-//   deleted     the file lives only as long as it is open. So all its contents are written to a new file at the path
-//   replaced    another file is at the path, perhaps a restored backup. That file and its WAL are not touched. Our WAL
-//               is moved to FILE.replaced-wal, because SQLite would replay it over that file. Our file also counts as
-//               replaced if somebody copies another file over it. We notice this because our file changes only at a
-//               checkpoint: between two checkpoints its first page and its size must stay the same
-//   WAL gone    the contents of the deleted WAL are copied into the database, and a new WAL is started
+//   - Our file was deleted. It now exists only as long as it is open. So the store writes all its contents to a new
+//     file at the path.
+//   - Another file is at the path, perhaps a restored backup. The store does not touch that file or its WAL. It moves
+//     our WAL to FILE.replaced-wal, because SQLite would replay our WAL over that file.
+//   - Our WAL was deleted. The store copies its contents into the database, and starts a new WAL.
+//
+// Our file also counts as replaced if somebody copies another file over it. The store notices this because our file
+// changes only at a checkpoint. Between two checkpoints, its first page and its size must stay the same.
 //
 // Only real files are checked, because nobody deletes the files of a simulated disk.
 #include "../../crdt/type/table.hpp"
@@ -137,15 +140,15 @@ boost::system::error_code store_file::copy_to_name() {
         ::unlink(fresh.c_str());
         return (rc & 0xFF) == SQLITE_FULL ? store_errc::disk_full : store_errc::unwritable;
     }
-    if (wal_id_.number && find_place(name_ + "-wal", wal_id_) == place::here)
-        ::unlink((name_ + "-wal").c_str()); // our old WAL: SQLite would replay it over the new file
+    // Delete our old WAL, because SQLite would replay it over the new file.
+    if (wal_id_.number && find_place(name_ + "-wal", wal_id_) == place::here) ::unlink((name_ + "-wal").c_str());
     // Not rename(), which would replace a file that somebody has put there meanwhile.
     bool there = ::link(fresh.c_str(), name_.c_str()) == 0;
     int error = errno;
     if (there || error == EEXIST) ::unlink(fresh.c_str());
     if (!there && error == EEXIST) return broken_ = store_errc::replaced_file;
-    if (!there && ::rename(fresh.c_str(), name_.c_str()) != 0) // this file system has no hard links
-        return place_error(errno);
+    // If link() has failed for another reason, the file system may have no hard links. Then use rename() after all.
+    if (!there && ::rename(fresh.c_str(), name_.c_str()) != 0) return place_error(errno);
     sync_folder_with(name_);
     return {};
 }
@@ -155,8 +158,8 @@ boost::system::error_code store_file::connect_again() {
     auto options = options_;
     auto const now = now_;
     auto const frames = sure_frames_;
-    sqlite3_db_config(connection_->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1,
-                      nullptr); // no checkpoint at close: the paths of this connection may now name other files
+    // Close without a checkpoint, because the paths of this connection may now name other files.
+    sqlite3_db_config(connection_->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
     connection_.reset();
     options.path = name_;
     sure_frames_ = 0;

@@ -72,7 +72,8 @@ std::uint32_t store::core::intern(name_kind kind, bytes_view bytes) {
         bool fresh = false;
         if (!named_ && !scanning_) return 0; // the file's own numbers are not known yet
         number = names_.intern(kind, bytes, fresh);
-        if (!fresh || scanning_) return number; // during a scan: the end of open() writes the row
+        // A known name needs no new row. During a scan, the row of a new name is written at the end of open().
+        if (!fresh || scanning_) return number;
         queued one{name_write{kind, number, std::string(bytes)}, {}, 128 + bytes.size()};
         queued_bytes_ += one.bytes;
         arrived_.push_back(std::move(one));

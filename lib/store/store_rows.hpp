@@ -1,13 +1,17 @@
 // Store rows: plain structs for the writes to the store and for its answers. The store keeps bytes, and knows nothing
 // about CRDTs.
 //
-// All writes go through one queue, first in first out. Recovery relies on their order:
-//   - an entry (log_write) is queued before every state that contains it, and after every state that does not;
-//   - so `upto`, the last log row that was queued before a state, is exact: the stored state holds all entries of rows
-//     <= upto and none of later rows. After a crash the reader replays only rows > upto.
-// Numbers of spaces, types and writers are those of store_names.hpp: small, persistent, private to one file.
+// All writes go through one queue, first in first out. Recovery relies on their order. An entry (log_write) is queued
+// before every state that contains it, and after every state that does not.
 //
-// Bounds   a log write or meta row 64 MiB, a state or space row 512 MiB, a key 4 KiB; more is refused (too_large).
+// With each state, the file stores `upto`: the last log row that was queued before the state. So the state holds all
+// entries of the rows up to `upto`, and none of later rows. After a crash, only the later rows are replayed.
+//
+// Spaces, types and writers appear as small numbers (store_names.hpp). These numbers are persistent, but have no
+// meaning outside one file.
+//
+// Bounds  A log write or a meta row may have 64 MiB, a state or a space row 512 MiB, and a key 4 KiB. Larger writes are
+//         refused with too_large.
 #pragma once
 #include "../../crdt/bytes/codec.hpp"
 #include "../../net/system/crypto.hpp"
@@ -193,7 +197,7 @@ struct log_row {
 
 struct store_damage {
     enum class place : std::uint8_t { name, meta, space, log_heads, log_bytes } where{};
-    std::uint64_t number = 0;  // id of the row in its table
+    std::uint64_t number = 0;      // id of the row in its table
     std::vector<entry_span> spans; // the entries of a damaged log row, if its heads are readable
 };
 
@@ -239,7 +243,7 @@ struct store_options {
     bool moves_damaged = false; // open() moves a file with damaged pages aside
     // Maps `meta` keys to suffixes. If the file has one of these keys, open() moves it to FILE.SUFFIX-N.
     std::map<std::uint32_t, std::string> moves_marked;
-    bool only_existing = false;                        // open() fails on an empty file instead of setting it up
+    bool only_existing = false;     // open() fails on an empty file instead of setting it up
     bool forget_power_loss = false; // tests only: synchronous=NORMAL, so a power loss may undo confirmed commits
 };
 

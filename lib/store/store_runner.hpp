@@ -1,14 +1,15 @@
-// Store runner: runs the steps of the store on a thread, the only one that dunlin starts. In a simulation it runs them
-// in virtual time instead.
+// Store runner: runs the work of the store on a thread. This is the only thread that dunlin starts. In a simulation,
+// the work runs in virtual time instead.
 //
-//   step       one piece of work: a few loads, one commit, or one checkpoint. Returns how long the runner may wait
-//              before the next step
-//   wake       tells the runner that there is work, so that it runs a step. Writes that arrive during one step are
-//              committed together by the next step (group commit)
-//   deliver    called by a step: runs a completion on the executor, in order. The thread posts it at once. The
-//              simulation waits until the virtual time that the disk took has passed
+// The work is divided into steps. A step is a few loads, one commit, or one checkpoint. It returns how long the runner
+// may wait before the next step. Writes that arrive during one step are committed together by the next step (group
+// commit).
 //
-// Threads  start() and the destructor are called on the owner's executor, wake() on any thread, deliver() by a step.
+//   wake()      tells the runner that there is work, so that it runs a step
+//   deliver()   runs a completion on the executor, and keeps the order of the completions. A real thread posts the
+//               completion at once. A simulation first waits for the virtual time that the disk took
+//
+// Threads  Call start() and the destructor on the owner's executor, wake() on any thread, and deliver() from a step.
 //          Two steps never run at the same time. The destructor waits for the running step. No other step follows, and
 //          completions that were not delivered may be lost.
 #pragma once

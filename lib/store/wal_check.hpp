@@ -1,12 +1,13 @@
 // WAL check: detects a database that mixes old and new pages.
 //
-// A checkpoint copies the frames of the WAL into the database, but they stay in the WAL until later commits overwrite
-// them. At the next start SQLite replays them, up to the first damaged frame. If a bit of the WAL has flipped
-// meanwhile, old pages hide newer pages of the database, and each page has a correct checksum. So this check compares
-// the database with the frames that SQLite does not replay. If the database has the page of such a frame, a checkpoint
-// has copied it, and old and new pages are mixed.
+// A checkpoint copies the frames of the WAL into the database. But the frames stay in the WAL until later commits
+// overwrite them. At the next start SQLite replays them, up to the first damaged frame. So if a bit of the WAL has
+// flipped meanwhile, old pages hide newer pages of the database, although each page has a correct checksum.
 //
-// Format   https://www.sqlite.org/fileformat2.html#walformat
+// This check compares the database with the frames that SQLite does not replay. If the database contains the page of
+// such a frame, then a checkpoint has copied that frame, and old and new pages are mixed.
+//
+// Format  SQLite describes the WAL at https://www.sqlite.org/fileformat2.html#walformat
 #pragma once
 #include "sqlite.hpp"
 
