@@ -1,9 +1,14 @@
-// Entry delta: the objects that an entry changes, by name, each with its struct's delta.
+// Entry delta: reads the part of an entry that says which objects the entry changes, and how.
+//
+// For each changed object, this part has the type, the key, and the delta of the object's struct. In the notation of
+// crdt/bytes/codec.hpp, the bytes are:
 //
 //   delta := n x { u type | bytes key | bytes struct delta }
-//   type  := 0 and bytes name, when the entry first names the type; later, its position among the named types + 1
 //
-// The schema object comes first: it names the fields of the objects that follow.
+// When the entry names a type for the first time, `type` is 0 and is followed by the name (`bytes`). Later, `type` is
+// the position of that name among the names so far, counted from 1.
+//
+// If the entry changes the schema object, that object comes first, because it names the fields of the other objects.
 #pragma once
 #include "../../crdt/bytes/codec.hpp"
 #include <boost/container/small_vector.hpp>

@@ -39,7 +39,8 @@ void entry_log::reopened(std::vector<file_row> const& rows) {
         for (auto& x : r.spans) held.raise(x.slot, x.last);
     }
     while (!row_of_.empty() && row_of_.back().position >= first_position_) row_of_.pop_back();
-    auto const before = saved_; // entries before this position stay saved, even if their rows were deleted since
+    // The entries before this position still count as saved, even if their rows were deleted since.
+    auto const before = saved_;
     saved_ = first_position_;
     unsaved_bytes_ = tail_bytes_;
     auto holds = [](row const& r, dot d) {
@@ -48,7 +49,8 @@ void entry_log::reopened(std::vector<file_row> const& rows) {
         });
     };
     auto at_row = rows_.begin();
-    for (auto& e : tail_) { // the entries were written to the file in this order
+    // The entries were written to the file in the order of the tail, so the first missing one ends the search.
+    for (auto& e : tail_) {
         if (saved_ >= before && !held.covers(e.at)) break;
         auto found = std::find_if(at_row, rows_.end(), [&](row const& r) { return holds(r, e.at); });
         if (found != rows_.end() && (row_of_.empty() || row_of_.back().row != found->id)) {
@@ -125,7 +127,8 @@ std::vector<entry_log::numbers_held> entry_log::held_by_rows() const {
         for (auto& x : r.spans) {
             if (x.slot >= all.size()) all.resize(x.slot + 1);
             auto& h = all[x.slot];
-            if (x.first > h.last + 1 || !h.first) h.first = x.first; // the entries in a gap arrived as part of a state
+            // After a gap, the range starts again. The entries in the gap arrived as part of a state, and have no row.
+            if (x.first > h.last + 1 || !h.first) h.first = x.first;
             h.last = std::max(h.last, x.last);
         }
     return all;

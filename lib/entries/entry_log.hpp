@@ -1,12 +1,13 @@
-// Entry log: the entries that this space can still send to its peers, and the last ones that it has dropped.
+// Entry log: keeps the entries that a space can still send to its peers, in the order in which they were applied.
 //
-// The entries are kept in the order in which they were applied. Older ones are in rows of the file, and the latest ones
-// are in memory (the tail). last_dropped() gives, for each writer, the last entry that the log no longer has.
+// Older entries are in rows of the file, and the latest ones are in memory (the tail). With a file, the tail has the
+// entries that are not saved yet, and up to 256 KiB of saved ones. Without a file, the tail is the whole log.
+// last_dropped() gives, for each writer, the last entry that the log no longer has.
 //
-// With a file, the tail in memory has the entries that are not saved yet, and up to 256 KiB of saved ones. Without a
-// file, the tail is the whole log. Each appended entry gets the next position; positions are never reused. An object
-// uses a position (object::since) to record the first entry that its stored state lacks.
-// Size    the tail's bytes; about 80 bytes a row on disk.   Threads  the executor of its space.
+// Each appended entry gets the next position, and positions are never reused. An object uses a position (object::since)
+// to record the first entry that its stored state lacks.
+// Size     It keeps the bytes of the tail in memory, and about 80 bytes for each log row of the file.
+// Threads  Used only on the executor of the space.
 //
 // Folder lib/entries/: entries that peers may still need. Read next: entry_delta.hpp (what is in an entry) and
 // log_reader.hpp (what a peer gets).
@@ -34,8 +35,8 @@ public:
     item const& at(std::uint64_t position) const { return tail_[position - first_position_]; }
 
     // ---- with a file
-    /// row_found() registers a row that was found at start. saved() notes the row in which the next unsaved entry was
-    /// saved.
+    /// row_found() notes a log row that was found in the file at start. saved() notes the row in which the next unsaved
+    /// entry was saved.
     void row_found(std::uint64_t row, std::vector<span> const& spans);
     item const& saved(std::uint64_t position, std::uint64_t row);
     struct file_row {

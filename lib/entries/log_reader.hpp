@@ -1,5 +1,5 @@
 // Log reader: collects the entries of a space that a peer lacks, from the rows of the file and from the tail in memory.
-// Threads the executor of the space.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../../net/gossip/replication.hpp"
 #include "../store/store_rows.hpp"

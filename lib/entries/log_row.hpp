@@ -1,5 +1,7 @@
-// Log row: a row of the log in the file. Its bytes are series (consecutive entries of one writer), possibly from
-// several spaces. The row's spans list the space, writer and entry numbers of these series, in the same order.
+// Log row: reads the entries in one row of the log in the file.
+//
+// The bytes of a row are a list of series, possibly from several spaces. A series holds consecutive entries of one
+// writer. The row's spans list the space, the writer and the entry numbers of these series, in the same order.
 #pragma once
 #include "../../net/wire/entry.hpp"
 #include "../store/store_rows.hpp"

@@ -1,5 +1,5 @@
-// New dependencies: the writers whose entries this node has applied, but that its own entries do not name yet. The next
-// entry of this node names them.
+// New dependencies: the set of writers that the next entry of this node must list as dependencies. A writer is in the
+// set if this node has applied entries of it that none of our own entries depends on yet.
 #pragma once
 #include <algorithm>
 #include <cstdint>

@@ -128,7 +128,7 @@ void rights::visit(counter_name const& name) {
     bool stays = true;
     try {
         stays = settle(a);
-    } catch (boost::system::system_error const&) { // overloaded: try again later
+    } catch (boost::system::system_error const&) { // the space is overloaded, so try again later
         if (!std::exchange(a.busy, true)) busy_.push_back(name);
         wake_at(time_.steady_now() + look_every);
     }
@@ -149,18 +149,21 @@ bool rights::settle(account& a) {
     auto now = time_.steady_now();
     a.busy = false;
     a.settled = now;
-    struct scope { // moved() ignores the changes that are made here
+    // While stepping_ is set, moved() ignores changes. So the changes made here do not make the account busy again.
+    struct scope {
         bool& on;
         explicit scope(bool& b) : on(b) { on = true; }
         ~scope() { on = false; }
     } stepping(stepping_);
     a.missed = std::max(a.missed, c.take_missed());
-    if (a.missed > c.value()) a.missed = 0; // no node has enough rights for the failed spend: do not ask for them
+    // If a refused spend exceeds the value of the counter, all nodes together cannot cover it. So it is forgotten.
+    if (a.missed > c.value()) a.missed = 0;
     check_move(a);
     serve(a);
     auto lacking = note_demand(a);
     begin_move(a, lacking, greatest_wish(c) - c.available());
-    serve(a); // the new move may be confirmed already, so waiting spends may succeed now
+    // Serve the waiting spends again, because the new move may be confirmed already.
+    serve(a);
     wish(a, lacking);
     give(a);
     bool quiet =
@@ -298,7 +301,8 @@ std::int64_t rights::stranded(bounded_counter const& c) const {
     wide_int sum = 0;
     for (auto& s : c.shares()) {
         auto& id = table_.id(s.at.slot());
-        if (removed_.is_closed(id.node)) continue; // the heir of that node has these rights
+        // Skip a node whose removal is complete, because its heir can spend these rights.
+        if (removed_.is_closed(id.node)) continue;
         bool last = true;
         table_.each_run(id.node, [&](std::uint32_t slot) {
             last = last && (table_.id(slot).run <= id.run || (!known_.applied()[slot] && slot != self_));
@@ -324,7 +328,8 @@ void rights::stop() {
         a.spenders.clear();
         waiting_.erase(it->first);
         if (a.under_way.amount)
-            ++it; // the object stays pinned: if it were loaded again, the unconfirmed move would look confirmed
+            // Keep the object pinned. If it were evicted and loaded again, the unconfirmed move would look confirmed.
+            ++it;
         else {
             it = accounts_.erase(it);
             host_.unpin(*o);

@@ -1,7 +1,11 @@
 // Rights: moves the spending rights of bounded counters to the nodes that need them. No right is granted twice.
 //
-// A counter gets an account when it needs attention: try_spend() has failed, spend() waits, the pocket runs low, or
-// another node asks for rights. The account keeps the object in memory. settle() takes these steps for an account:
+// A right allows one unit to be spent. A deposit creates rights in the pocket of the run that makes it. A run spends
+// only from its pocket, without asking anybody. Rights that the run does not need go to the reserve, which belongs to
+// the node and not to one run of it. A "move" takes rights from the reserve into the pocket again.
+//
+// This class keeps an account for each counter that needs attention: try_spend() has failed, spend() waits, the pocket
+// runs low, or another node asks for rights. The account keeps the object in memory. settle() takes these steps for it:
 //
 //   check_move()   confirms the pending move, or gives it up
 //   serve()        carries out the waiting spends, if there are enough rights now
@@ -9,31 +13,33 @@
 //   wish()         asks the other nodes for the missing rights
 //   give()         gives rights to nodes that have asked
 //
-// A right allows one unit to be spent. A deposit creates rights in the pocket of the run that makes it. A run spends
-// only from its pocket, without asking anybody. Rights that the run does not need go to the reserve, which belongs to
-// the node and not to one run of it.
-//
 // Two runs of one node must not take the same rights from the reserve. This could happen after a restart, after an old
-// copy of the file was restored, or if two processes start from one copy. So a move from the reserve to the pocket
-// counts only when it is on disk here and at more than half of the other members. At that moment none of these members
-// may have entries of other runs of this node that the move had not seen. Two majorities share a member, and a member
-// reports all runs of a node as of one moment. So one of two such runs has seen the move of the other. Without a
-// majority a run can spend only what is in its pocket. A node without a file has a new identity in each run, so its
-// moves count at once. Gifts to other nodes come out of the pocket, so they are as safe as a spend.
+// copy of the file was restored, or if two processes start from one copy. So a move counts only when it is on disk here
+// and at more than half of the other members. At that moment none of these members may have entries of other runs of
+// this node that the move had not seen. Two majorities share a member, and a member reports all runs of a node as of
+// one moment. So one of two such runs has seen the move of the other. Without a majority a run can spend only what is
+// in its pocket. A node without a file has a new identity in each run, so its moves count at once. Gifts to other nodes
+// come out of the pocket, so they are as safe as a spend.
 //
-// A node that needs rights writes a wish into an entry. The node with the most rights gives first. The others give
-// later, if the wish is still open. If a counter is idle for a moment and the pocket has more than half of the node's
-// rights, a node with a file returns all but a quarter to the reserve. It does so only if it can reach a majority, and
-// it keeps enough for the largest spend that has just been refused or had to wait. Otherwise at most half stays in the
-// pocket of a run that crashes. stop() and eviction put back everything.
+// A node that needs rights writes a request, called a wish, into an entry. The node with the most rights gives first.
+// The others give later, if the wish is still open.
 //
-// Not covered  a copy of the memory of a running process; old files that are restored at several members at once; an
-//              old file from when its node was the only member, or from before the last two changes of the roster.
-// Files    rights.cpp: accounts and waiting spends; rights_moves.cpp: moves; rights_given.cpp: wishes and gifts.
-// Bounds   65,536 accounts. Beyond them a failed try_spend() brings no rights here, and spend() fails with overloaded.
-//          A wish that nobody fulfils is repeated after 0.1, 0.2, 0.4 s ... a minute, and withdrawn when nobody waits.
-// Cost     a step: O(writers and gifts of the counters that it handles); every tenth of a second O(accounts).
-// Threads  the executor of the space.
+// If a run crashes, nobody can spend the rights in its pocket. So if a counter is idle for a moment and the pocket has
+// more than half of the node's rights, a node with a file returns all but a quarter to the reserve. It does so only if
+// it can reach a majority, and it keeps enough for the largest spend that has just been refused or had to wait. Apart
+// from these two exceptions, at most half of the rights stay in an idle pocket. stop() and eviction return all rights.
+//
+// Not covered  A right may be granted twice in these cases: the memory of a running process is copied; old files are
+//              restored at several members at once; or a restored file is from a time when its node was the only
+//              member, or from before the last two changes of the roster.
+// Files    rights.cpp has the accounts and waiting spends, rights_moves.cpp the moves, and rights_given.cpp the wishes
+//          and gifts.
+// Bounds   There are at most 65,536 accounts. Beyond that, a failed try_spend() brings no rights here, and spend()
+//          fails with `overloaded`. A wish that nobody fulfils is repeated after 0.1, 0.2, 0.4 s and so on, up to a
+//          minute. It is withdrawn when nobody waits.
+// Cost     A step takes O(writers and gifts of the counters that it handles). Every tenth of a second, a check of all
+//          accounts takes O(accounts).
+// Threads  Used only on the executor of the space.
 //
 // Folder lib/escrow/: who may spend what is in a bounded counter. Read next: rights.cpp (accounts) and rights_given.cpp
 // (gifts to other nodes).
@@ -123,8 +129,8 @@ public:
     std::int64_t stranded(bounded_counter const& c) const;
     /// True if a delta for an object that is not in memory contains a wish for rights.
     static bool wishes(object_type const& type, kind_registry const& kinds, bytes_view delta);
-    /// Drops the accounts of all objects of this type. Called when the program registers a struct for the type, because
-    /// the objects in memory are then replaced by new ones.
+    /// Drops the accounts of all objects of this type. Called when the program first uses a struct for a type that was
+    /// known only from the schema, because the objects in memory are then replaced by new ones.
     void forget(object_type& type);
 
 private:

@@ -1,4 +1,5 @@
-// Rights between nodes: wishes for rights, gifts that fulfil them, and the rights that removed nodes leave behind.
+// How rights pass between nodes (rights.hpp). A node asks for rights with a wish, and other nodes answer with gifts. A
+// node also inherits the rights of a removed node if it is the heir.
 #include "rights.hpp"
 
 namespace dunlin {
@@ -22,7 +23,8 @@ std::int64_t rights::greatest_wish(bounded_counter const& c) const {
 void rights::wish(account& a, std::int64_t lacking) {
     auto& c = *a.counter;
     auto here = wide_int(std::max<std::int64_t>(0, reserve(a))) + a.under_way.amount;
-    auto elsewhere = wide_int(c.value()) - c.available() - here; // includes the pockets of ended runs
+    // `elsewhere` also counts the rights in the pockets of runs that have ended.
+    auto elsewhere = wide_int(c.value()) - c.available() - here;
     auto more = saturated(std::min<wide_int>(lacking - here, elsewhere));
     auto now = time_.steady_now();
     if (more > 0 ? now < a.wished + a.pause : now < a.wished + first_pause) return;
@@ -32,7 +34,8 @@ void rights::wish(account& a, std::int64_t lacking) {
         if (s.at.slot() == self_) wanted = s.wanted;
         received = saturated(wide_int(received) + s.given_to(self_));
     }
-    bool again = wide_int(wanted) - received >= more; // the wish was made before, but perhaps nobody received it
+    // If an earlier wish already asks for enough, it is repeated, because perhaps no node has received it.
+    bool again = wide_int(wanted) - received >= more;
     c.want(again ? 1 : saturated(wide_int(more) + received - wanted));
     a.wished = now;
     a.has_wished = true;
@@ -131,7 +134,8 @@ bool rights::wishes(object_type const& type, kind_registry const& kinds, bytes_v
     for (auto n = head / 2; n && in.ok(); --n) {
         auto id = in.u32();
         decoder one(in.bytes());
-        auto line = kinds.find(type.name, id); // finds declared fields too, because the schema lists all fields
+        // The schema lists all fields, so this also finds the fields that the program's struct declares.
+        auto line = kinds.find(type.name, id);
         if (line && line->type == &bounded_counter::of() && bounded_counter::says_wish(one.u())) return true;
     }
     return false;

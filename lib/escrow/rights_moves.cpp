@@ -1,4 +1,5 @@
-// Moves of rights from the reserve of this node to the pocket of this run. rights.hpp says why they need witnesses.
+// How rights move from the reserve of this node to the pocket of this run. Other members must store such a move before
+// it counts. rights.hpp says why.
 #include "rights.hpp"
 
 namespace dunlin {
@@ -21,7 +22,8 @@ void rights::begin_move(account& a, std::int64_t own, std::int64_t others) {
     host_.seal();
     made.amount = a.counter->pocket(std::min(all, std::max(lacking, all / 4)));
     a.retry = now + 1ms;
-    if (!made.amount) return; // the total that one writer may move to its pocket is limited, and is used up
+    // One writer may move only a limited total to its pocket. Nothing is moved if this run has reached that limit.
+    if (!made.amount) return;
     made.number = host_.seal();
     require(made.number, "a move of rights said nothing");
     m = std::move(made);

@@ -87,7 +87,8 @@ void expiry_sweeper::leases_changed(std::int64_t ended_ms, bool came_back) {
     auto now = now_ms();
     for (auto o : all) {
         auto& x = all_.find(o)->second;
-        x.scanned_ms = std::min(x.scanned_ms, ended_ms - 1); // so that the next scan reports what expired at ended_ms
+        // Move the time of the last scan back, so that the next scan reports the elements that expired at ended_ms.
+        x.scanned_ms = std::min(x.scanned_ms, ended_ms - 1);
         x.scan_ms = now;
         set_due(*o, x, std::min(x.due_ms, now));
         if (came_back) host_.notify_expired(*o);
@@ -170,8 +171,8 @@ void expiry_sweeper::step() {
             visit(*std::get<2>(*due_.begin()), now);
         }
         if (visited) host_.end_step();
-    } catch (
-        boost::system::system_error const&) { // sealing a turn has overloaded the space: nothing was erased
+    } catch (boost::system::system_error const&) {
+        // Sealing a turn has overloaded the space, so nothing was erased. Try again later.
         return wake_at(now + busy_ms);
     }
     if (stopped_) return;
@@ -188,14 +189,15 @@ void expiry_sweeper::look_at(object& o) {
     try {
         visit(o, now_ms());
         host_.end_step();
-    } catch (boost::system::system_error const&) {} // overloaded, as in step(): the object stays due
+    } catch (boost::system::system_error const&) {} // the space is overloaded; the object stays due for a later check
 }
 
 /// Checks one object. Afterwards it is due later than now, or not at all.
 void expiry_sweeper::visit(object& o, std::int64_t now) {
     if (o.in_turn) host_.end_running_turn();
     auto it = all_.find(&o);
-    if (it == all_.end()) return; // the turn that just ended has created the object again, without a deadline
+    // The turn that just ended may have created the object again, without a deadline. Then nothing is left to check.
+    if (it == all_.end()) return;
     auto& x = it->second;
     deadline_setters set_by;
     auto deadline = o.fields().deadline_ms(o.value(), &set_by);
@@ -212,9 +214,10 @@ void expiry_sweeper::visit(object& o, std::int64_t now) {
 
 bool expiry_sweeper::take_away(object& o) {
     if (!o.fields().may_erase(o.value()) || has_too_many_writers(o.fields(), o.value())) return false;
+    // The erase throws if the object has texts or lists, and some node runs a release that cannot read them.
     try {
         host_.erase(o);
-    } catch (boost::system::system_error const&) { return false; } // an older node cannot read its texts or lists
+    } catch (boost::system::system_error const&) { return false; }
     return true;
 }
 
@@ -294,7 +297,8 @@ void expiry_sweeper::sweep() {
     host_.find_due({0, never_ms, swept_, page_max}, [this](std::vector<due_item> const* page) {
         if (stopped_) return;
         if (page) return swept(*page);
-        pass_has_loaded_ = true; // the file could not be read: this makes end_pass() schedule another pass
+        // The file could not be read. Setting this flag makes end_pass() schedule another pass.
+        pass_has_loaded_ = true;
         end_pass(never_ms);
     });
 }
@@ -336,7 +340,8 @@ void expiry_sweeper::swept(std::vector<due_item> const& page) {
         host_.load_due(item, one_less);
     }
     if (!ends) return one_less();
-    ++*waiting; // so that one_loaded() does not continue this pass
+    // The pass ends here. The extra count keeps one_loaded() from continuing it when the loads finish.
+    ++*waiting;
     end_pass(next);
 }
 

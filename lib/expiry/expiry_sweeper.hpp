@@ -1,21 +1,26 @@
 // Expiry sweeper: erases objects, and elements of maps, after their deadline (crdt/expiry.hpp) has passed.
 //
-//   deadline ─▶ expired: no node shows it, watches are notified ─▶ 65 s later: erased, by an ordinary erase
+// At its deadline an object expires: no node shows it any more, and watches are notified. 65 seconds later, the node
+// that set the deadline removes it with an ordinary erase.
 //
-// The node that set the deadline erases the object. If it does not, another node does. The other nodes wait ten
-// seconds, plus a delay that differs from node to node (up to a second for each member). So usually only one of them
-// erases the object. They wait ten minutes more if they are linked to the node that set the deadline. A member that
-// cannot be reached may have extended the deadline. Then a node erases the object only after an hour of unbroken
-// contact with at least one peer. Nobody erases anything in the first five seconds after a link has changed.
-// Concurrent  If a member extends a deadline and is cut off for longer than that hour, the others erase what they have
-//             seen. The changes that the member made meanwhile survive.
-// In memory   Objects with a deadline are sorted by the time of their next check. The elements of a map are checked one
-//             by one, at most once a second; in large maps less often, with a pause of 20 µs an element.
-// In the file Each row contains the first deadline of its object. Expired objects are loaded, 64 at a time. If deltas
-//             wait in memory for an object that is not loaded, it is loaded and checked an hour after they came.
-// Bounds      an entry erases at most 256 objects, and 1,024 elements of one object.
-// Size        about 120 bytes for each object with a deadline.
-// Source      suppression by random delays: Floyd et al. 1997 (SRM); the rest is crdt/expiry.hpp's lattice.
+// If that node does not erase the object, another node does. The other nodes wait ten seconds, plus a delay that
+// differs from node to node (up to a second for each member). So usually only one of them erases the object. They wait
+// ten minutes more if they are linked to the node that set the deadline.
+//
+// A member that cannot be reached may have extended the deadline. While there is such a member, a node erases the
+// object only after an hour of unbroken contact with at least one peer. No node erases anything in the first five
+// seconds after one of its links has changed.
+//
+// Concurrent   If a member extends a deadline and is cut off for longer than that hour, the others erase what they have
+//              seen. The changes that the member made meanwhile survive.
+// In memory    Objects with a deadline are sorted by the time of their next check. The elements of a map are checked
+//              one by one, at most once a second. For a large map, the pause between checks is 20 µs per element.
+// In the file  Each row contains the first deadline of its object. Expired objects are loaded, 64 at a time. If deltas
+//              wait in memory for a cold object, the object is loaded and checked an hour after they came.
+// Bounds       An entry erases at most 256 objects, and 1,024 elements of one object.
+// Size         Each object with a deadline takes about 120 bytes.
+// Source       Random delays that keep nodes from repeating each other's work are from Floyd et al. 1997 (SRM). The
+//              rest follows from the lattice in crdt/expiry.hpp.
 //
 // Folder lib/expiry/: deadlines of objects, and nodes that are present. Read next: leases.hpp: what disappears with a
 // node.
@@ -117,7 +122,7 @@ public:
     void cold_waits();
     /// Starts the sweeper. `waits` is true if the log had deltas for objects that have not been loaded yet.
     void start(bool waits);
-    /// The program has registered a type. Objects of it that are only in the file may have expired long ago.
+    /// Called when the program first uses a type with deadlines. Its cold objects may have expired long ago.
     void type_known();
     void stop();
     std::size_t size() const { return all_.size(); }
@@ -142,8 +147,7 @@ private:
     std::unique_ptr<timer> timer_;
     /// timer_at_: when timer_ fires. contact_: when a link was last made or broken. deaf_: when hears_somebody() was
     /// last found to be false.
-    std::chrono::nanoseconds timer_at_ = std::chrono::nanoseconds::max(), contact_{},
-                             deaf_{};
+    std::chrono::nanoseconds timer_at_ = std::chrono::nanoseconds::max(), contact_{}, deaf_{};
     std::int64_t sweep_ms_ = never_ms, cold_ms_ = never_ms;
     std::vector<type_and_key> cold_names_; // objects that this pass has to load
     due_place swept_;                      // the last row that this pass has loaded

@@ -17,7 +17,8 @@ void leases::start(object& runs) {
 
 std::int64_t leases::of(std::uint32_t slot, std::uint64_t stamp) const {
     if (slot == self_ && !ended_) return never_ms;
-    if (!runs_ || host_.is_unknown(*runs_)) return never_ms; // leases not readable (yet): nothing may disappear
+    // While the leases cannot be read, no announcement may expire.
+    if (!runs_ || host_.is_unknown(*runs_)) return never_ms;
     return std::max<std::int64_t>(line(slot), std::int64_t(stamp >> 16) + (line(slot) ? 0 : length.count()));
 }
 
@@ -25,7 +26,9 @@ void leases::announced() {
     wanted_ = !runs_;
     if (!runs_ || stopped_ || ended_) return;
     auto left = std::chrono::milliseconds(line(self_)) - time_.wall_now();
-    if (left > length - renewed && left <= length) return; // if the clock was set back, more than `length` may be left
+    // A lease that was renewed recently needs no renewal. But if more than `length` is left, the clock was set back,
+    // and the lease is written again.
+    if (left > length - renewed && left <= length) return;
     lines().leases[view_of_writer(table_.id(self_))](length);
     wake_in(renewed);
 }

@@ -1,15 +1,18 @@
-// Leases: which runs of nodes still exist. When the lease of a run ends, everything that it has announced
-// (crdt/presence.hpp) disappears.
+// Leases: tracks which runs of nodes are still present. A run can announce data that should last only as long as the
+// run does (crdt/presence.hpp). When the lease of the run ends, these announcements disappear.
 //
 // Each space has one object of type dunlin.runs, which maps each writer to its lease. A run writes only its own lease.
 //
 // A run gets a lease when it first announces something. The lease lasts 90 seconds and is renewed every 20 seconds, so
-// it is valid on every node whose clock differs by less than a minute. stop() ends it. If a run has no lease (yet), its
-// announcements last 90 seconds from their own stamp. A run treats its own announcements as valid until it stops. The
+// it is valid on every node whose clock differs by less than a minute. The run ends its lease when its node stops. The
 // lease of an ended run is erased after a day. A lease that ends too far in the future counts for 150 seconds.
-// Bounds   one change of about 60 bytes every 20 seconds for each node and space, however much is announced.
-// Cost     of(): O(1); a change of the object: O(runs that have announced something within a day).
-// Errors   a node that cannot write (overloaded) loses its lease: others do not show its announcements until it can.
+//
+// If a run has no lease yet, its announcements last 90 seconds from their own stamp. A run treats its own announcements
+// as valid until it stops.
+// Bounds   A node makes one change of about 60 bytes every 20 seconds in each space, however much it announces.
+// Cost     of() takes O(1). A change of the object takes O(runs that have announced something within a day).
+// Errors   An overloaded node cannot write, and so loses its lease. Other nodes hide its announcements until it can
+//          write again.
 #pragma once
 #include "../../crdt/expiry.hpp"
 #include "../../crdt/map.hpp"

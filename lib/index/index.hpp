@@ -1,11 +1,12 @@
-// Index: the objects of a type, ordered by one value, and by their keys if values are equal. It does no I/O.
+// Index: keeps the objects of a type sorted by the value of one field. Objects with equal values are sorted by key.
+// This class does no I/O.
 //
 // Each object has one row (value, key). A hash table finds a row by its key, and a sorted tree finds it by position.
 //
 // Values are stored as bytes that sort in the same order as the values (crdt/bytes/value.hpp). Rows do not expire by
 // themselves: before a query, the caller erases or updates the rows that expired() returns.
-// Size   160 bytes a row, 90 more if it has a deadline, and the bytes of keys and values longer than 15 bytes.
-// Cost   put, erase, rank: O(log n); a page: O(log n + rows).
+// Size   A row takes 160 bytes, and 90 more if it has a deadline. Keys and values over 15 bytes add their length.
+// Cost   put(), erase() and rank() take O(log n). A page takes O(log n + rows).
 #pragma once
 #include "../../crdt/bytes/codec.hpp"
 #include <memory>

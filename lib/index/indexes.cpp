@@ -92,7 +92,8 @@ void indexes::give_up_memory(one& x) {
 void indexes::look_at_ends(one& x) {
     if (x.is == one::none) return;
     auto now = time_.wall_now().count();
-    if (now < x.hidden_ms) { // the clock was set back: expired objects exist again
+    // If the clock was set back, objects that were left out as expired exist again. The index must then be rebuilt.
+    if (now < x.hidden_ms) {
         if (x.is == one::whole) begin(x);
         return;
     }
@@ -185,7 +186,8 @@ void indexes::unknown(object_type& type) {
             x->all_moved();
             moved_ = true;
         }
-    notify_soon(); // there is no entry after which notify() would be called
+    // notify() normally runs after an entry. This change comes without an entry, so notify() is posted.
+    notify_soon();
 }
 
 // ---- objects that are not in memory

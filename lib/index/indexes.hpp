@@ -1,17 +1,19 @@
-// Indexes: all indexes of a space, and how they follow the changes of its objects (crdt/indexed.hpp, index.hpp).
+// Indexes: keeps all indexes of a space (index.hpp, crdt/indexed.hpp) up to date, and answers queries from them.
 //
-//   first query ─▶ all objects of the type are read once, a page at a time ─▶ the index is kept
-//   entry, turn ─▶ object in memory: its row moves
-//              └▶ object not in memory: loaded, if its place may have changed ─▶ its row moves
+// The first query builds an index by reading all objects of the type, a page at a time. After that, the index follows
+// each change. If an object in memory changes, its row in the index moves at once. An object that is not in memory must
+// be loaded first. It is loaded only if an entry changes the indexed field, or may create or erase the object.
 //
 // A query is answered when no object waits to be loaded. So the answer includes all applied entries, and never only a
-// part of an atomic. An object is loaded only if an entry changes the indexed field, or may create or erase the object.
-// While a query waits, peers may change more objects that must be loaded. Then the space takes no more entries from
-// peers until all of them are loaded. Some changes do not come as entries: a whole state that is joined, or a file that
-// is opened again. They make the index outdated, and the next query or a watch reads all objects again.
-// Bounds  64 loads at a time. If 65,536 objects wait to be loaded, the index is outdated. All indexes together may use
-//         half of the memory setting; beyond that a query fails with memory_full.
-// Threads the executor of the space.
+// part of an atomic. While a query waits, peers may change more objects that must be loaded. Then the space takes no
+// more entries from peers until all of these objects are loaded.
+//
+// Objects also change without entries, when a peer's state is joined or the file is opened again. Then the indexes are
+// discarded, and the next query or a watch builds them again.
+// Bounds   At most 64 objects are loaded at a time. If 65,536 objects wait to be loaded, the indexes of their type are
+//          discarded. All indexes together may use half of the memory setting. Beyond that, a query fails with
+//          `memory_full`.
+// Threads  Used only on the executor of the space.
 //
 // Folder lib/index/: objects in the order of a field. Read next: index.hpp (the tree itself) and load_queue.hpp.
 #pragma once

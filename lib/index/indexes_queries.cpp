@@ -48,7 +48,8 @@ void indexes::read(one& x, index_range const& range, std::uint64_t version, page
         slot.assign(while_alive(host_.life(), [this, &x, weak = std::weak_ptr(q)](boost::asio::cancellation_type type) {
             auto asked = weak.lock();
             if (!asked || type == boost::asio::cancellation_type::none) return;
-            asked->given_up = true; // if the answer is already posted, this turns it into operation_aborted
+            // The answer may be posted already. This flag then makes the handler receive operation_aborted instead.
+            asked->given_up = true;
             if (!std::erase(x.waiting, asked)) return;
             boost::asio::post(
                 executor_, [asked] { std::move(asked->handler)(boost::asio::error::operation_aborted, index_page()); });
@@ -131,7 +132,8 @@ void indexes::wake() {
     if (first == timer_at_ms_) return;
     timer_at_ms_ = first;
     if (first == never_ms) return timer_->cancel();
-    auto in = std::clamp<std::int64_t>(first - time_.wall_now().count(), 1, 60'000); // clocks may jump
+    // The timer runs for a minute at most, because the wall clock may be set meanwhile.
+    auto in = std::clamp<std::int64_t>(first - time_.wall_now().count(), 1, 60'000);
     timer_->expires_after(std::chrono::milliseconds(in), [this] {
         timer_at_ms_ = never_ms;
         moved_ = true;

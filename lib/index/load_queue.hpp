@@ -1,10 +1,8 @@
-// Load queue: the keys of the objects that must be loaded before the indexes of their type are exact.
+// Load queue: keeps the keys of the objects that must be loaded before the indexes of their type are up to date.
 //
-//   add() ─▶ due ─ start() ─▶ under way ─ finish() ─▶ gone
-//             ▲───── fail() ─────┘
-//
-// Loads are numbered from 1, and start in that order. After a failure the queue is stalled until add() or resume().
-// Threads  none of its own: it does no I/O.
+// add() queues a load, start() begins it, and finish() removes it. Loads are numbered from 1, and start in that order.
+// fail() puts a load back into the queue. After that, no load starts until add() or resume() is called.
+// Threads  It does no I/O and needs no executor.
 #pragma once
 #include <cstdint>
 #include <map>

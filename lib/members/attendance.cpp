@@ -79,7 +79,8 @@ std::set<node_id> attendance::silent(ms now, ms for_so_long) const {
 std::set<node_id> attendance::gone(ms now, ms most) const {
     std::set<node_id> list;
     auto turn = std::chrono::minutes(std::min(rank(), 10));
-    if (now < begun_ + std::chrono::minutes(2) + turn) return list; // just started: links are still being made
+    // Shortly after its start this node removes nobody, because its links are still being made.
+    if (now < begun_ + std::chrono::minutes(2) + turn) return list;
     for (auto& [n, p] : all_) {
         if (p.linked || !p.in_roster.since.count() || now - last_heard(n, now) - turn < most) continue;
         std::uint64_t fallen = 0;

@@ -1,18 +1,19 @@
-// Attendance: when each node of the roster was last heard, and which nodes must be removed after a long silence.
+// Attendance: tracks when each node of the roster was last heard. It also decides which nodes must be removed after a
+// long silence.
 //
-// Nodes restart often and would forget who is silent. So a silence that has lasted a minute is written into the roster
-// (roster.hpp: dunlin.silent). The linked node with the smallest id writes this line; if it does not, the next one does
-// a minute later. The line is erased when the node is back. Nodes that see different parts of the network may
-// contradict each other: one erases the line that the other wrote. Then the writer waits longer each time before it
-// writes again.
+// Nodes restart often and would forget who is silent. So a silence that has lasted a minute is recorded in the roster
+// (silent_entry in roster.hpp). The linked node with the smallest id writes this record. If it does not, the next node
+// does so a minute later. The record is erased when the silent node is back. Nodes that see different parts of the
+// network may contradict each other: one node erases the record that another one wrote. Then the node that wrote it
+// waits longer each time before it writes the record again.
 //
 // If several nodes become silent within half a minute, the network may be cut. The nodes on the other side then see
 // this side as silent too. So only the larger side removes the other. If both sides have the same size, the side with
 // the smallest node id does.
 //
 // Times are milliseconds since 1970.
-// State    100 bytes for each node of the roster.
-// Threads  none of its own.
+// State    It keeps 100 bytes for each node of the roster.
+// Threads  It starts no thread and needs no executor.
 #pragma once
 #include "../../crdt/causal/writer.hpp"
 #include <chrono>
@@ -26,7 +27,7 @@ public:
     using ms = std::chrono::milliseconds;
     struct line { // what the roster records about a silent node
         ms since{0};
-        std::uint64_t others = 0; // how many nodes the writer was still linked to, plus itself
+        std::uint64_t others = 0; // the number of nodes that were linked to the record's author, plus the author
     };
 
     attendance(node_id const& self, ms now) : self_(self), begun_(now) {}

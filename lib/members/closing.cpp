@@ -5,7 +5,7 @@
 namespace dunlin {
 
 namespace {
-/// The most runs that one call may name, because a call must fit into an entry.
+/// The most runs that one proposal for a closing may name, because the proposal must fit into an entry.
 constexpr std::size_t runs_most = 8192;
 /// A node without peers makes its first closing when the space has this many entries, if there are markers to free.
 constexpr std::uint64_t entries_of_one_alone = 100'000;
@@ -29,7 +29,7 @@ bool is_gone(closing_view const& v, node_id const& n) {
            !v.cluster.others.contains(n);
 }
 
-/// The members that have written here, may write again, and cannot be asked now.
+/// The members that must answer a proposal for a closing, but cannot be asked now because they are not linked.
 std::set<node_id> away(closing_view const& v) {
     auto all = v.cluster.absent;
     for (std::uint32_t s = 0; s < v.known.size(); ++s) {
@@ -58,7 +58,7 @@ id_vector ended_runs(closing_view const& v) {
     });
     auto same_run = [](auto& x, auto& y) { return x.writer.node == y.writer.node && x.writer.run == y.writer.run; };
     auto n = std::min(all.size(), runs_most);
-    // Two copies of a node may share a run number. A call must name both or none.
+    // Two copies of a node may have runs with the same number. A closing must close both runs or neither.
     while (n && n < all.size() && same_run(all[n - 1], all[n])) --n;
     all.resize(n);
     return all;
@@ -92,9 +92,9 @@ closed_runs after(closing_view const& v, closing_call const& c) {
     return then;
 }
 
-/// True if this node can answer the call: it has exactly the entries that the call names, on disk, and the call would
-/// close no other run that has written here. The call must also ask every node that this node knows, because the caller
-/// may not know all of them.
+/// True if this node can agree to the proposed closing `c`. It must have the entries that `c` names on disk, and no
+/// later entries of the runs to close. `c` must not close any unnamed run that has written here. `c` must also ask
+/// every node that this node knows, because the proposing node may not know all of them.
 bool agrees(closing_view const& v, closing_call const& c) {
     auto is_asked = [&](auto& n) { return c.asked.contains(n); };
     bool all_asked = std::all_of(v.linked.begin(), v.linked.end(), is_asked) && v.cluster.is_known &&
@@ -169,8 +169,8 @@ bool closing_call::read(bytes_view text) {
     return in.finished();
 }
 
-/// True if there are enough runs to close. While a node without a file is not linked, a closing waits for the interval
-/// `every` (a day), because that node may only be cut off and may still come back.
+/// True if enough runs have ended, or enough time has passed, for a closing. A node without a file that is not linked
+/// may only be cut off, and may come back. So while there is such a node, a closing waits for `pace_.every` (a day).
 bool closing::has_enough(closing_view const& v, id_vector const& ended) const {
     if (ended.empty() && !v.has_markers) return false;
     auto& closed = v.known.closed();
@@ -185,7 +185,8 @@ bool closing::has_enough(closing_view const& v, id_vector const& ended) const {
     return (ended.size() >= pace_.runs && all_guests_linked(v)) || (long_ago && !v.is_new);
 }
 
-/// The node that makes the call: the one with the smallest id; nodes with a file come first.
+/// The node that proposes the next closing. Among this node and its linked peers, it is the one with the smallest id.
+/// Nodes with a file are preferred.
 node_id closing::caller(closing_view const& v) {
     auto rank = [&](node_id const& n) { return std::pair(!v.cluster.members.contains(n), n); };
     auto first = v.own.node;

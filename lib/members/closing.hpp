@@ -1,33 +1,37 @@
-// Closing: how the nodes of a space agree that some runs have ended for good. After that no entry or state needs to
+// Closing: lets the nodes of a space agree that some runs have ended for good. After that no entry or state needs to
 // name these runs as writers (net/gossip/closed_runs.hpp).
 //
-// One node, the caller, proposes a closing. The proposal is named a call. The agreement has three steps:
+// One node proposes a closing. In the code, the proposal is a `closing_call`, and that node is the caller. The
+// agreement has three steps:
 //
-//   caller      call      "These runs have ended, each with this last entry. Of all others I have these entries. I ask
-//                         these nodes."
-//   each asked  answer    "I have exactly these entries of ended runs on disk, and at least these of others. Every
-//                         node that I know was asked."
-//   caller      closing   "All have answered."                          a node that applies this closes the runs
+//   1. The caller proposes:       "These runs have ended, each with this last entry. Of all other runs I have these
+//                                 entries. I ask these nodes."
+//   2. Each asked node answers:   "I have exactly these entries of the ended runs on disk, and at least these entries
+//                                 of the other runs. Every node that I know was asked."
+//   3. The caller closes:         "All have answered." Each node that applies this step treats the runs as closed.
 //
-// Call, answers and closing are entries in the space itself, and are sent when they are on disk. So a node that applies
-// the closing has already applied all answers, and all entries of these runs. After its answer a node takes no more
-// entries of these runs, until the closing arrives or the caller withdraws the call. Only the caller decides, so there
-// is never a doubt whether the runs are closed. While the caller or any member is away, the closing waits.
+// Each step is an entry in the space itself, and is sent when it is on disk. So a node that applies step 3 has already
+// applied all answers, and all entries of these runs. After its answer a node accepts no more entries of these runs,
+// until step 3 arrives or the caller withdraws the proposal. Only the caller decides, so there is never a doubt whether
+// the runs are closed. While the caller or any member is away, the closing waits.
 //
-// A node makes a call only if the roster is known, no member is away, it has all entries of its linked peers, and 64
-// runs are over. A day after the latest closing, fewer runs are enough. If there are texts or lists, no run needs to be
-// over then.
+// A node proposes a closing only if it knows the roster, no member is away, it has all entries of its linked peers, and
+// 64 runs have ended. A day after the latest closing, fewer ended runs are enough. If the space has texts or lists, a
+// closing takes place after a day even if no run has ended.
 //
-//   over     a run that has ended: a later run of its node has written here, or its node is gone
-//   gone     a node that is neither linked nor in the roster
-//   away     a node that may write here but cannot be asked, because it is not linked
-//   closed   a run that a closing has named;   retired   closed by a closing before the latest one
+// These words have a fixed meaning here:
 //
-// The first closing of a space begins a day after it was announced. Until then a node can be downgraded to the first
-// release. A node that is alone waits until there are many runs, or many entries that may have left markers. The
-// reason: two nodes that have both closed runs cannot join one cluster.
-// Size     a call has 27 bytes for each run that was not closed before.
-// Threads  none: these functions only compute; run_closer.hpp calls them.
+//   ended     A run has ended if a later run of its node has written to the space, or if its node is gone.
+//   gone      A node is gone if it is neither linked nor in the roster.
+//   away      A node is away if it may write to the space, but cannot be asked because it is not linked.
+//   closed    A run is closed if a closing has named it.
+//   retired   A run is retired if it was closed before the latest closing.
+//
+// The first closing of a space is announced a day before it begins. Until it begins, a node can be downgraded to the
+// first release. Two nodes that have each closed runs on their own cannot form one cluster later. So a node that is
+// alone delays its first closing until it has many runs, or many entries that may have left markers.
+// Size     A proposal takes 27 bytes for each run that was not closed before.
+// Threads  These functions only compute, and need no executor. run_closer.hpp calls them.
 #pragma once
 #include "../../crdt/latest.hpp"
 #include "../../crdt/map.hpp"
@@ -41,20 +45,21 @@ namespace dunlin {
 struct closing_object {
     latest<std::int64_t> begins_ms;                 // no run is closed before this time
     latest<std::string> call;                       // the proposed closing that awaits answers; empty: there is none
-    map<std::string, latest<std::string>> answers;  // node id -> id of the call that it has answered
-    map<std::string, latest<std::string>> closings; // number -> call, for the last three closings
+    map<std::string, latest<std::string>> answers;  // id of a node -> id of the proposal that it has answered
+    map<std::string, latest<std::string>> closings; // number of a closing -> its proposal; only the last three are kept
 };
 DUNLIN_OBJECT_AS("dunlin.closing", closing_object, begins_ms, call, answers, closings)
 
+/// A proposal to close some runs. `caller` is the node that made it, and the nodes in `asked` must answer it.
 struct closing_call {
-    std::uint64_t id = 0; // random, so that no other call has the same id
+    std::uint64_t id = 0; // random, so that no other proposal has the same id
     std::uint64_t closing = 0;
     std::chrono::milliseconds at{0};
     node_id caller{};
     std::set<node_id> asked;
     id_vector runs; // the runs to close, each with its last entry; sorted by writer
-    /// The caller's last entry of each run that stays open (for common_entries.hpp). Empty if a node without a file was
-    /// not linked, because that node may come back without these entries.
+    /// The proposing node's last entry of each run that stays open (for common_entries.hpp). Empty if a node without a
+    /// file was not linked, because that node may come back without these entries.
     id_vector others;
 
     std::string write() const;
@@ -70,14 +75,14 @@ struct cluster_view {
     std::string older;         // for error messages: a node whose release has no texts and lists; empty: none
 };
 
-/// When a space looks for runs to close.
+/// Settings that say how often a space closes runs.
 struct closing_pace {
     std::size_t runs = 64;                                   // close runs when this many have ended
     std::chrono::milliseconds every{std::chrono::hours(24)}; // after this time, fewer ended runs are enough
-    std::size_t hurry = 1024;                                // with so many ended runs, do not wait for begins_ms
+    std::size_t hurry = 1024; // with so many ended runs, the first closing begins at once
 };
 
-/// What a node knows when it decides about the next step.
+/// What a node knows when it decides on its next step in closing runs.
 struct closing_view {
     heads const& known;
     version_vector const* durable; // the entries that are on disk here; null: this node has no file
@@ -89,7 +94,7 @@ struct closing_view {
     bool is_level; // this node has everything that the linked nodes have
     /// True if a linked node reports entries of this writer above this number.
     std::function<bool(writer_id const&, std::uint64_t)> claimed_above;
-    bool has_markers = false; // texts or lists have markers of erases: a closing frees them, even if no run has ended
+    bool has_markers = false; // there are texts or lists: a closing frees their markers, even if no run has ended
 };
 
 class closing {
@@ -98,16 +103,16 @@ public:
 
     explicit closing(closing_pace const& pace) : pace_(pace) {}
     step next(closing_view const& v, closing_object const& o) const;
-    /// Carries out the step `what` by changing `o`. If the step is a call, the random number `id` becomes its id.
+    /// Carries out the step `what` by changing `o`. A new proposal (step::call) gets the random number `id` as its id.
     void take(step what, closing_view const& v, closing_object& o, std::uint64_t id) const;
-    /// True if a call is open or there are runs to close: then call next() again soon.
+    /// True if a proposal awaits answers, or if there are runs to close. next() should then be called again soon.
     bool is_wanted(closing_view const& v, closing_object const& o) const;
-    /// If this node has made or answered the open call, returns the closed runs as they will be after that call.
-    /// Otherwise the result is empty. This node must take no more entries of these runs.
+    /// If this node has made or answered the pending proposal, returns the closed runs as they will be if the proposal
+    /// succeeds. Otherwise the result is empty. This node must accept no more entries of these runs.
     static closed_runs promised(closing_view const& v, closing_object const& o);
-    /// The highest run number of this node that has entries in this space, if it is above that of the present run;
-    /// otherwise 0. Run numbers come from the clock, so an earlier run has a higher number if its clock was ahead. The
-    /// present run then looks as if it had ended.
+    /// Looks for a run of this node that has entries in this space and a higher number than the present run. Returns
+    /// the highest such number, or 0. Run numbers come from the clock, so an earlier run has a higher number if its
+    /// clock was ahead. To other nodes, the present run then looks as if it had ended.
     static std::uint32_t later_run(closing_view const& v);
     /// The nodes for which a closing waits, if there is something to close.
     std::set<node_id> waits_for(closing_view const& v, closing_object const& o) const;

@@ -1,14 +1,15 @@
-// Common entries: the entries that have reached every node that can still write. Texts and lists use them to decide
-// which markers can be freed (crdt/sequence/collect.hpp).
+// Common entries: finds the entries that have reached every node that can still write. Texts and lists use them to
+// decide which markers can be freed (crdt/sequence/collect.hpp).
 //
-// A call for a closing names the last entry of each writer that the caller has (closing.hpp). A node answers only if it
-// has these entries too. So after closing n, every node has the entries of call n. But a node may run from a copy of a
-// file that has missed the latest closing (net/gossip/closed_runs.hpp). Therefore this class lags by one closing:
+// The node that proposes a closing names its last entry of each writer (closing.hpp). Another node agrees only if it
+// has these entries too. So after closing n, every node has the entries that closing n names. But a node may run from a
+// copy of a file that has missed the latest closing (net/gossip/closed_runs.hpp). Therefore this class lags by one
+// closing. If the latest closing is number n, it returns these entries:
 //
-//   stable    the entries that call n - 1 names
-//   settled   the entries that call n - 2 names: all nodes have treated them as stable since closing n - 1
+//   stable()    the entries that closing n - 1 names
+//   settled()   the entries that closing n - 2 names; all nodes have treated them as stable since closing n - 1
 //
-// Threads  the executor of the table's space.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "closing.hpp"
 
@@ -28,7 +29,8 @@ public:
         }
         for (; looked_at_ < table_.size(); ++looked_at_) {
             auto& w = table_.id(looked_at_);
-            bool closed_before = closed.is_retired(w); // calls omit such runs; every node has all their entries
+            // A closing does not name the runs that were closed before it. Every node has all entries of such runs.
+            bool closed_before = closed.is_retired(w);
             stable_.raise(looked_at_, number_of(last_, w, closed_before));
             settled_.raise(looked_at_, number_of(before_, w, closed_before && !number_in(last_.runs, w)));
         }

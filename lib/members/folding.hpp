@@ -1,8 +1,8 @@
-// Folding: finds the writers that are retired runs (net/gossip/closed_runs.hpp). A counter keeps one sum for all
-// retired runs of a node.
+// Folding: finds out which writers of a space are retired runs (net/gossip/closed_runs.hpp). Counters need to know
+// this, because they merge ("fold") the sums of all retired runs of a node into one sum.
 //
-// The table of writers grows when objects are read. So each use first looks at the writers that are new in it.
-// Threads  the executor of the table's space.
+// The table of writers grows when objects are read. So each call of of() first checks the writers that were added.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../../crdt/type/ops_context.hpp"
 #include "../../net/gossip/closed_runs.hpp"

@@ -1,10 +1,10 @@
-// Object trimmer: after a closing (closing.hpp), removes data that no node needs any more from the objects.
+// Object trimmer: after a closing (closing.hpp), removes from the objects the data that no node needs any more.
 //
-//   texts and lists   the markers of erased elements are freed (common_entries.hpp)
-//   counters          the sums of all retired runs of a node are merged into one (folding.hpp)
+// In texts and lists, it frees the markers of erased elements (common_entries.hpp). In counters, it merges the sums of
+// all retired runs of a node into one sum (folding.hpp).
 //
 // All nodes trim in the same way, because they have the same closings.
-// Threads  the executor of the space.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../../net/gossip/heads.hpp"
 #include "../object/object.hpp"
@@ -17,9 +17,9 @@ class object_trimmer {
 public:
     explicit object_trimmer(heads const& known) : known_(known), common_(known.table()), folding_(known.table()) {}
 
-    /// Frees the markers of erased parts of texts and lists that no node needs any more. This is done at each closing
+    /// Frees the markers in the object's texts and lists that no node needs any more. This must be done at each closing
     /// for objects in memory, and on loading for all others. Otherwise a later change could refer to a marker that
-    /// other nodes are about to free. `closings`: null if they were not read yet.
+    /// other nodes are about to free. `closings` is null if the object with the closings was not read yet.
     void forget_markers(object& o, closing_object const* closings) {
         if (!closings || o.in_turn || !(o.fields().may_forget() || o.undeclared)) return;
         common_.look(known_.closed(), *closings);

@@ -1,21 +1,28 @@
-// Removals: which nodes were removed from the cluster for good, and what is left to do for each of them.
+// Removals: records which nodes were removed from the cluster for good, and says what is left to do for each of them.
 //
-//   removed   The record is written. No node links to the removed node, counts it, or asks it for anything.
-//   known     Every node of the roster has written that it knows the record. No more entries come from that node.
-//   told      Every node has written which entries of the removed node it has on disk. From then on it takes only
-//             entries of that node that others have reported.
-//   ended     The heir has all reported entries and has written their list. These entries count for ever, and no
-//             others. So only the heir can spend what the removed node could spend (removed_nodes.hpp).
+// The removal of a node X has four stages:
 //
-// If a node is away, or runs an old version that does not know removals, the later steps wait for it. If the heir is
-// itself removed before it has ended a removal, its own heir does that. All records are ordinary objects in the space
-// of the roster (roster.hpp). An answer is the byte `k` (known), or the byte `t` (told) and the holdings. An end
-// contains the holdings only:
+//   removed   The record of the removal is written. No node links to X, counts it, or asks it for anything.
+//   known     Every node of the roster has written that it knows the record. So no node gets more entries from X.
+//   told      Every node has reported which entries of X it has on disk. After its report, a node accepts only those
+//             entries of X that some node has reported.
+//   ended     The heir of X has all reported entries and has written their list. These entries stay valid for ever, and
+//             all others are refused. So only the heir can spend what X could spend (removed_nodes.hpp).
+//
+// If a node is away, or runs an old version that does not know removals, the later stages wait for it. If the heir is
+// itself removed before it has ended a removal, its own heir ends it. All records are ordinary objects in the space of
+// the roster (roster.hpp).
+//
+// A list of entries of X is called holdings. For each space, it has the last entry number of each run of X. Its bytes,
+// in the notation of crdt/bytes/codec.hpp, are:
 //
 //   holdings := u n, n x {bytes space, u m, m x {u run, u nonce, u number}}
 //
-// State    about 300 bytes for each removed node, and 12 for each of its runs, for ever.
-// Threads  none of its own: it does no I/O.
+// A node's answer is the byte `k` (known), or the byte `t` (told) followed by its holdings. The heir's final list
+// consists of holdings only.
+//
+// State    It keeps about 300 bytes for each removed node, and 12 for each of its runs, for ever.
+// Threads  It does no I/O and needs no executor.
 #pragma once
 #include "../../net/wire/entry.hpp"
 #include <map>

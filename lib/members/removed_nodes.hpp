@@ -1,13 +1,15 @@
-// Removed nodes: which entries of removed nodes a space still takes, and who may spend what these nodes could spend.
+// Removed nodes: tells a space which entries of removed nodes it still accepts, and who may spend the rights that these
+// nodes had in bounded counters.
 //
-//   limit   The members report which entries of the node they have. The space takes only entries that one of them had.
-//   close   All have reported. These entries count for ever, and no others. The rights to spend that the node still had
-//           go to its heir, which uses them when it has all of these entries. If the heir is removed too, they go to
-//           the heir of that node.
+// The space learns this in two steps for each removed node. removals.hpp decides when the steps are taken.
 //
-// lib/members/removals.hpp decides when these steps are taken.
-// State    100 bytes for each removed node, and 16 for each of its runs.
-// Threads  the executor of the space.
+//   limit()   The members are reporting which entries of the node they have. The space accepts only reported entries.
+//   close()   All members have reported. The reported entries stay valid for ever, and all others are refused. The
+//             node's remaining rights go to its heir, which uses them when it has all of these entries. If the heir is
+//             removed too, the rights go to the heir's own heir.
+//
+// State    It keeps 100 bytes for each removed node, and 16 for each of its runs.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../../net/gossip/heads.hpp"
 #include <map>
@@ -22,10 +24,11 @@ public:
 
     /// The highest entry number that this space accepts from the writer.
     std::uint64_t most_of(writer_id const& w) const;
+    /// True if the removal of `n` is complete, that is, close() was called for it.
     bool is_closed(node_id const& n) const;
     /// True if `heir` may now spend what the removed node `n` could spend. `here`: the entries that this space has.
     bool inherits(node_id const& heir, node_id const& n, heads const& here);
-    /// True if this space has entries of a removed node that the other members do not take.
+    /// True if this space has entries of the removed node `n` that the other members refuse.
     bool has_surplus(node_id const& n, heads const& here) const;
 
 private:

@@ -1,11 +1,11 @@
-// Roster: the list of nodes in the cluster, as ordinary objects in the space `dunlin`, which every node has.
+// Roster: the list of the nodes in the cluster. It consists of ordinary objects in the space `dunlin`, which every node
+// has. The roster does not say which nodes are running.
 //
-// A node adds every new node that is linked to it. Only nodes in the roster may use the other spaces, and only when the
-// roster is on disk: so no node that has entries is forgotten in a crash (closing.hpp).
+// A node adds every new node that is linked to it. A node may use the other spaces only when it is in the roster and
+// the roster is on disk. So a crash cannot make the cluster forget a node that has entries (closing.hpp).
 //
-// A node updates its own address, and writes nothing if it restarts with the same one. When a node without a file
-// stops, stop() removes it from the roster. A member is a node with a file: the copies on its disk count. The roster
-// does not say which nodes are running.
+// A member is a node with a file. Only members count as copies of a change. When a node without a file stops, stop()
+// removes it from the roster. Each node updates its own address, and writes nothing if it restarts with the same one.
 //
 // A member that will never return is removed (removals.hpp). The record of its removal stays for ever. If a node adds
 // the removed member again, that has no effect.

@@ -31,7 +31,8 @@ void run_closer::look() {
         if (!steps_.is_wanted(seen, agreement())) due_ = now + look_rarely;
         return;
     }
-    host_.end_running_turn(); // the step is an entry of its own
+    // Each step of a closing must be an entry of its own, so earlier changes are sealed first.
+    host_.end_running_turn();
     steps_.take(what, seen, agreement(), random_.next());
     host_.end_turn_on_disk();
     if (what == closing::step::withdraw) call_after_ = now + 10 * look_again;
@@ -50,7 +51,8 @@ void run_closer::apply() {
     }
     if (known_.closed().closing() != before) {
         host_.runs_are_closed();
-        due_ = time_.steady_now() + look_again; // give this closing time to reach all nodes before the next one
+        // Give this closing time to reach all nodes before the next one begins.
+        due_ = time_.steady_now() + look_again;
     }
     promised_ = closing::promised(view(), agreement());
 }

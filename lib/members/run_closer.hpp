@@ -1,10 +1,11 @@
 // Run closer: decides when this node takes each step of closing the runs that have ended (closing.hpp).
 //
 // look() takes the next step if one is due. Each step is a separate entry, which is sent only when it is on disk.
-// apply() runs when the object with the closings has changed. It makes the space close the runs of each new closing.
-//
 // look() checks at most once a second, and once a minute if there is nothing to close.
-// Threads  the executor of the space.
+//
+// The steps of all nodes are stored in one object. When that object has changed, apply() makes the space close the runs
+// of each new closing.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../../net/system/seams.hpp"
 #include "../object/object.hpp"
@@ -17,7 +18,8 @@ class closing_host {
 public:
     /// Collects what this node knows now about entries and links, to decide on the next step of a closing.
     virtual closing_view view_of_closing(cluster_view const& cluster, bool is_new) const = 0;
-    /// True if a change would be accepted now, and this node can read the calls and answers of the other nodes.
+    /// True if this node can take a step of a closing now. The space must have started and must accept changes. Its
+    /// file must work and match the version vector. The object with the closings and the schema must both be readable.
     virtual bool may_close_runs() const = 0;
     virtual void end_running_turn() = 0;
     /// Makes an entry of the running turn. It is sent when it is on disk, because a crash must not undo it.
@@ -25,8 +27,8 @@ public:
     virtual void close_runs(closed_runs const& then) = 0;
     /// Called after all new closings were applied.
     virtual void runs_are_closed() = 0;
-    /// Called if an earlier run of this node has a higher run number than the present run, because the clock was ahead
-    /// then. The next run must get a number above `run`.
+    /// Called if an earlier run of this node has a higher run number than the present run. This happens if the clock
+    /// was ahead during the earlier run. The next run must get a number above `run`.
     virtual void later_run_found(std::uint32_t run) = 0;
 
 protected:
@@ -40,7 +42,7 @@ public:
     run_closer(closing_host& host, clock const& time, chance& random, heads const& known, closing_pace const& pace)
         : host_(host), time_(time), random_(random), known_(known), steps_(pace) {}
 
-    /// `closings` is the object with the calls and closings. It must be pinned.
+    /// `closings` is the object in which the nodes propose, answer and complete closings. It must be pinned.
     void start(object& closings);
     /// The object with the closings; null if it was not read yet.
     object const* get() const { return object_; }

@@ -1,13 +1,13 @@
-// Cold objects: the data in memory about objects that are only in the file: their pending deltas, and which of them
-// cannot be read.
+// Cold objects: keeps what a space must remember about objects that are only in the file. These are the deltas that
+// wait for such objects, and the names of the objects that cannot be read.
 //
-//   entry ─▶ received ─┬─▶ complete(): loads the object from its row and its pending deltas
-//   log   ─▶ replayed ─┘   copy(): builds a copy in the same way, but the deltas stay pending
+// A pending delta was either received in an entry, or replayed from the log at start. complete() loads an object from
+// its row and its pending deltas, and removes these deltas. copy() builds a copy in the same way, but the deltas stay.
 //
 // An object is unknown if its row cannot be read. Its deltas are dropped then. Only a peer's state can replace the
-// object, and this state must include all entries that the object needs.
-// Size     as in pending_deltas.hpp, plus a version vector for each unknown object.
-// Threads  the executor of the space.
+// object, and this state must include all entries that may have changed the object here.
+// Size     The deltas take the memory that pending_deltas.hpp states. Each unknown object adds a version vector.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "object_codec.hpp"
 #include "pending_deltas.hpp"

@@ -1,11 +1,15 @@
-// Object: a struct of fields in memory, plus the bookkeeping data of its space. Users hold it through ref<T>.
+// Object: a user's struct of fields in memory, together with the data that its space keeps about it. Users hold an
+// object through ref<T>.
 //
-//   [object: type, key, pins, lists][header][struct of fields]      one block; never moves
+// An object is one block of memory, which never moves. The block has three parts:
+//
+//   [class object: type, key, pins, list hooks][header][struct of fields]
 //
 // A ref, a watch or the running turn pins an object, so that it stays in memory. Among the unpinned objects, the least
 // recently used is evicted first. An object is `dirty` if it has changed since its state was last queued for the file.
 // `since` is the log position of the first entry that its stored state lacks.
-// Size    200 bytes before the struct.   Threads  the executor of its space.
+// Size     The first two parts take 200 bytes.
+// Threads  Used only on the executor of the space.
 //
 // Folder lib/object/: objects in memory and as bytes, and deltas for those that are not in memory. Read next:
 // object_cache.hpp (eviction), pending_deltas.hpp (deltas that wait) and object_state.hpp (the bytes).
@@ -66,13 +70,13 @@ using order_hook = boost::intrusive::set_member_hook<boost::intrusive::optimize_
 struct object_type {
     std::string name;
     std::uint64_t name_hash = 0;
-    struct_ops const* ops = nullptr;             // operations of the program's struct, or built from the schema
-    bool known = false;                          // the program declares a struct for this type
-    bool described = false;                      // the schema of the space lists the fields of this type
-    std::uint32_t number = 0;                    // the number of this type in the file; 0: none yet
-    boost::intrusive_ptr<watch_group> watches;   // watches of the type; null: none
-    bool holds_rights = false;                   // the struct or the schema has bounded counters
-    std::vector<std::size_t> rights;             // offsets of the bounded counters in the program's struct
+    struct_ops const* ops = nullptr;           // operations of the program's struct, or built from the schema
+    bool known = false;                        // the program declares a struct for this type
+    bool described = false;                    // the schema of the space lists the fields of this type
+    std::uint32_t number = 0;                  // the number of this type in the file; 0: none yet
+    boost::intrusive_ptr<watch_group> watches; // watches of the type; null: none
+    bool holds_rights = false;                 // the struct or the schema has bounded counters
+    std::vector<std::size_t> rights;           // offsets of the bounded counters in the program's struct
     /// Whether an object may have a deadline (crdt/expiry.hpp) anywhere, and whether it may have one in a map element.
     bool may_end = false, may_end_below = false;
     indexed_type* indexes = nullptr; // the indexes of this type (indexes.hpp); null: none

@@ -1,15 +1,16 @@
-// Object cache: the objects of a space that are in memory, and those that are being loaded. The least recently used
-// object is evicted first.
+// Object cache: keeps the objects of a space that are in memory, and tracks those that are being loaded. The least
+// recently used object is evicted first.
 //
-//   load() ─▶ loading ─▶ make() ─▶ idle ⇄ pinned         refs, watches and the running turn pin objects
-//                                   │ make_room()
-//                                   ▼
-//                                leaving: its state is being saved ─▶ saved(): gone
+// An object in the cache is in one of these states:
 //
-// make_room() does not count objects that are leaving: otherwise it would evict more and more until the disk answers.
-// An object whose state is already saved is evicted at once.
-// Cost     measuring an object takes time that grows with its size. So a busy object is measured less and less often.
-// Threads  the executor of the space.
+//   loading   load() was called, and the row is being read. make() then creates the object.
+//   pinned    A ref, a watch or the running turn holds the object. It cannot be evicted.
+//   idle      Nothing holds the object. make_room() may evict it, at once if its state is already saved.
+//   leaving   make_room() has chosen the object, and its state is being saved. saved() then evicts it.
+//
+// make_room() does not count objects that are leaving. Otherwise it would evict more and more until the disk answers.
+// Cost     Measuring an object takes time that grows with its size. So a busy object is measured less and less often.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "object_table.hpp"
 #include <boost/asio/any_completion_handler.hpp>
@@ -73,7 +74,7 @@ public:
     void saved(object& o, bool may_leave);
 
     // ---- objects that are being loaded
-    /// Registers a load of the object. Returns false if the object is already being loaded.
+    /// Notes that a load of the object begins. Returns false if the object is already being loaded.
     bool load(type_and_key const& name) { return loading_.try_emplace(name).second; }
     bool load(type_and_key const& name, open_handler handler);
     bool is_loading(type_and_key const& name) const { return loading_.contains(name); }

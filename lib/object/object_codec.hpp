@@ -1,12 +1,12 @@
 // Object codec: converts the objects of a space to bytes and back, for the rows of its file and for its peers.
 //
-//   row  := the state of an object (object_state.hpp) | deltas that came later, as records (pending_deltas.hpp)
-//   peer := the state of an object
+// A peer gets only the state of an object (object_state.hpp). A row of the file holds such a state, followed by the
+// deltas that came later. Each of these deltas is stored as a record (pending_deltas.hpp).
 //
 // The file refers to types and writers by numbers (store.hpp). Peers get the full ids of writers. A space without a
 // file keeps a received state as rows in memory. In these rows, states use full ids too, and records use slots.
-// Errors  functions that read return false, or null, for bytes that cannot be read. The object must then be discarded.
-// Threads the executor of the space.
+// Errors   Functions that read return false or null for bytes that cannot be read. The object must then be discarded.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../../net/wire/entry.hpp"
 #include "../store/name_numbers.hpp"

@@ -66,7 +66,8 @@ void object_rows::read_after_writes(list_query query, page_reader const& then) {
     query.space = host_.readable_space();
     list(query, [this, then](auto ec, list_page&& rows) {
         then(ec, std::move(rows));
-        end_page(); // only now, because `then` needs the pending deltas to be still in memory
+        // End the page only after `then` has run, because `then` needs the pending deltas to be still in memory.
+        end_page();
         moved();
         host_.make_room();
     });
@@ -97,7 +98,8 @@ void object_rows::erase_page(std::uint32_t space, std::uint64_t erasing, std::fu
     if (erasings_[space] != erasing) return;
     // The file has failed, so stop deleting: it may still record an unfinished join that needs these rows.
     if (host_.has_lost_file()) return then(false);
-    if (!none()) return wait([=, this] { erase_page(space, erasing, then); }); // a listing would miss queued writes
+    // Wait for the queued writes first, because a listing would miss their rows.
+    if (!none()) return wait([=, this] { erase_page(space, erasing, then); });
     file_->list({space, 0, -1, 512, 1 << 20, false}, answer_.to([=, this](auto ec, list_page const& page) {
         if (erasings_[space] != erasing) return;
         if (ec || host_.has_lost_file() || page.items.empty()) return then(!ec && !host_.has_lost_file());

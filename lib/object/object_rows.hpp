@@ -2,7 +2,7 @@
 // writes, so that they miss nothing (row_writes.hpp).
 //
 // After the file has failed, reads no longer wait for writes. Each caller then checks whether the file can be used.
-// Threads  the executor of the space.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../call/answers.hpp"
 #include "../store/store.hpp"

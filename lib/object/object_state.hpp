@@ -1,9 +1,14 @@
-// Object state: a whole object as bytes, for its row in the file, for a peer or for a digest.
+// Object state: encodes a whole object as bytes, for its row in the file, for a peer or for a digest.
 //
-//   state := u n, n x writer | struct's state                writers sorted by id, so that equal states are equal bytes
-//   writer in a row := u number in the file;   writer to a peer := 24 bytes      only this table differs
+// The state of an object begins with a list of the writers that occur in it. The encoded struct follows. In the
+// notation of crdt/bytes/codec.hpp, the bytes are:
 //
-// Errors: decode_object returns false for bytes that encode_object does not write. The object must then be discarded.
+//   state := u n, n x writer | encoded struct
+//
+// The writers are sorted by id, so that equal states have equal bytes. In a row, a writer is its number in the file (a
+// `u`). For a peer, a writer is its full id of 24 bytes. All other bytes are the same in both forms.
+// Errors  decode_object() returns false for bytes that encode_object() cannot have written. The object must then be
+//         discarded.
 #pragma once
 #include "../../crdt/type/kind_registry.hpp"
 #include "../../net/system/crypto.hpp"

@@ -1,4 +1,4 @@
-// Object table: the objects of a space that are in memory, by type and key.
+// Object table: finds the objects of a space that are in memory, by type and key.
 //
 // The table consists of many small hash tables, because a hash table blocks the executor while it grows. A single table
 // with a million objects would block it for a tenth of a second.

@@ -114,7 +114,8 @@ bool pending_deltas::read(bytes_view records, std::function<bool(record const&)>
         r.writers.clear();
         for (auto n = in.count(); n && in.ok(); --n) r.writers.push_back(writer());
         r.delta = in.bytes();
-        if (r.number == 0 || r.number > dot::number_max) in.fail(); // a larger number would overflow into a dot's slot
+        // Entry numbers start at 1. A number above number_max would overflow into the slot bits of a dot.
+        if (r.number == 0 || r.number > dot::number_max) in.fail();
         if (!in.ok() || !f(r)) return false;
     }
     return in.ok();

@@ -1,16 +1,21 @@
-// Pending deltas: deltas for objects that are not in memory, as bytes. They wait until the object is loaded, or until
-// they are added to its row.
+// Pending deltas: keeps the deltas for objects that are not in memory, so that these objects need not be loaded. The
+// deltas wait here as bytes, in one string for each object, until the object is loaded. If too many deltas wait, they
+// are appended to the object's row without being decoded.
+//
+// Each delta is stored as a record, which also says from which entry it came. In the notation of crdt/bytes/codec.hpp,
+// the bytes are:
 //
 //   record := u row | u writer | u number | 8 stamp | u n, n x u writer | bytes delta
-//   writer := its number in the file
-//   row    := 0 | the log row from which the record was replayed at start
 //
-// To apply a delta, the object would have to be loaded. So the delta waits here, in one string for each object. If too
-// many deltas wait, they are appended to the object's row without being decoded. A load first reads the state in the
-// row, then applies the deltas in the row, and then the pending deltas. It skips a replayed record if the stored state
-// already includes that log row. So replayed records must never be appended to a row.
-// Objects are kept here in the order of listings, so that a page of a listing finds them quickly.
-// Size    the records, and about 160 bytes per object. The space limits the size by writing records to their rows.
+// A `writer` is the number that the writer has in the file. `row` is the log row from which the record was replayed at
+// start, or 0 if it was not replayed.
+//
+// A load first reads the state in the row, then applies the deltas in the row, and then the pending deltas. It skips a
+// replayed record if the stored state already includes that log row. So replayed records must never be appended to a
+// row.
+//
+// Objects are kept here in the order of their hashes, so that a page of a listing finds them quickly.
+// Size    Each object takes about 160 bytes, plus its records. The space limits the size by writing records to rows.
 #pragma once
 #include "../../crdt/type/ops_context.hpp"
 #include <deque>

@@ -1,13 +1,14 @@
-// Row access: how the parts of a space read and write rows of objects. object_rows.hpp implements it with the store.
+// Row access: the interface through which the parts of a space read and write rows of objects. object_rows.hpp
+// implements it with the store.
 //
 // The store answers reads before it takes queued writes, so a read may miss a row that is being written. There are
 // three ways to write, which differ in the reads that wait for them:
 //
-//   write()        the row of an object in memory       no read waits: readers use the object, not its row
-//   write_cold()   the row of a cold object             read_page(), load() and when_written() wait
-//   write_other()  a row of a peer's state, or garbage  load() and when_written() wait
+//   write()        writes the row of an object in memory. No read waits, because readers use the object, not its row.
+//   write_cold()   writes the row of a cold object. read_page(), load() and when_written() wait for it.
+//   write_other()  writes a row of a peer's state, or deletes an unused row. load() and when_written() wait for it.
 //
-// Threads  the executor of the space. Handlers run there too. They are not called after the space has stopped.
+// Threads  Used only on the executor of the space. Handlers run there too, but not after the space has stopped.
 #pragma once
 #include "../store/store_rows.hpp"
 #include "object.hpp"

@@ -3,7 +3,7 @@
 // The store answers loads and listings before it takes queued writes. So a reader waits until the queued rows are on
 // disk. While a page of rows is read, no delta is written to a row: the reader would find that delta neither in the
 // page nor among the pending deltas.
-// Threads the executor of the space.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "object.hpp"
 #include <functional>

@@ -62,8 +62,8 @@ bool type_registry::add_line(bytes_view text) {
         if (auto t = find(l.type)) t->holds_rights = true;
     auto kind = kinds_.kind(l.kind);
     auto below = kind->nested();
-    // Texts (kind A) and lists (kind L) keep markers. The search stops at a nested struct, because its fields have
-    // schema lines of their own.
+    // Texts (kind A) and lists (kind L) keep markers. The search stops at a nested struct, because the schema lists the
+    // fields of that struct separately.
     has_markers_ = has_markers_ || l.kind.substr(0, l.kind.find('{')).find_first_of("AL") != l.kind.npos;
     if (below) holders_[below->name()].emplace(l.type);
     if (kind->ephemerals() != ephemerals_in::nothing || (below && with_ephemerals_.contains(below->name())))

@@ -1,10 +1,11 @@
-// Type registry: the types of objects that a space knows. Some belong to structs of the program, others are named only
-// by the schema (schema.hpp).
+// Type registry: keeps the types of objects that a space knows. Some belong to structs of the program. Others are known
+// only from the schema (schema.hpp).
 //
 // The registry also knows whether objects of a type may hold deadlines, ephemeral fields or bounded counters. It looks
 // at any depth, because maps may hold structs. For fields that the program's struct lacks, it uses the schema.
-// A new type of CRDT is not registered here: see docs/adding_a_type.md.
-// Threads the executor of the space.
+//
+// This class is about types of objects, not types of fields. To add a new CRDT, see docs/adding_a_type.md.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../../crdt/type/kind_registry.hpp"
 #include "object.hpp"
@@ -38,7 +39,7 @@ public:
     /// From now on the objects of the type are made with the program's struct.
     void adopt(object_type& type, struct_ops const& ops);
 
-    /// Adds a line of the schema. Returns false if the line is not valid.
+    /// Learns one field from a line of the schema (schema.hpp). Returns false if the line is not valid.
     bool add_line(bytes_view line);
     bool may_have_ephemerals(object_type const& type) const {
         return type.ops->ephemeral_members() || with_ephemerals_.contains(type.name);
@@ -58,7 +59,7 @@ private:
     /// The names of the types that have bounded counters, deadlines or ephemeral fields, according to the schema.
     names with_rights_, with_deadlines_, with_ephemerals_;
     bool has_markers_ = false;
-    std::map<std::string, names, std::less<>> holders_;    // struct name -> the types that contain that struct
+    std::map<std::string, names, std::less<>> holders_; // struct name -> the types that contain that struct
 
     object_type& make(std::string_view name, struct_ops const* ops);
     void find_deadlines(object_type& type) const;

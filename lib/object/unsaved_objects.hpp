@@ -1,9 +1,11 @@
-// Unsaved objects: the objects in memory with changes that are not in their rows yet, roughly in the order of the rows.
+// Unsaved objects: lists the objects in memory whose changes are not in their rows yet. It returns them roughly in the
+// order of their rows, because that order is the cheapest to write.
 //
-// SQLite writes whole pages. If many rows are written in random order, each costs a page of the table and one of its
-// index. In the order of the file, they share these pages. So there is a list for each range of hashes, and next() goes
-// from one range to the next.
-// Size  4 KiB.   Threads  the executor of the space.
+// SQLite writes whole pages. If many rows are written in random order, each costs a page of the table and a page of its
+// index. Rows that are written in the order of the file share these pages. So there is a list for each range of hashes,
+// and next() goes from one range to the next.
+// Size     The lists take 4 KiB.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../store/store_rows.hpp"
 #include "object.hpp"

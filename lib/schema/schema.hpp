@@ -1,10 +1,13 @@
-// Schema: an object of each space that holds the names and kinds of the fields of its types.
+// Schema: an object in each space that lists the fields of all its types. With it, a node can read objects for which
+// its program has no struct.
 //
-//   line := type, 0, name, 0, kind          in a set: grows only, the same on every node
+// The schema is a set of strings, called lines. It only grows, and is the same on every node. A line describes one
+// field. It consists of the type's name, the field's name and the field's kind, separated by zero bytes. The kind is a
+// short code for the CRDT type of the field, such as "C" for a counter.
 //
 // Before a node changes the first object of a type, it adds the lines of the type, in the same entry and before the
 // change. So every node that applies a delta can read it, and tools and older programs know all names and kinds. If one
-// name has two kinds, these are two fields.
+// name occurs with two kinds, these are two different fields.
 //
 // Folder lib/schema/: which types a space has, and which fields they have. Read next: space_schema.hpp, for how nodes
 // agree.

@@ -58,7 +58,8 @@ void space_schema::describe(object_type& type, node_id const& self) {
     if (&type == object_->type) return;
     auto& lines = static_cast<schema_object*>(object_->value())->lines;
     auto all = schema_lines(*type.ops);
-    add_known(types_.kinds(), type.name, all); // undeclared fields too: they can be changed by their names
+    // Also add the fields that the program's struct lacks, because the program can change them by their names.
+    add_known(types_.kinds(), type.name, all);
     for (auto& l : all) {
         if (lines.contains(l)) continue;
         warn_of_two_kinds(l, self);

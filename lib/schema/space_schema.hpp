@@ -1,5 +1,6 @@
-// Space schema: the schema object of a space (schema.hpp). In it, nodes tell each other the fields of their types.
-// Threads the executor of the space.
+// Space schema: reads and extends the schema object of a space (schema.hpp). Through this object, nodes tell each other
+// the fields of their types.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../object/type_registry.hpp"
 #include <boost/json/fwd.hpp>
@@ -22,12 +23,12 @@ public:
     /// Adds the fields of `type` to the schema object, if they are missing there. They travel in the same entry as the
     /// first change to an object of that type, and before it.
     void describe(object_type& type, node_id const& self);
-    /// Registers the fields that a delta of the schema object declares. This is done before the delta is joined,
-    /// because the rest of the entry needs them. They stay registered even if the entry is refused: they are only
-    /// names, and their number is bounded. Returns false if the delta removes a field from the schema. No correct node
-    /// does that: after a restart, nodes could not read that field.
+    /// Adds the fields that a delta of the schema object declares to the type registry. This is done before the delta
+    /// is joined, because the rest of the entry needs them. They stay in the registry even if the entry is refused:
+    /// they are only names, and their number is bounded. Returns false if the delta removes a field from the schema. No
+    /// correct node does that, because after a restart nodes could not read that field.
     bool learn(bytes_view delta, node_id const& by);
-    /// Registers all fields that a schema object declares. `o` is our own schema object, or a copy from a peer.
+    /// Adds all fields that a schema object declares to the type registry. `o` is our own schema object, or a peer's.
     void learn_all(object const& o);
     void to_json(boost::json::object& out) const;
 

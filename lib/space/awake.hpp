@@ -1,12 +1,12 @@
-// Awake: tells whether this process was suspended.
+// Awake: detects that this process was suspended.
 //
-// The caller calls missed() at short intervals. If much more time than planned has passed between two calls, the
-// process was suspended.
+// The owner calls missed() at short intervals. If much more time than planned has passed between two calls, the process
+// was suspended.
 //
-// It compares two clocks, because there are two cases. While a machine sleeps, its steady clock stands still: then only
-// the wall clock jumps. While a process is stopped, for example by a debugger, or its virtual machine is paused, the
-// steady clock goes on: then it jumps too. A wall clock that was set forward looks like sleep; this mistake delays the
-// caller only briefly.
+// missed() looks at two clocks, because there are two cases. While a machine sleeps, its steady clock stands still, so
+// only the wall clock jumps. While a process is stopped by a debugger, or its virtual machine is paused, the steady
+// clock goes on, so it jumps too. A wall clock that was set forward looks like sleep. This mistake delays the owner
+// only briefly.
 #pragma once
 #include <algorithm>
 #include <chrono>

@@ -22,7 +22,8 @@ void catch_up::read_log(std::uint64_t request, id_vector const& have, std::size_
     for (std::uint32_t s = 0; s < known_.size(); ++s) lacking += known_[s].number;
     for (auto& h : have) lacking -= std::min(lacking, std::min(h.number, known_.of(h.writer).number));
     auto& table = known_.table();
-    auto all = have; // a peer that pulls entries already has all entries of closed runs
+    // `have` does not list closed runs, but a peer that asks for entries has all their entries. So they are added here.
+    auto all = have;
     for (std::uint32_t s = 0; known_.closed().closing() && s < table.size(); ++s)
         if (known_.is_closed(s)) all.push_back({table.id(s), dot::number_max});
     reader_.collect(all, budget_bytes, [this, request, lacking](log_range&& range) {

@@ -1,9 +1,10 @@
-// Catch-up: reads the data for a peer that lacks entries of a space: the next part of the log, or the whole state.
+// Catch-up: reads the data that a peer needs if it lacks entries of a space. This is either the next part of the log,
+// or the whole state.
 //
-//   read_log()    ─▶ entries from rows of the file and from memory; also says if the state is much smaller
-//   read_state()  ─▶ the next piece of the state (state_sender.hpp)
+// read_log() collects entries from the file and from memory. Its answer also says whether the state would be much
+// smaller than the missing entries. read_state() reads the next piece of the state (state_sender.hpp).
 //
-// Threads  the executor of the space.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../call/answers.hpp"
 #include "../entries/log_reader.hpp"

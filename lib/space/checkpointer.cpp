@@ -30,13 +30,15 @@ void checkpointer::begin(std::uint64_t until) {
 
 void checkpointer::step(std::uint64_t until) {
     if (!host_.may_checkpoint()) return void(running_ = false);
-    host_.end_running_turn(); // a stored state cannot hold changes of a running turn
+    // End the turn first, because a stored state must not hold changes of a running turn.
+    host_.end_running_turn();
     constexpr int chunk = 64;
     int n = 0;
     for (object* o = nullptr; n < chunk && (o = unsaved_.next(until)); ++n) host_.save_state(*o);
     while (n < chunk && host_.save_waiting_deltas(until)) ++n;
     bool replaying = host_.load_replayed();
-    bool may = host_.has_queue_room(); // half of the store's queue is reserved for changes of users
+    // A checkpoint may fill only half of the store's queue. The other half is reserved for changes of users.
+    bool may = host_.has_queue_room();
     auto go_on = [this, until] { step(until); };
     if (n == chunk && may && !host_.is_writing_much()) return host_.later(go_on);
     if ((n == chunk || replaying) && may) return host_.when_rows_have_moved(go_on);

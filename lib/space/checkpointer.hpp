@@ -1,15 +1,15 @@
 // Checkpointer: writes the states of changed objects to their rows. Then the checkpoint row rises, the log can be cut,
 // and the next start reads less of it.
 //
-//   idle ── begin() ─▶ running: up to 64 objects, in the order of their rows ─▶ again, or idle
-//                        │ also deltas that wait for objects that are not in memory
-//                        └─ the disk is behind, or an object must be loaded first: continues later
+// A checkpoint runs in steps. Each step writes up to 64 objects, in the order of their rows. It also writes the deltas
+// that wait for objects that are not in memory. If the disk is behind, or an object must be loaded first, the
+// checkpoint continues later.
 //
 // A checkpoint is due when the log has grown by four times the size of the objects in memory (within fixed limits). So
 // checkpoints write at most about a quarter as much as the log. A checkpoint is also due when many objects were changed
 // for the first time since they came into memory. Otherwise eviction would soon have to write them one by one, in
 // random order.
-// Threads  the executor of the space.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../object/unsaved_objects.hpp"
 #include <functional>

@@ -1,8 +1,10 @@
-// Cluster contact: how many members share a space, and whether this node is in contact with them. The expiry sweeper
-// and the rights need to know this, because a member without contact may have made changes that this node has not seen.
+// Cluster contact: tells how many members share a space, and whether this node is in contact with them. A member that
+// is out of contact may have made changes that this node has not seen. So the space checks the contact before it erases
+// expired objects, and before it moves rights of bounded counters.
 //
-// After this process was suspended, its links may have missed data. There is no contact until all links are replaced.
-// Threads  the executor of the space.
+// After this process was suspended, its links may have missed data. The node then counts as out of contact until all
+// links are replaced.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../../net/gossip/replication.hpp"
 #include "../escrow/rights.hpp"
@@ -36,7 +38,7 @@ public:
     bool hears_somebody() const override;
     bool is_linked(node_id const& node) const override { return machine_ && machine_->is_linked(node); }
 
-    // ---- the members with a file, as witnesses
+    // ---- the members with a file, as witnesses of moves of rights (rights.hpp)
     bool knows_witnesses() const override { return is_synced(); }
     bool reaches_witnesses() const override { return machine_ && are_most(machine_->counted_links()); }
     bool is_witnessed(std::uint64_t number,

@@ -6,7 +6,8 @@ namespace dunlin {
 /// Appends the deltas of one object to its row. False if that is not possible now.
 bool delta_saver::save(pending_deltas::place const& where) {
     auto name = name_of(where);
-    if (!host_.readable_space()) { // a peer's state is being written into the rows: load the object instead
+    // Nothing can be appended while a peer's state is being written into the rows. The object is loaded instead.
+    if (!host_.readable_space()) {
         host_.begin_load(name);
         return false;
     }

@@ -1,11 +1,11 @@
 // Delta saver: moves the deltas that wait for cold objects (cold_objects.hpp) from memory to the file. It does so at a
 // checkpoint, when the deltas use too much memory, and when the node stops.
 //
-//   received since the start ─▶ appended to the object's row, without being decoded
-//   replayed at the start    ─▶ the object is loaded, and object_saver.hpp writes it later
+// A delta that was received since the start is appended to the object's row, without being decoded.
 //
-// A replayed delta cannot be appended, because the row may include it already. Only loading the object shows that.
-// Threads  the executor of the space.
+// A delta that was replayed from the log at the start cannot be appended, because the row may include it already. Only
+// loading the object shows that. So the object is loaded, and object_saver.hpp writes it later.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../object/cold_objects.hpp"
 #include "../object/row_access.hpp"

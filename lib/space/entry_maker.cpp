@@ -27,7 +27,7 @@ std::vector<object*> entry_maker::flush(std::vector<object*> const& all, std::si
         bool erased = o->head().dirty & header::erased;
         if (write_delta(*o, f, bytes)) in_entry.push_back(o);
         flushed(*o, erased);
-        if (f.more) break; // the next entry has the rest
+        if (f.more) break; // the rest of this object's delta goes into the next entry
         o->in_turn = false;
         ++from;
     }
@@ -55,8 +55,8 @@ inline bool entry_maker::write_delta(object& o, delta_writer& f, std::size_t byt
         out.resize(size_before);
         return false;
     }
-    if (o.made_by->ephemeral_members())
-        members &= o.made_by->touched_by(out.view().substr(delta)); // leave out ephemerals: no entry has them
+    // Ephemeral fields are never in an entry, so keep only the members that the delta contains.
+    if (o.made_by->ephemeral_members()) members &= o.made_by->touched_by(out.view().substr(delta));
     out.patch(delta - 1, out.size() - delta);
     if (is_new_type) types_.push_back(o.type);
     o.changed |= members;
@@ -72,13 +72,15 @@ void entry_maker::depend_on_named() {
     auto& depends = known_[self_].dependencies;
     for (auto slot : named_.slots().subspan(1)) {
         auto number = known_[slot].number;
-        if (depends[slot] >= number || fresh_.contains(slot)) continue; // next() adds the writers in fresh_
+        // Skip a writer on which this run depends already. Also skip the writers in fresh_, because next() adds them.
+        if (depends[slot] >= number || fresh_.contains(slot)) continue;
         require(builder_.depend(slot, number, table_), "an entry of our own has no room for a dependency");
     }
 }
 
 entry_maker::made entry_maker::next() {
-    std::optional<entry_builder> alone; // for an entry with only dependencies; nearly always unused
+    // This builder is needed only for an entry that has nothing but dependencies, which is rare.
+    std::optional<entry_builder> alone;
     bool const is_last = !ahead_;
     if (!is_last) {
         --ahead_;

@@ -1,11 +1,12 @@
 // Entry maker: makes the entries of this run from the objects that its program has changed.
 //
-//   flush() ─▶ the deltas of some objects ─▶ next(), next() ... ─▶ entries
+// First flush() collects the deltas of some objects. Then the space calls next() until it returns the entry with these
+// deltas.
 //
 // An entry depends on everything that this node had applied before it. It lists only the dependencies that our earlier
-// entries have not listed. If these do not fit into one entry, entries that contain only dependencies are made first.
-// Bounds   an entry has at most 4,096 dependencies, and removes the changes of at most 61,439 writers.
-// Threads  the executor of the space.
+// entries have not listed. If these do not fit into one entry, next() first returns entries with only dependencies.
+// Bounds   An entry has at most 4,096 dependencies, and removes the changes of at most 61,439 writers.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../../net/gossip/heads.hpp"
 #include "../entries/new_dependencies.hpp"
@@ -56,7 +57,7 @@ private:
     entry_body body_;
     encoder bytes_;
     std::uint64_t stamp_ = 0;
-    std::size_t ahead_ = 0; // how many entries with only dependencies must be made first
+    std::size_t ahead_ = 0;          // how many entries with only dependencies must be made first
     std::size_t removed_before_ = 0; // if a removal is split over entries: how many of its dots are written
     std::size_t tombstones_ = 0;
     bool is_first_ = true;

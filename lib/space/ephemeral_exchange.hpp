@@ -1,12 +1,15 @@
-// Ephemeral exchange: the ephemeral values of a space (crdt/ephemeral.hpp). They are sent beside its entries, from a
-// table (net/gossip/ephemeral_table.hpp), and never stored.
+// Ephemeral exchange: sends and receives the ephemeral values of a space (crdt/ephemeral.hpp). These values are kept in
+// a table in memory (net/gossip/ephemeral_table.hpp). They are never part of an entry, and never stored in the file.
 //
-//   turn ── flushed() ──▶ collect() ──▶ end_turn() ──▶ table ──▶ links          no entry, no row, no commit
-//   link ──▶ receive() ──▶ newer? ──▶ the object, if it is in memory; watches; the other links
+// When the program sets a value, collect() takes it from the field. end_turn() puts it into the table, from which it is
+// sent to the peers.
+//
+// When a peer sends a value, receive() checks whether it is newer than the one in the table. If so, the object gets the
+// value if it is in memory, watches are notified, and the value is passed on to the other peers.
 //
 // Objects in memory show the values that the table holds, and no others. An object that is loaded later shows the
 // newest ones. A value that the table drops is no longer shown.
-// Threads the executor of the space.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../../net/gossip/ephemeral_table.hpp"
 #include "../../net/system/seams.hpp"

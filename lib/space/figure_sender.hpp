@@ -1,9 +1,9 @@
-// Figure sender: sends the figures of a space to its node, if the space has an executor of its own. Otherwise the node
-// asks for them itself.
+// Figure sender: sends the statistics ("figures") of a space to its node. This is needed only if the space has an
+// executor of its own. Otherwise the node reads the figures itself.
 //
-//   changed() ─▶ 100 ms later: the figures are sent, with all that has changed meanwhile
+// The figures are sent 100 ms after a call of changed(). They include all that has changed meanwhile.
 //
-// Threads  the executor of the space.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../../net/system/seams.hpp"
 

@@ -20,7 +20,9 @@ void gossip_runner::act() {
         else if (std::get_if<event::synced>(&a))
             sync = true;
         else if (std::get_if<event::outdated>(&a))
-            machine_->want_state(); // a peer says that we are outdated; ask for a state, whose heads can confirm it
+            // A peer says that our copy of the space is too old to be joined. Ask for a state: its heads will show
+            // whether the peer is right (peer_checks.cpp).
+            machine_->want_state();
         else if (auto text = alarm_text(a); !text.empty())
             setup_.alarm({alarm_kind::entry, text});
     }

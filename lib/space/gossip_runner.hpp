@@ -1,10 +1,12 @@
-// Gossip runner: runs the replication machine of a space (net/gossip/replication.hpp). The machine has no clock and no
-// links. So the runner calls the machine when a tick is due, and carries out the actions that the machine returns.
+// Gossip runner: runs the replication machine of a space (net/gossip/replication.hpp). The machine has no timer and no
+// links of its own. So the runner calls it when a tick is due, and carries out the actions that it asks for.
 //
-//   runner->receive(..., runner.out()) ─▶ act() ─▶ messages to links, alarms, events of the space
-//   while there are links: a tick when the machine wants one, but at least ten a second
+// The space passes out() to each call of the machine, which adds its actions to that list. Then the space calls act(),
+// which sends the messages, raises the alarms, and reports the events to the space.
 //
-// Threads  the executor of the space.
+// While there are links, the machine gets a tick when it wants one, but at least ten ticks a second.
+//
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../../net/gossip/replication.hpp"
 #include "cluster_contact.hpp"

@@ -1,5 +1,5 @@
 // Listing: functions that read all objects of a space or of a type, a page at a time.
-// Threads  the executor of the space.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "space_body.hpp"
 

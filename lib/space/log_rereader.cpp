@@ -25,7 +25,8 @@ void log_rereader::read_on() {
 
 /// Replays the row. False: this row, or one before it, is lost.
 bool log_rereader::take(log_row const& r) {
-    auto id = r.damaged && r.spans.empty() ? next_ : r.row; // a damaged row may have a wrong id: use its position
+    // The id of a damaged row may be wrong. If the row's spans are lost too, assume that it is the next row.
+    auto id = r.damaged && r.spans.empty() ? next_ : r.row;
     if (id > next_ && id - 1 > joined_) return false;
     next_ = id + 1;
     bool ours = std::any_of(r.spans.begin(), r.spans.end(), [&](auto& x) { return x.space == space_; });

@@ -1,11 +1,12 @@
-// Log rereader: reads the rows of the log above the checkpoint row again, after the file was opened again.
+// Log rereader: after a failed file was opened again, reads the log rows above the checkpoint row a second time.
 //
-//   begin() ─▶ row, row, row ... ─▶ replay() for the entries of the space ─▶ log_is_reread() ─▶ end()
-//                    └─ a row is missing, or damaged, that may have had entries of the space ─▶ rows_are_lost()
+// Before the failure, the deltas that these rows have for cold objects were pending in memory. But memory may now be
+// ahead of the file. So the space drops all pending deltas and reads them from the log again, as it does at start.
 //
-// Before the failure, the deltas in these rows were pending in memory, for cold objects. But memory may now be ahead of
-// the file. So the space drops all pending deltas and reads them from the log again, as it does at start.
-// Threads  the executor of the space.
+// After begin(), the rereader passes the entries of each row to the space's replay(). At the end it calls
+// log_is_reread(). It calls rows_are_lost() instead if a row that may have had entries of the space is missing or
+// damaged.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../../net/wire/entry.hpp"
 #include "../store/store_rows.hpp"

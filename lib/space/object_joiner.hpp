@@ -1,8 +1,8 @@
 // Object joiner: joins objects of this space with their copies in a received state.
 //
-// An element that only one side has was either added there or removed on the other side. The version vectors of both
-// sides tell which: a side that has seen the change, but does not have the element any more, has removed it.
-// Threads  the executor of the space.
+// An element that only one side has was either added on that side or removed on the other. The version vectors of both
+// sides tell which. If a side has seen the change that added the element, but lacks the element, it has removed it.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../../net/gossip/heads.hpp"
 #include "../members/folding.hpp"
@@ -16,8 +16,8 @@ public:
     object_joiner(heads const& ours, heads const& theirs, std::uint32_t self)
         : ours_(ours), theirs_(theirs), self_(self), folding_(ours.table()) {}
 
-    /// `theirs`: the object in the state; null: it is not there. `is_known`: false if our object could not be read, and
-    /// an empty one takes its place.
+    /// Joins `theirs`, the object in the received state, into `ours`. `theirs` is null if the state lacks the object.
+    /// `is_known` is false if our object could not be read, and `ours` is an empty object in its place.
     void join(object& ours, object* theirs, bool is_known = true);
     /// All entries that the state includes.
     version_vector const& reach();

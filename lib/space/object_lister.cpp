@@ -13,7 +13,8 @@ void object_lister::read(request const& r) {
     host_.end_running_turn();
     if (auto why = host_.rows_error()) return fail(r, why);
     if (host_.rebuilding()) return host_.when_rows_have_moved([this, r] { read(r); });
-    host_.make_room(); // do this now: while pages are read, no pending delta is written to a row
+    // Free memory now, because pending deltas cannot be written to rows while a page is being read.
+    host_.make_room();
     rows_->read_page(pages_.rows_for(r.type, r.after, r.limit), [this, r](auto ec, list_page const& rows) {
         if (ec) return fail(r, ec);
         host_.rebuilding() ? read(r) : complete(r, rows);

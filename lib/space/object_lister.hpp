@@ -1,10 +1,9 @@
-// Object lister: reads pages of objects (object_pages.hpp) for programs and for peers, and decides when the rows of the
-// file may be read for them.
+// Object lister: reads pages of objects (object_pages.hpp) for programs and for peers. It decides when the rows of the
+// file may be read for a page.
 //
-//   list() ─▶ waits for the end of a join ─▶ reads rows ─▶ adds the objects in memory ─▶ answers
-//
-// Each listing is answered exactly once, also if the space stops.
-// Threads  the executor of the space.
+// If a peer's state is being joined, list() first waits for the end of the join. Then it reads the rows, adds the
+// objects that are in memory, and answers. Each request is answered exactly once, even if the space stops.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../index/indexes.hpp"
 #include "../object/row_access.hpp"

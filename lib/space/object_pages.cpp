@@ -115,7 +115,8 @@ bool object_pages::add_resident_states(std::int64_t after, std::size_t limit, st
     for (auto t : host_.all_types()) each_resident(*t, after, to.last, limit, [&](object& o) { all.push_back(&o); });
     std::sort(all.begin(), all.end(), [](auto a, auto b) { return a->hash < b->hash; });
     std::size_t bytes = 0, n = 0;
-    for (; n < all.size(); ++n) { // a page never ends between two objects with the same hash
+    // A full page still takes further objects with the same hash, because a page must not end between them.
+    for (; n < all.size(); ++n) {
         bool full = n >= limit || bytes > state_sender::piece_bytes;
         if (full && all[n]->hash != all[n - 1]->hash) break;
         auto& o = *all[n];

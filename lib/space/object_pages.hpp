@@ -1,13 +1,13 @@
 // Object pages: lists the objects of a space in the order of their hashes, a page at a time. An object may be in memory
 // or in a row of the file, or it may consist only of pending deltas.
 //
-//   rows of the file, from one hash to another ─┬─▶ objects(): for programs; cold objects as copies
-//                                               └─▶ states(): for peers, as bytes
+// A page is made from the rows of the file in a range of hashes. objects() makes a page for a program, with
+// copies of the cold objects. states() makes a page for a peer, with the objects as bytes.
 //
 // A page never ends between two objects with the same hash, so the last hash says where the next page begins.
 // These functions do no I/O. object_lister reads the rows for them, after all queued deltas are on disk.
-// Cost     O(objects of the page).
-// Threads  the executor of the space.
+// Cost     A page takes O(objects of the page).
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../object/cold_objects.hpp"
 #include "../state/state_sender.hpp"

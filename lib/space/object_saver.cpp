@@ -57,7 +57,8 @@ std::int64_t object_saver::first_deadline(object const& o) {
 void object_saver::state_saved(type_and_key const& name, write_result const& r) {
     auto o = objects_.find(*name.type, name.key);
     if (o && o->writing) --o->writing;
-    if (r.error && o) host_.mark_unsaved(*o, 0); // its row has not changed, so the checkpoint row must not rise
+    // After a failed write the row is still old. Position 0 keeps the checkpoint row from rising until it is written.
+    if (r.error && o) host_.mark_unsaved(*o, 0);
     if (r.wants_fold && o) host_.mark_unsaved(*o, host_.log_position());
     if (r.error) host_.state_not_saved(name, r);
     // The object is not evicted during a join. The join skips the rows of objects in memory and joins those objects at

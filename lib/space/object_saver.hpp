@@ -1,12 +1,13 @@
 // Object saver: writes the state of an object to its row in the file.
 //
-//   a checkpoint, or the object leaves the memory ─▶ save() ─▶ its state, or only its new deltas ─▶ row
-//   a peer's state was joined with a cold object  ─▶ save_cold() ─▶ row
+// save() writes an object that is in memory, at a checkpoint or before the object is evicted. save_cold() writes a cold
+// object after a peer's state was joined with it.
 //
 // A large object is not written whole for each small change. Its deltas are appended to its row, and the store merges
 // them into parts. If the deltas exceed half of the object's size, the object is written whole.
+//
 // checkpointer.hpp decides when objects are saved. delta_saver.hpp writes the deltas that wait for cold objects.
-// Threads  the executor of the space.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../object/object_cache.hpp"
 #include "../object/object_codec.hpp"

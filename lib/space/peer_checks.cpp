@@ -16,7 +16,7 @@ static bool find_seen(entry const& e, entry_body const& body, heads const& of, s
     for (std::uint32_t i = 1; i < seen.size(); ++i) {
         if (auto slot = of.table().find(body.writers[i - 1]); slot != writers::none)
             seen[i] = std::max(seen[i], before[slot]);
-        // Entries no longer list closed runs as dependencies.
+        // An entry does not list closed runs as dependencies. Its author has seen all entries of such a run.
         if (!seen[i] && of.closed().contains(body.writers[i - 1])) seen[i] = dot::number_max;
         if (!seen[i]) return false;
     }
@@ -32,12 +32,13 @@ bool peer_checks::check(entry const& e, entry_body const& body, heads const& of)
         bool once = named.insert({one.type, one.key}).second;
         if (!is_utf8(one.type) || !is_utf8(one.key) || !once) return false;
         if (one.type == space_schema::type_name && !schema_.learn(one.delta, e.writer.node)) return false;
-        auto type = types_.find(one.type); // a refused entry must not create a type
+        // Only look the type up, because an entry that is refused must not create a type.
+        auto type = types_.find(one.type);
         std::optional<struct_ops> fresh;
         if (!type) fresh.emplace(std::string(one.type));
         auto& ops = type ? *type->ops : *fresh;
-        if (ops.members().empty() && !types_.kinds().knows(one.type))
-            return false; // the type has no known fields, so no delta can be valid
+        // If no field of the type is known, no delta for it can be valid.
+        if (ops.members().empty() && !types_.kinds().knows(one.type)) return false;
         decoder in(one.delta);
         delta_validator c{in, body.indices(), e.number, 0, &types_.kinds(), seen.data()};
         ops.check(c);

@@ -1,8 +1,9 @@
-// Peer checks: decides which entries and which states of peers a space can take.
+// Peer checks: decides which entries and which states of peers a space accepts.
 //
 // All nodes must make the same decision about an entry. So the decision uses only what every node knows: the entry, the
-// entries on which it depends, and the schema. A refused entry changes nothing, except that its schema lines are kept.
-// Threads  the executor of the space.
+// entries on which it depends, and the schema. A refused entry changes no object. But if it declares new fields for the
+// schema, this node remembers their names and kinds.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../schema/space_schema.hpp"
 #include "../state/incoming_state.hpp"
@@ -14,9 +15,10 @@ class check_host {
 public:
     /// True if the rows do not match the version vector. A peer's state will then replace them.
     virtual bool rows_mislead() const = 0;
-    /// Called if this copy of the space is too old for the runs that the other nodes have closed.
+    /// Called if this copy of the space is too old to be joined, because it has missed at least two closings.
     virtual void outdated() = 0;
-    /// False if too many objects are in memory. No object can be evicted while a state is received in place.
+    /// False if too many objects are in memory to continue receiving a state in place (first_state.hpp). No object can
+    /// be evicted during such a transfer.
     virtual bool has_room_for_state() const = 0;
 
 protected:

@@ -1,4 +1,4 @@
-// Entries of peers: each is checked as a whole, then logged and joined, and watches are notified.
+// How a space takes in an entry of a peer: it checks the whole entry, logs it, joins it, and notifies the watches.
 #include "../../crdt/set.hpp"
 #include "../../crdt/type/struct.hpp"
 #include "../entries/entry_delta.hpp"
@@ -44,9 +44,11 @@ std::size_t space_body::join_entry(entry const& e, entry_body const& body, std::
         if (!row && (decoder(one.delta).u() & 1)) ephemerals_.erased(type, one.key, e.stamp, e.writer);
         auto o = find(type, one.key);
         if (!o && !store_) o = &objects_.make(type, one.key);
-        if (o && row) return true; // a replay: an object that stayed in memory already includes this entry
+        // When the log is replayed, an object that has stayed in memory already includes this entry.
+        if (o && row) return true;
         if (o) {
-            objects_.stay(*o); // do not evict: the state that is queued for saving lacks this delta
+            // Cancel any eviction of the object, because the state that is queued for saving lacks this delta.
+            objects_.stay(*o);
             decoder in(one.delta);
             delta_reader a{in, {slots.data(), slots.size()}, at, e.stamp, self_, &types_.kinds(), &table_, &tombstones};
             type.ops->join_delta(o->value(), a);

@@ -1,4 +1,4 @@
-// The life of a space: it is made, linked to peers, and stopped.
+// How a space is constructed, linked to peers, and stopped.
 #include "space_body.hpp"
 #include "../../net/explain.hpp"
 #include "../schema/schema.hpp"
@@ -29,7 +29,8 @@ space_body::space_body(space_setup setup)
 }
 
 void space_body::own(writer_id const& w) {
-    setup_.node = w.node; // unknown until now, if the space was created before the node started
+    // If the space was created before the node started, the id of the node was unknown until now.
+    setup_.node = w.node;
     self_ = table_.intern(w);
     codec_.own(self_);
     entries_.own(self_);
@@ -169,7 +170,8 @@ void space_body::receive(peer_number from, space_message&& content) {
     // No entry is applied while a state is being joined. Entries that are dropped here are pulled again later.
     if (stopped_ || shut_out_ || !gossip_ || rebuilding()) return;
     if (auto w = std::get_if<word::progress>(&content)) return tombstones_.receive(from, *w);
-    if (store_) log_.rows_were_cut(store_->first_row()); // the log is shared: another space may have caused a cut
+    // All spaces of the file share one log, so another space may have caused old rows to be cut.
+    if (store_) log_.rows_were_cut(store_->first_row());
     gossip_->receive(from, std::move(content), now(), gossip_.out());
     was_full_ = was_full_ || full();
     gossip_.act();

@@ -1,16 +1,18 @@
 // Space body: implements one space on this node, with its objects, its running turn, its log and its gossip.
 //
-//   user -> touched() ... -> seal(): one entry -> log, file, machine (net/gossip/replication.hpp) -> links
-//   links -> machine -> absorb(): seal our turn, check the whole entry, log it (memory, file), join it, notify watches
+// A change by the program calls touched(). Later, seal() makes an entry and passes it to the log, the file and the
+// replication machine (net/gossip/replication.hpp), which sends it to the peers. The machine passes an entry of a peer
+// to absorb(), which seals our turn, checks the whole entry, logs it, joins it, and notifies the watches.
 //
 // A turn is a group of local changes that become one entry. It begins with the first change. It ends when the posted
 // seal runs, when an atomic begins or ends, when seal() is called, or before an entry of a peer is applied. So nothing
 // from peers is ever applied in the middle of a turn.
+//
 // An object is present, absent or unknown. A present object is in memory or cold. A cold object consists of its row in
 // the file and its pending deltas in memory. An object is unknown if its row is damaged. An unknown object cannot be
 // opened and is not part of a digest. It does not count as erased, and it is fetched from peers.
-// Files   The functions are defined in space_*.cpp. Each heading in the class below names the files.
-// Threads the executor of the space, which may differ from the node's. The store answers through `on_executor`.
+// Files    The functions are defined in space_*.cpp. Each heading in the class below names the files.
+// Threads  Used only on the space's executor, which may differ from the node's. The store answers via `on_executor`.
 //
 // Folder lib/space/: the life of a space: turns, entries of peers, saving, and the order of all this. Read next:
 // space_turn.cpp (a change is made here) and space_absorb.cpp (a change comes from a peer).
@@ -89,10 +91,10 @@ public:
     /// Sets two counts from the roster: the other members that have a file, and the other nodes that have none.
     void members_are(std::size_t others, std::size_t guests);
     removed_nodes& removed() { return removed_; }
-    /// Makes all further changes and waits fail with `why`. Called if this node was removed, or its copy is outdated.
+    /// Makes all further changes and waits fail with `why`. Called if this node was removed, or its copy is too old.
     void shut_out(boost::system::error_code why);
 
-    /// Closes runs that have ended.
+    /// The part that closes runs that have ended.
     run_closer& closer() { return closer_; }
     object_trimmer& trimmer() { return trimmer_; }
 

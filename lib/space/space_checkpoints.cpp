@@ -18,7 +18,8 @@ void space_body::mark_unsaved(object& o, std::uint64_t position) {
     if (o.unsaved.is_linked()) o.unsaved.unlink();
     if (o.dirty) position = std::min(position, o.since);
     o.dirty = false;
-    o.records.reset(); // the whole state must be written; appending the kept deltas is not enough
+    // Drop the deltas that were kept for a large object. They are not enough now: its whole state must be written.
+    o.records.reset();
     if (may_save(o)) checkpointer_.add(o, position);
 }
 
@@ -35,7 +36,8 @@ void space_body::row_is_queued(std::int64_t ends_ms) {
 
 void space_body::state_not_saved(type_and_key const& name, write_result const& r) {
     bool alone = row_.is_refused(r) || !lost(r.error);
-    if (alone && !changes_ended_) // no alarm per object if the whole file has failed: the node reports that
+    // If the whole file has failed, the node reports that once. Then there is no alarm for each object.
+    if (alone && !changes_ended_)
         setup_.alarm("the state of " + object_text(*name.type, name.key) + " could not be saved: " + r.error.message());
 }
 

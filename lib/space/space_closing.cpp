@@ -1,4 +1,5 @@
-// Runs that have ended: what run_closer.hpp needs from the space, and what happens if our own run was closed.
+// The space's part in closing runs that have ended. This file implements the calls that run_closer.hpp makes to the
+// space, and handles the case that the other nodes have closed our own run.
 #include "../../net/explain.hpp"
 #include "space_body.hpp"
 
@@ -49,7 +50,8 @@ void space_body::close_runs(closed_runs const& then) {
     bool const has_spoken = heads_[self_].number;
     heads_.adopt(then);
     unnamed_.remove_if([&](auto slot) { return heads_.is_closed(slot); });
-    // Having more entries of a closed run than the closing counts is no conflict if the space waits for a peer's state.
+    // Having more entries of a closed run than the closing lists is normally a conflict. It is no conflict if the space
+    // is waiting for a peer's state anyway.
     has_more = has_more && !rows_mislead();
     if (has_more || heads_.is_closed(self_)) run_has_ended(has_more || has_spoken);
     gossip_->closed(gossip_.out());
@@ -65,8 +67,8 @@ void space_body::later_run_found(std::uint32_t run) {
     if (setup_.run_has_ended) setup_.run_has_ended(run, false);
 }
 
-/// Called if this copy of the space conflicts with the runs that the other nodes have closed. Its changes must not
-/// count any more. If the file has lost entries, the space waits for the state of a peer instead.
+/// Called if this copy of the space conflicts with the runs that the other nodes have closed. The space then refuses
+/// all further changes. If its file has lost entries, it waits for the state of a peer instead.
 void space_body::outdated() {
     if (shut_out_ || rows_mislead()) return;
     auto why = explained(node_errc::outdated, "space " + setup_.name);
@@ -76,9 +78,10 @@ void space_body::outdated() {
     shut_out(why);
 }
 
-/// The other nodes have closed this run while it was running. Either its run number is too small, because the clock was
-/// behind, or it was away for too long. The next run is a new writer. If this run has made entries, no other node has
-/// them, and the file cannot be used any more.
+/// Called if the other nodes have closed this run while it was still running. Either its run number is too small,
+/// because the clock was behind, or the node was away for too long. The node must restart, which makes a new writer.
+/// `has_spoken` is true if this node has entries that the closing left out. No other node will accept them, so the file
+/// cannot be used any more.
 void space_body::run_has_ended(bool has_spoken) {
     if (setup_.run_has_ended) setup_.run_has_ended(heads_.closed().latest_run(table_.id(self_).node), has_spoken);
     if (has_spoken && store_) return outdated();

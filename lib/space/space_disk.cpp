@@ -1,4 +1,4 @@
-// The space and its file: writes entries, learns what is on disk, and answers the callers that wait for that.
+// How a space writes entries to its file, learns what is on disk, and answers the callers that wait for a save.
 // space_checkpoints.cpp writes the objects, and space_row.hpp writes the heads.
 #include "space_body.hpp"
 #include <boost/asio/post.hpp>

@@ -1,4 +1,4 @@
-// The ephemeral values of a space (ephemeral_exchange.hpp): what the exchange needs from it.
+// The space's part in exchanging ephemeral values: it implements the calls that ephemeral_exchange.hpp makes.
 #include "space_body.hpp"
 
 namespace dunlin {

@@ -1,4 +1,5 @@
-// Expiry in a space: notifies watches, writes deadlines to rows, and loads objects that have expired.
+// The space's part in expiry (expiry_sweeper.hpp). It passes changed deadlines to the sweeper, loads objects that have
+// expired, and notifies watches.
 #include "../../crdt/expiry.hpp"
 #include "space_body.hpp"
 #include <boost/asio/post.hpp>
@@ -63,7 +64,8 @@ void space_body::load_due(due_item const& item, std::function<void()> done) {
     open(*type, item.key,
          while_running([this, ends_ms = item.at.ends_ms, done = std::move(done)](boost::system::error_code, object* o) {
              if (o) {
-                 expiry_sweeper_.look_at(*o); // check for expiry now: after unpin(), the object may be evicted
+                 // Check for expiry now, because the object may be evicted after unpin().
+                 expiry_sweeper_.look_at(*o);
                  if (expiry_sweeper::first_deadline_ms(*o) != ends_ms && !o->dirty)
                      mark_unsaved(*o, log_.next_position());
                  unpin(*o);

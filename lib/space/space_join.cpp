@@ -27,7 +27,7 @@ void space_body::finish_state() {
     intake_.finish(!rebuilding());
 }
 
-/// Notes, for the watches of types, the changed objects that are not in memory.
+/// Tells the watches of types which objects the received state has changed, for objects that are not in memory.
 static void note_rows(incoming_state const& s, type_registry const& types, object_cache const& objects,
                       watch_notifier& watches) {
     for (auto& [name, keys] : s.changed) {
@@ -39,7 +39,7 @@ static void note_rows(incoming_state const& s, type_registry const& types, objec
     }
 }
 
-/// Joins the state with the objects in memory. Returns those that may have changed.
+/// Joins the received state with the objects that are in memory. Returns the objects that may have changed.
 std::vector<object*> space_body::join_residents(incoming_state const& s) {
     object_joiner joined(heads_, s.heads, self_);
     turn_.begin_applying();
@@ -72,7 +72,8 @@ std::vector<object*> space_body::join_residents(incoming_state const& s) {
     return changed;
 }
 
-/// Joins the objects in memory, and raises the vector and the heads, all at once.
+/// Ends a join in one step: joins the objects that are in memory, and raises the version vector and the heads to those
+/// of the received state.
 void space_body::switch_to(incoming_state const& s) {
     seal();
     auto changed = join_residents(s);
@@ -111,7 +112,9 @@ void space_body::joined_in_part(std::string const& why) {
 void space_body::state_finished(bool ok) {
     post([this, ok] {
         gossip_->state_finished(ok, now(), gossip_.out());
-        if (cold_.has_unknown() || rows_mislead()) gossip_->want_state(); // asks for a more complete state
+        // If some objects are still unreadable, or the rows still do not match the version vector, ask for another
+        // state.
+        if (cold_.has_unknown() || rows_mislead()) gossip_->want_state();
         gossip_.act();
     });
 }

@@ -1,4 +1,4 @@
-// How programs and peers read a space: pages of objects (object_lister.hpp), and its log (catch_up.hpp).
+// How programs and peers read the objects of a space (object_lister.hpp), and how peers read its log (catch_up.hpp).
 #include "../schema/schema.hpp"
 #include "space_body.hpp"
 #include <boost/asio/post.hpp>

@@ -1,13 +1,15 @@
-// What a space does when its file has failed, and when it is open again.
+// What a space does when its file has failed, and when the file is open again.
 //
-//   failed      changes and gossip continue, up to the limit for unsaved data; saved() and loads of cold objects fail
-//   open again  the deltas in the log rows above the checkpoint row become pending again;
-//               the entries that the file lacks are written again, with their old dots and the same bytes
+// While the file has failed, changes and gossip continue, up to the limit for unsaved data. saved() fails, and so do
+// loads of cold objects.
 //
-// A failed commit may or may not have reached the disk. So the space reads what the file holds. Every entry that the
-// file may lack is still in memory. So no entry is lost or made twice, and the writer never reuses a number.
-// Deltas for objects that are not in memory are read from the log again (log_rereader.hpp). Objects in memory are up to
-// date.
+// A failed commit may or may not have reached the disk. So when the file is open again, the space reads what it holds.
+// Every entry that the file lacks is still in memory, and is written again with its old dot and the same bytes. So no
+// entry is lost or made twice, and the writer never reuses a number.
+//
+// Objects in memory are up to date. For all other objects, the deltas in the log rows above the checkpoint row are read
+// again and become pending (log_rereader.hpp).
+//
 // If saved entries were damaged on the disk, the file no longer matches the memory. Then nothing more is saved. The
 // next start uses only the file, and gets the rest from peers.
 #include "../entries/entry_delta.hpp"
@@ -39,7 +41,8 @@ void space_body::reopened(stored_space const& held, store_summary const& file) {
     std::vector<entry_log::file_row> rows;
     rows.reserve(held.rows.size());
     for (auto& r : held.rows) rows.push_back({r.row, spans_here(r.spans)});
-    seal(); // the entry goes only to the log in memory; nothing is written yet
+    // The file still counts as failed, so this entry goes only to the log in memory. It is written later.
+    seal();
     intake_.file_was_lost();
     store_error_ = store_errc::reopen_needed;
     auto from = log_.saved_position();
@@ -82,7 +85,8 @@ void space_body::log_is_reread() {
         write_entry(e.writer, i, p);
         each_object_delta(body.delta, [&](object_delta const& one) {
             auto& type = types_.named(one.type);
-            bool joined = p < joined_position_; // every object already includes this entry
+            // If a peer's state was joined after this entry, the rows of all objects include the entry already.
+            bool joined = p < joined_position_;
             if (!find(type, one.key) && !joined)
                 cold_.received.add(codec_.number_of(type), one.key, codec_.record_of(e, body, one.delta, 0), p);
             return true;

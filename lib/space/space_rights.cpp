@@ -1,5 +1,5 @@
-// The rights of bounded counters in a space: how they react to changes of the roster, and how a stopping node returns
-// them to the reserve for its next run.
+// The space's part in moving the rights of bounded counters (rights.hpp). It reports changes of the roster. When the
+// node stops, it returns the rights of this run to the node's reserve, so that the next run can spend them.
 #include "space_body.hpp"
 
 namespace dunlin {
@@ -29,7 +29,8 @@ void space_body::put_all_back() {
         for (auto& [name, t] : types_)
             if (may && t->holds_rights)
                 for (auto& o : t->by_hash->list) rights_.put_back(o);
-    } catch (boost::system::system_error const&) { // overloaded: the other rights stay in their pockets
+    } catch (boost::system::system_error const&) {
+        // The space is overloaded, so the remaining rights stay in the pockets.
         rights_.stop();
     }
 }

@@ -19,7 +19,8 @@ bool space_row::save(bool ends_join) {
 
 void space_row::answered(write_result const& r, version_vector const& reached, bool ends_join) {
     if (is_refused(r)) host_.heads_are_too_large();
-    if (r.error) return; // if the whole file has failed, reopened() is called once it is open again
+    // A failed write is not repeated here. If the whole file has failed, reopened() is called once it is open again.
+    if (r.error) return;
     host_.entries_are_saved(reached);
     if (!ends_join) return;
     join_.set_last_joined_row(r.row);
@@ -40,8 +41,10 @@ bool space_row::is_refused(write_result const& r) {
 }
 
 bool space_row::reopened(std::uint64_t checkpoint_row) {
-    checkpoint_row_ = checkpoint_row; // it may be lower than the last one that was written
-    refused_ = 0;                     // the store, too, counts refused writes from 0 again
+    // The checkpoint row in the file may be lower than the last one that this space wrote.
+    checkpoint_row_ = checkpoint_row;
+    // After the file is opened again, the store also counts refused writes from 0.
+    refused_ = 0;
     return std::exchange(join_end_, join_end::written) != join_end::written;
 }
 

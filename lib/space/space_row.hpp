@@ -1,12 +1,13 @@
-// Space row: writes what the file stores about a space as a whole: its heads, the progress of a join, and the
-// checkpoint row.
+// Space row: writes the data that the file stores about a space as a whole. These are its heads, the progress of a join
+// (join_progress.hpp), and the checkpoint row.
 //
-//   save()      writes heads and join_progress together. When that is answered, all earlier writes are on disk too.
-//   save(true)  is the write that ends a join. Its answer names the log row after which entries are replayed.
+// save() writes the heads and the join progress together. When the store answers this write, all earlier writes are on
+// disk too.
 //
-// Until save(true) is answered, the heads are not written again. Otherwise the file would no longer say at which row
-// the join has ended.
-// Threads  the executor of the space.
+// save(true) is the write that ends a join. The store's answer names the log row at which the join has ended. Only
+// later entries are replayed at a start. Until this answer comes, the heads are not written again. Otherwise the file
+// would no longer say at which row the join has ended.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../call/answers.hpp"
 #include "../state/join_progress.hpp"

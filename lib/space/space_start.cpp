@@ -50,7 +50,8 @@ std::vector<entry_log::span> space_body::spans_here(std::vector<entry_span> cons
 void space_body::replay(std::uint64_t row, series const& s) {
     if (row <= intake_.progress().last_joined_row()) return;
     bool const starting = self_ == writers::none;
-    if (starting) checkpointer_.log_has_grown(s.size()); // else a node that restarts often would never cut its log
+    // Replayed entries count towards the next checkpoint. Otherwise a node that restarts often would never cut its log.
+    if (starting) checkpointer_.log_has_grown(s.size());
     entry_body body;
     auto slot = table_.intern(s.writer);
     auto prior = s.prior;
@@ -58,18 +59,21 @@ void space_body::replay(std::uint64_t row, series const& s) {
         auto& e = c.entry();
         if (!body.read(e.body)) return setup_.alarm("a log row cannot be read; its entries come back from peers");
         auto is = heads_.check(e, body, prior);
-        // The stored heads may be too old, and the entries before this one cut from the log. The objects include them.
+        // The stored heads may be older than the stored objects, and the entries between them may have been cut from
+        // the log. The objects include these entries, so the heads may skip them.
         if (row <= objects_hold_ && (is == verdict::gap || is == verdict::missing)) {
             heads_.assume(e, body, prior);
             is = heads_.check(e, body, prior);
         }
-        bool hashed = false; // true: advance() has hashed the entry; hashing it again would slow down the start
+        // If advance() has already hashed the entry, that hash is reused. Hashing twice would slow down the start.
+        bool hashed = false;
         if (is == verdict::connects) {
             bool follows = heads_[slot].prior() == prior;
             heads_.advance(e, body);
             hashed = follows && heads_[slot].number == e.number;
             see_head(slot);
-            if (!starting) unnamed_.add(slot); // our next entry depends on this one; at start, start() notes that
+            // Our next entry must depend on this one. When the node starts, start() adds such dependencies instead.
+            if (!starting) unnamed_.add(slot);
         }
         prior = hashed ? heads_[slot].prior() : prior_of(entry_hash(prior, e.writer, e.number, e.stamp, e.body));
         if (heads_.covers(e.writer, e.number)) join_entry(e, body, 0, row);

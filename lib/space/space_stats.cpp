@@ -1,4 +1,4 @@
-// The figures of a space, for the stats of its node.
+// Collects the statistics ("figures") of a space for its node.
 #include "space_body.hpp"
 
 namespace dunlin {
@@ -10,7 +10,8 @@ static space_figures::lag lag_of(node_id const& node, confirmed::peer& peer, hea
     auto has = peer.has;
     for (std::uint32_t s = 0; s < known.table().size(); ++s) {
         auto number = known[s].number;
-        if (number > has[s] && known.table().id(s).node != node) // a peer never lacks its own entries
+        // A peer never lacks its own entries, so they are not counted.
+        if (number > has[s] && known.table().id(s).node != node)
             lag.changes += number - has[s];
         else
             has.raise(s, dot::number_max);

@@ -1,4 +1,4 @@
-// Tombstones of counters: what tombstone_collector.hpp needs from the space.
+// The space's part in freeing the tombstones of counters: it implements the calls that tombstone_collector.hpp makes.
 #include "space_body.hpp"
 
 namespace dunlin {

@@ -1,4 +1,4 @@
-// The turn of a space: from the first change to the entry.
+// How a space collects the changes of the program in a turn, and makes an entry of them.
 #include "../../crdt/set.hpp"
 #include "../entries/entry_delta.hpp"
 #include "../schema/schema.hpp"
@@ -70,9 +70,9 @@ void space_body::end_turn() {
     if (!waits) seal();
 }
 
-/// Adds the types of changed objects to the schema. Done at the end of the turn, when it is known which objects are in
-/// the entry: ephemerals, and expired objects that were only read, need no schema. The schema object is changed even if
-/// the space is overloaded, as its lines are few.
+/// Adds the types of the changed objects to the schema. This is done at the end of the turn, when it is known which
+/// objects are in the entry. Ephemeral values need no schema, and neither do expired objects that were only read. The
+/// schema object is changed even if the space is overloaded, because this change is small.
 void space_body::describe_turn() {
     for (std::size_t k = 0; k < turn_.size(); ++k)
         if (auto& o = turn_[k]; !o.type->described && o.makes_entry() && !o.was_only_looked_at())

@@ -1,4 +1,4 @@
-// Types of a space: what happens when the program first uses a type.
+// What a space does when the program uses a type of objects for the first time.
 #include "../../net/explain.hpp"
 #include "../schema/schema.hpp"
 #include "space_body.hpp"

@@ -1,4 +1,4 @@
-// Waiting for a space: what space_waits.hpp needs from the space, and how watches are added and removed.
+// The space's part in waiting: it implements the calls that space_waits.hpp makes, and adds and removes watches.
 #include "../../net/explain.hpp"
 #include "space_body.hpp"
 #include <boost/asio/post.hpp>
@@ -26,7 +26,8 @@ void space_body::ask_for_room() {
     room_asked_ = true;
     store_->write(checkpoint_write{0}, answers_.to([this](write_result const& r) {
         room_asked_ = false;
-        if (r.error && lost(r.error)) return; // the request is repeated after the file is reopened
+        // If the whole file has failed, the space checks for room again after the file is reopened.
+        if (r.error && lost(r.error)) return;
         waits_.check_room();
     }));
 }

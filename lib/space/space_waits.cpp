@@ -20,7 +20,8 @@ void space_waits::answer(done_handler handler, error_code ec) const {
 void space_waits::for_saving(dot change, done_handler handler) {
     thread_check::scope inside(threads_);
     auto why = host_.ended();
-    bool forked = why == node_errc::forked; // in a forked child the call fails even if the change is already saved
+    // In a forked child the call fails even if the change is already saved.
+    bool forked = why == node_errc::forked;
     if (!forked && (!change || host_.is_saved(change))) return answer(std::move(handler), {});
     if (!why) why = host_.unsaved();
     if (why) return answer(std::move(handler), why);
@@ -96,7 +97,8 @@ void space_waits::until_copied(dot change, std::size_t copies, nanoseconds deadl
     w.deadline = clock_.make_timer(executor_);
     w.deadline->expires_after(deadline, [this, late = std::move(late), weak = std::weak_ptr(w.handler)] {
         auto one = weak.lock();
-        auto ec = late(); // before take(), which destroys the timer and this lambda
+        // Make the error first, because take() destroys the timer, and this lambda with it.
+        auto ec = late();
         if (take(copied_, weak)) std::move (*one)(ec);
     });
 }

@@ -1,11 +1,12 @@
-// Space waits: the calls that wait until a space has saved, copied or synchronised something, or has room for changes.
+// Space waits: keeps the handlers of callers that wait for a space. A caller can wait until a change is saved, until a
+// change has enough copies, until the space has caught up with the cluster, or until it has room for changes.
 //
 // Each handler is called once: with the answer, or with operation_aborted as soon as its caller cancels it. The handler
 // is posted, because it may change objects, seal, stop or destroy the space. The exception is next_saved(): it returns
 // a handler, which the space then calls directly.
 //
-// Cost    O(1) for a wait until a change of this run is saved. Waits for other changes are checked after each commit.
-// Threads the executor of the space.
+// Cost     Waiting for the save of a change of this run costs O(1). Other waits for saves are checked at each commit.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../../crdt/causal/dot.hpp"
 #include "../../net/system/seams.hpp"
@@ -103,8 +104,8 @@ private:
     thread_check& threads_;
     std::uint32_t self_ = ~std::uint32_t(0);
     std::uint64_t last_receipt_ = 0; // the last entry of this run for which the program has got a receipt
-    error_code no_more_changes_; // if set, every wait for room fails with this error
-    std::deque<wait> saved_;     // waits for this run's entries to be saved, ordered by entry number
+    error_code no_more_changes_;     // if set, every wait for room fails with this error
+    std::deque<wait> saved_;         // waits for this run's entries to be saved, ordered by entry number
     std::vector<wait> copied_, synced_, for_room_;
     std::shared_ptr<char> alive_ = std::make_shared<char>();
 

@@ -1,6 +1,6 @@
-// Stamp clock: gives the entries of this run stamps that are greater than all that the space has seen. Raises an alarm
-// if the clock of a peer is far ahead.
-// Threads  the executor of the space.
+// Stamp clock: makes the time stamps for the entries of this run. Each stamp is greater than all stamps that the space
+// has seen. The class also raises an alarm if the clock of a peer is far ahead.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../../crdt/causal/stamp.hpp"
 #include "../../net/gossip/heads.hpp"
@@ -23,7 +23,8 @@ public:
     void see(std::uint64_t stamp) { stamps_.see(stamp, time_.wall_now()); }
     /// Notes a stamp that a peer has just sent. `impossible`: no clock is that far ahead.
     void see_of_peer(std::uint64_t stamp, bool impossible = false) {
-        if (stamps_.see(stamp, time_.wall_now()) || impossible) raise_alarm(); // our clock or the peer's is wrong
+        // A stamp that is far ahead means that either our clock or the peer's clock is wrong.
+        if (stamps_.see(stamp, time_.wall_now()) || impossible) raise_alarm();
     }
 
 private:

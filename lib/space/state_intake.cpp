@@ -5,7 +5,7 @@ namespace dunlin {
 
 // ---- receiving
 
-/// A space without any row can receive a state in place: directly into its own rows.
+/// Takes the next piece of a state. If the space has no rows yet, the state is written directly into its own rows.
 void state_intake::take(std::string piece) {
     bool has_no_row = first().is_fresh() && !cold_.has_unknown() && progress_.is(join_progress::stage::fitting);
     receiver_.take(std::move(piece), codec_.has_file() && has_no_row);
@@ -102,8 +102,8 @@ void state_intake::list_rows(rows_of whose, std::int64_t after, std::function<vo
     auto list = [this, space, after, read = std::move(read)] {
         rows_.list({space, 0, after, 256, 1 << 20, true}, read);
     };
-    // The rows that a join has queued have smaller hashes than its next page. So the next page need not wait for them,
-    // unless too much is queued.
+    // The rows that the join has queued for writing have smaller hashes than its next page. So the next page can be
+    // read before they are written, unless too much is queued.
     bool at_once = after >= 0 && rows_.queued_bytes() < queued_max;
     at_once ? list() : rows_.when_written(std::move(list));
 }
@@ -115,9 +115,9 @@ void state_intake::load_rows(std::vector<type_and_key> const& names,
     rows_.load(rows, std::move(then));
 }
 
-/// If our row cannot be read, the peer's object replaces it, but only if the peer has all entries that the row may have
-/// held. Otherwise the object stays unknown and its pending deltas are dropped. A later state must then also include
-/// the entries of these deltas.
+/// Returns our copy of a cold object for the join. If our row cannot be read, the peer's object replaces it, but only
+/// if the peer has all entries that the row may have held. Otherwise the object stays unknown and its pending deltas
+/// are dropped. A later state must then also include the entries of these deltas.
 join_host::cold_object state_intake::take_cold(type_and_key const& name, object_state const& row,
                                                version_vector const& reach) {
     auto& [type, key] = name;
@@ -128,7 +128,8 @@ join_host::cold_object state_intake::take_cold(type_and_key const& name, object_
         host_.now_unknown(*type, key);
         if (!cold_.replace(name, reach)) return {};
     }
-    // If a join in place fails, its rows are deleted. The deltas are needed then, so they stay pending until it ends.
+    // If the state was written in place and the join fails, the received rows are deleted. Our pending deltas are then
+    // needed again, so they are kept until the join ends.
     if (!receiver_->in_place) cold_.drop_deltas(name);
     cold_.set_known(name);
     return o ? cold_object{o, true} : cold_object{codec_.make(*type, key), false};
@@ -139,14 +140,16 @@ void state_intake::note_joined(object const& o, bool has_changed) {
     if (has_changed) receiver_->note_change(*o.type, o.key, !o.shows());
 }
 
-// ---- the end
+// ---- the end of a join
 
 void state_intake::rows_are_joined() {
     rows_.when_written(while_joining([this] { switch_over(); }));
 }
 
 void state_intake::switch_over() {
-    host_.switch_to(*receiver_.get()); // also saves the objects in memory, so every object has its row
+    // switch_to() also writes each object that is in memory to its row. This must come first: the damaged rows and the
+    // received rows are deleted below, and they may hold the only other stored copy of such an object.
+    host_.switch_to(*receiver_.get());
     for (auto hash : std::exchange(nameless_, {}))
         rows_.write(erase_write{{host_.place_of_state(true), 0, hash, {}}}, [](auto&) {});
     if (!receiver_->in_place) rows_.erase_all(host_.place_of_state(false), [](bool) {});
@@ -160,8 +163,8 @@ void state_intake::rows_fit() {
     first().end(true);
 }
 
-/// The join cannot be completed. Some rows may already hold more than the version vector says. The vector cannot be
-/// raised, because the rest of the incoming rows is lost.
+/// Called if the join cannot be completed, because the remaining incoming rows are lost. Some of our rows may already
+/// hold more than the version vector says, but the vector cannot be raised.
 void state_intake::join_failed(std::string const& why) {
     host_.joined_in_part(why);
     if (!receiver_->in_place) {

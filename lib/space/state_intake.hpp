@@ -1,17 +1,21 @@
 // State intake: receives the state of a peer (state_receiver.hpp), and joins it with the objects of this node.
 //
-//   take() ... finish() ─▶ the rows are joined (state_joiner.hpp) ─▶ the space joins the rest in one step ─▶ rows_fit()
-//                               └─ power or file lost ─▶ join_again()
+//   1. take() writes each piece of the state to rows of the file.
+//   2. finish() begins to join these incoming rows with the objects that are not in memory (state_joiner.hpp).
+//   3. The space joins the objects in memory and raises its version vector, in one step. It then calls rows_fit().
 //
 // During a join, a joined row holds more than the version vector says. So no entry may be applied to that row, and the
 // program must not change it. Therefore calls of open() and entries of peers wait until the join ends.
+//
 // Before the first row is joined, the file records that the join has begun, with the heads of the incoming state. If
-// the power or the file fails, the join begins again from the incoming rows, which are kept until the end.
-// If the incoming rows cannot be read any more, the space waits for another state that includes at least the same
-// entries. Until then it opens no cold object and accepts no entries.
-// The space also waits like this if the file has lost entries that the version vector counts. A missing object may then
-// be lost rather than erased. So the rows are joined with an empty version vector, and the peer's state replaces them.
-// Threads  the executor of the space.
+// the power or the file fails, join_again() starts over from the incoming rows, which are kept until the end. If these
+// rows cannot be read any more, the space waits for another state that includes at least the same entries. Until then
+// it opens no cold object and accepts no entries.
+//
+// The space also waits for a state if the file has lost entries that the version vector counts. An object that is
+// missing here may then be lost rather than erased. So our side of the join uses an empty version vector, and the
+// peer's state replaces our rows.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../object/cold_objects.hpp"
 #include "../state/state_receiver.hpp"
@@ -61,8 +65,8 @@ public:
     bool is_empty() const { return !receiver_.get(); }
 
     // ---- after a start, or when the file is open again
-    /// Restores progress() from `joined`, the bytes that the file stored after log row `last_row`. `is_new`: the file
-    /// has nothing of this space. False: the stored progress cannot be read.
+    /// Restores progress() from `joined`, the bytes that the file stored after log row `last_row`. `is_new` is true if
+    /// the file has nothing of this space. Returns false if the stored progress cannot be read.
     bool found(bytes_view joined, std::uint64_t last_row, bool is_new);
     /// Begins the join again from the first row.
     void join_again();
@@ -74,7 +78,7 @@ public:
     bool is_joining() const { return joiner_ != nullptr; }
     join_progress& progress() { return progress_; }
     join_progress const& progress() const { return progress_; }
-    /// Call this when the heads of the space include the state.
+    /// Records that the rows match the version vector again. Call it when the heads of the space include the state.
     void rows_fit();
     first_state& first() { return receiver_.first(); }
     first_state const& first() const { return receiver_.first(); }

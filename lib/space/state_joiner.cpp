@@ -14,7 +14,7 @@ bool state_joiner::fail(std::string why) {
     return false;
 }
 
-// ---- the state has rows of its own
+// ---- the state was received into separate rows
 
 void state_joiner::join_after(std::int64_t after) {
     using rows_of = join_host::rows_of;
@@ -41,7 +41,8 @@ bool state_joiner::join_up_to(std::int64_t last, row_page const& ours, row_page&
         if (r.object.is != row_presence::present) return fail("a staged row is damaged");
         of_state[{r.type, r.key}] = &r.object;
     }
-    std::set<type_and_key> joined; // an object whose row was damaged may be listed a second time
+    // An object whose row was damaged may be listed twice. This set makes sure that it is joined only once.
+    std::set<type_and_key> joined;
     for (auto& r : ours.rows) {
         if (std::int64_t(r.hash) > last) break;
         if (r.object.is == row_presence::damaged) damaged_.insert(r.hash);
@@ -68,9 +69,9 @@ object_state state_joiner::no_row(type_and_key const& name) const {
     return row;
 }
 
-/// Joins the remaining cold objects, which neither side has listed. The peer's state lacks them, and here they are
-/// unreadable or consist only of pending deltas. If the state includes all our entries, this also gives up the damaged
-/// rows whose type or key is lost, so that they can be deleted.
+/// Joins the cold objects that have no readable row on either side. The peer's state lacks them, and here they are
+/// unreadable or consist only of pending deltas. If the state includes all our entries, the damaged rows whose type or
+/// key is lost are not needed any more. They are then reported for deletion.
 bool state_joiner::join_rest() {
     for (auto& name : host_.cold_names())
         if (!host_.in_memory(*name.type, name.key) && !join_cold(name, no_row(name), nullptr)) return false;
@@ -119,7 +120,8 @@ bool state_joiner::join_cold(type_and_key const& name, object_state const& row, 
     if (theirs && !(other = codec_.read(*name.type, name.key, *theirs))) return fail(unreadable(name));
     auto [o, is_known] = host_.take_cold(name, row, objects_.reach());
     if (!o) return true;
-    // In a join in place, the changes for watches were noted when the rows arrived. The join must correct these notes.
+    // If the state was written in place, its objects were noted as changed for the watches when they arrived. The join
+    // must correct these notes.
     bool is_watched = name.type->watches || in_place_;
     auto before = is_watched ? codec_.encode(*o) : std::string();
     objects_.join(*o, other.get(), is_known);

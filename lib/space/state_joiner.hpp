@@ -1,13 +1,15 @@
 // State joiner: joins a received state with the objects of a space that are not in memory.
 //
-//   join_rows()      the state has rows of its own: ours and theirs are read a page at a time, in the order of hashes,
-//                    and the joined object replaces our row
-//   join_in_place()  the state is in the rows of the space (first_state.hpp): only the named objects are joined
+// Normally the state was received into separate rows. join_rows() then reads these rows and ours a page at a time, in
+// the order of hashes. Each joined object replaces our row.
+//
+// If the state was written directly into the rows of the space (first_state.hpp), most rows need no join.
+// join_in_place() then joins only the objects that it is given.
 //
 // Rows can safely be written one by one, because the space raises its version vector last. Objects in memory are not
 // joined here. The joiner only collects their received states, and the space joins them in one step at the end.
 // Destroying the joiner stops the join. A new joiner may begin again, because joining twice gives the same result.
-// Threads  the executor of the space.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../object/object_codec.hpp"
 #include "object_joiner.hpp"
@@ -50,7 +52,8 @@ public:
     virtual cold_object take_cold(type_and_key const& name, object_state const& row, version_vector const& reach) = 0;
     /// Writes the row of the object. An empty `state` deletes the row.
     virtual void write_joined(object const& o, std::string state) = 0;
-    /// Called for a damaged row that has lost its name, when no object depends on the row any more. It can be deleted.
+    /// Called for a damaged row whose type or key is lost, if the received state includes all our entries. The row is
+    /// not needed any more, and can be deleted after the join.
     virtual void forget_nameless(std::uint64_t hash) = 0;
     /// Reports whether the join has changed the object. Called only if its type is watched, or in a join in place.
     virtual void note_joined(object const& o, bool has_changed) = 0;

@@ -1,5 +1,5 @@
-// Stored space: what the file holds of a space, apart from its objects. A space gets it when it starts, and when its
-// file is open again after a failure.
+// Stored space: the data that the file holds about a space, apart from its objects. The node passes this struct to the
+// space when it starts, and when the file is open again after a failure.
 #pragma once
 #include "../store/store_rows.hpp"
 #include <deque>

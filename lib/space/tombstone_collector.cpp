@@ -43,7 +43,8 @@ void tombstone_collector::read_page() {
     stage_ = stage::marking;
     auto read = [this](auto ec, auto const& objects, std::int64_t last, bool is_end) {
         if (stage_ == stage::stopped) return;
-        if (ec && objects.empty()) return give_up(); // with objects, an error only means some damaged rows
+        // If the page has objects, an error only means that some rows are damaged, and the collection goes on.
+        if (ec && objects.empty()) return give_up();
         after_ = is_end ? std::nullopt : std::optional(last);
         loads_ = 1;
         for (auto& o : objects) mark(*o);

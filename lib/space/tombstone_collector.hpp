@@ -1,19 +1,22 @@
 // Tombstone collector: frees the tombstones that resets and erases leave in counters (crdt/counter.hpp), in memory and
 // in the file.
 //
-//   idle ─▶ marking: reads all objects, and loads those with tombstones ─▶ waiting: until the peers have seen the
-//             ▲                                                            resets (progress_poll.hpp)
-//             └── the next objects, or idle ◀── sweeping ◀─────────────────┘
+// A collection repeats three stages until it has read all objects:
 //
-// Each node collects by itself; no entry is made. A collection begins when the new tombstones are an eighth of all
-// objects, so its cost is spread over the erases. One more runs each day, for objects that were erased while they were
-// not in memory, and for tombstones of runs that have been closed since.
+//   marking    It reads the next objects, and loads those that have tombstones.
+//   waiting    It waits until the peers have seen the resets (progress_poll.hpp).
+//   sweeping   It frees the tombstones of these objects.
+//
+// Each node collects by itself, and makes no entry for it. A collection begins when the new tombstones take an eighth
+// of the size of all objects, so its cost is spread over the erases. One more collection runs each day. It finds the
+// objects that were erased while they were not in memory, and the tombstones of runs that have been closed since.
 //
 // Until the space first closes a run, a node can be downgraded to the first release, which needs tombstones. So until
 // then, the collector also waits until all nodes have saved the resets, and until a restart would no longer replay
 // them.
-// Size     the names of at most 65,536 objects. They are not pinned: one that is evicted waits for the next collection.
-// Threads  the executor of the space.
+// Size     It keeps the names of at most 65,536 marked objects, but does not pin them. If such an object is evicted,
+//          its tombstones stay until the next collection.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../../net/gossip/progress_poll.hpp"
 #include "../index/indexes.hpp"

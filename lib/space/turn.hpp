@@ -1,12 +1,18 @@
-// Turn: the objects that the program has changed since the last entry of this run, and how to undo these changes.
+// Turn: keeps the objects that the program has changed since the last entry of this run, and can undo an atomic.
 //
-//   open ─── begin_atomic() ──▶ atomic ─── end_atomic(), roll_back() ──▶ open
-//        └── begin_applying() ▶ applying ─ end_applying() ────────────▶ open     the program may change nothing
+// The turn is in one of three phases:
 //
-// An object is also in the turn if it had expired and the program has only read it (object::begin_anew()). Such an
-// object is dropped before an entry is made.
+//   open       This is the normal phase. The program may change objects.
+//   atomic     Changes are recorded so that they can be undone. It lasts from begin_atomic() to end_atomic() or
+//              roll_back().
+//   applying   Changes of a peer are being applied, and the program may change nothing. It lasts from begin_applying()
+//              to end_applying().
+//
+// An expired object is added to the turn even if the program only reads it (object::begin_anew()). Such an object is
+// dropped from the turn before an entry is made.
+//
 // The space pins the objects of a turn. It unpins those that the functions below return.
-// Threads  the executor of the space.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../object/object.hpp"
 

@@ -1,8 +1,9 @@
-// Watch notifier: the watches of a space that have something to report, and those that wait for the disk.
+// Watch notifier: remembers which watches of a space have a change to report, and notifies them. It also tells the
+// watches that report only saved changes when entries have reached the disk.
 //
 // Changes are noted while an entry is made or applied. The watches are called after that, so no handler sees half of an
 // entry.
-// Threads the executor of the space.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../object/object.hpp"
 #include "../watch/watches.hpp"

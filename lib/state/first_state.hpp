@@ -1,14 +1,19 @@
-// First state: a space that has no object in its file receives a peer's state directly into its own rows.
+// First state: lets a space that has no object in its file write a peer's state directly into its own rows ("in
+// place"). These rows stay hidden until the state is complete.
 //
-//   fresh ─▶ rows are received, hidden ─▶ the space's own few objects are joined ─▶ vector and heads are written: done
-//                      └─ transfer given up, or power lost ─▶ the rows are deleted ─▶ fresh
+//   1. The space is fresh: its file has no row of an object.
+//   2. The rows of the state are received and written. They are hidden.
+//   3. The few objects that the space has of its own are joined with these rows.
+//   4. The version vector and the heads are written. The rows are ordinary rows now.
 //
-// While the rows are hidden, nobody reads them, and the space writes none of its own objects to rows. Its changes are
-// in memory, and in the log above the checkpoint row. So the hidden rows can be deleted at any time.
+// If the transfer is given up or the power fails before step 4, the rows are deleted, and the space is fresh again.
+// This is safe at any time, because nobody reads hidden rows, and the space writes none of its own objects to rows
+// meanwhile. Its changes are in memory, and in the log above the checkpoint row.
+//
 // Before the first hidden row is written, the file records which entries these rows may include. This record has the
 // form of heads without hashes (docs/disk.md). If a node finds such heads at start, it deletes the rows.
-//
-// Size    one version vector.   Threads  the executor of its space.
+// Size     It keeps one version vector.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../../net/gossip/heads.hpp"
 
@@ -24,8 +29,9 @@ public:
     /// True if the rows of the space must not be read, because they belong to a state that is still being received.
     bool hides_rows() const { return hidden_; }
 
-    /// Called at start. `fresh`: the file has nothing of the space. `reached`: the heads in the stored join progress.
-    /// If these heads have no hashes, the rows belong to a partly received state, and are hidden.
+    /// Called at start. `fresh` is true if the file has nothing of the space. `reached` are the heads that the file
+    /// stores with the join progress. If they have no hashes, the rows belong to a partly received state, and are
+    /// hidden.
     void found(bool fresh, heads const& reached) {
         hidden_ = reached.size() != 0;
         for (std::uint32_t s = 0; s < reached.size(); ++s)

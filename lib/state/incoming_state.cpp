@@ -43,13 +43,14 @@ object_name incoming_state::schema_row(std::uint32_t space) const {
 }
 
 bool incoming_state::learn_schema(object_state const& row) {
-    if (row.is != row_presence::present) return true; // if the row is damaged, the join fails later, on reading it
+    // A missing or damaged row is no error here. If the row is damaged, the join fails later, when it reads the row.
+    if (row.is != row_presence::present) return true;
     auto schema = codec_.read(schema_type(), space_schema::key, row);
     if (schema) checks_.learn_schema(*schema);
     return schema != nullptr;
 }
 
-/// `state` is empty if the piece has no schema.
+/// Learns the fields from the peer's schema, which a piece carries in `state`. `state` is empty if the piece has none.
 bool incoming_state::read_schema(bytes_view state) {
     if (state.empty()) return true;
     auto schema = codec_.make(schema_type(), space_schema::key);
@@ -102,8 +103,8 @@ bool incoming_state::read_objects(decoder& in, std::uint32_t space, rows& out) {
     return in.ok();
 }
 
-/// Checks each entry as if it had come over a link. Appends each of its deltas to the object's row, unless the piece
-/// with that object already included the entry.
+/// Reads the entries that the peer applied during the transfer, and checks each as if it had come over a link. Appends
+/// each delta to the received row of its object, unless that row already includes the entry.
 bool incoming_state::read_entries(decoder& in, std::uint32_t space, std::int64_t now_ms, rows& out) {
     entry_body body;
     for (auto n = in.count(30); n && in.ok(); --n) {
@@ -135,7 +136,8 @@ void incoming_state::add_delta(entry const& e, entry_body const& body, object_de
     auto look = in_place ? expiry_sweeper::look_at_row_ms(type, now_ms) : 0;
     ends(look);
     if (in_place) {
-        note_change(type, std::string(d.key), false); // the join finds out whether the object is erased
+        // The delta is not decoded here, so the object is noted as not erased. The join corrects the note later.
+        note_change(type, std::string(d.key), false);
         if (changed[type.name].contains(std::string(d.key))) late.insert({&type, std::string(d.key)});
     }
     add(type, d.key, delta_write{name_of(type, d.key, space), codec_.record_of(e, body, d.delta, 0), 0, look}, out);
@@ -160,7 +162,7 @@ void incoming_state::ends(std::int64_t at_ms) {
     if (at_ms && (!first_end_ms || at_ms < first_end_ms)) first_end_ms = at_ms;
 }
 
-/// Returns the range of the piece that contains the objects with this hash.
+/// Finds the received piece that covers the objects with this hash, and returns its range. Null if there is none.
 incoming_state::range const* incoming_state::range_of(std::uint64_t hash) const {
     auto it = std::lower_bound(ranges_.begin(), ranges_.end(), std::int64_t(hash),
                                [](range const& p, std::int64_t h) { return p.last < h; });

@@ -1,14 +1,16 @@
-// Incoming state: the state of a space while it is received from a peer. state_sender.hpp sends it and has the grammar.
+// Incoming state: checks the pieces of a state that a peer sends, and turns them into rows for the file.
+// state_sender.hpp sends the pieces and describes their bytes.
 //
-//   piece ── read() ─▶ checked as a whole ─▶ rows: one for each object
-//                                        └▶ deltas of later entries: appended to those rows, not decoded
+// read() checks each piece as a whole. Each object in the piece becomes one row. The last pieces contain the entries
+// that the peer applied during the transfer. Their deltas are appended to the rows without being decoded.
 //
-// The space writes the rows to its file. So a state may be larger than memory: only its heads and a vector for each
-// piece are kept here. Without a file, the rows stay here.
-// If the state is written in place (first_state.hpp), its rows are not all read again when it is complete. So this
-// class also notes which objects have changed, and when the first one expires.
-// Errors   read() is false for a malformed piece. Then the transfer has to be given up.
-// Threads  the executor of the space.
+// The space writes the rows to its file, so a state may be larger than memory. This class keeps only the heads of the
+// state, and a version vector for each piece. If the space has no file, this class keeps the rows too.
+//
+// If the state is written in place (first_state.hpp), the space does not read all rows again at the end. So this class
+// also notes which objects have changed, and when the first one expires.
+// Errors   read() returns false for a malformed piece. The transfer must then be given up.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../entries/entry_delta.hpp"
 #include "../object/object_codec.hpp"
@@ -16,7 +18,7 @@
 
 namespace dunlin {
 
-/// The checks of a piece that only the space can make.
+/// The checks that only the space can make on a piece of a received state.
 class state_checks {
 public:
     /// Checks the heads with which the state begins. Returns false if the state must be refused.
@@ -26,7 +28,8 @@ public:
     virtual bool accepts(entry const& e, entry_body const& body, heads const& before) = 0;
     /// Learns the fields of the objects that follow, from the peer's schema object.
     virtual void learn_schema(object const& schema) = 0;
-    /// False if too many objects are in memory. No object can be evicted while a state is received in place.
+    /// False if too many objects are in memory to continue receiving a state in place (first_state.hpp). No object can
+    /// be evicted during such a transfer.
     virtual bool has_room_for_state() const = 0;
 
 protected:
@@ -44,13 +47,15 @@ public:
         version_vector reach; // the entries that the rows may include; set only if `in_place`
         std::vector<store_write> list;
     };
-    /// Reads the next piece. `space`: the space number under which the file stores its rows. `now_ms`: the wall clock.
+    /// Checks the next piece, and adds to `out` the rows that the file must store for it. These rows are stored under
+    /// the space number `space`. `now_ms` is the wall clock.
     [[nodiscard]] bool read(bytes_view piece, std::uint32_t space, std::int64_t now_ms, rows& out);
     /// The name of the row with the peer's schema object. `space`: the number under which the file stores the state.
     object_name schema_row(std::uint32_t space) const;
-    /// Learns the fields of the objects from the schema row. Needed after a restart. False if the row cannot be read.
+    /// Learns the fields of the received objects from the stored row of the peer's schema. This is needed when a join
+    /// continues after a restart. Returns false if the row cannot be read.
     [[nodiscard]] bool learn_schema(object_state const& row);
-    /// True if no piece with objects is missing.
+    /// True if all objects of the state have been received.
     bool whole() const { return begun_ && !ranges_.empty() && ranges_.back().last == std::int64_t(hash_max); }
     /// True if the state includes all entries up to the heads stored in `join`. Also true if those heads are
     /// unreadable.
@@ -65,9 +70,9 @@ public:
     /// Changes for watches: type -> key -> whether the object is erased. A watch reports only a limited number of keys,
     /// so this map does not grow much beyond that limit.
     std::map<std::string, std::map<std::string, bool>> changed;
-    // The next two are used only for a state that is written in place.
+    // The next two members are used only for a state that is written in place.
     std::set<type_and_key> late;   // objects in `changed` that got deltas from the entries sent after the objects
-    std::int64_t first_end_ms = 0; // the first deadline in the rows, or 0
+    std::int64_t first_end_ms = 0; // the earliest deadline in the received rows; 0: there is none
 
 private:
     struct range { // the range of hashes in one piece

@@ -40,7 +40,8 @@ void join_progress::begin(heads const& of_state) {
 void join_progress::lose() { stage_ = replaces_rows() ? stage::behind : stage::ahead; }
 
 void join_progress::rows_lost(heads const& ours) {
-    if (is(stage::joining)) stage_ = stage::replacing; // heads_ stays: the incoming state's heads exceed ours
+    // During a join, heads_ is kept. It holds the heads of the incoming state, which are ahead of ours.
+    if (is(stage::joining)) stage_ = stage::replacing;
     if (replaces_rows()) return;
     stage_ = stage::behind;
     encoder out;

@@ -1,13 +1,20 @@
 // Join progress: records whether the rows of a space in the file match its version vector. They do not match while a
-// peer's state is being joined with them, or after entries were lost.
+// peer's state is being joined with them, or after entries were lost. A space is in one of these stages:
 //
-//   fitting ──begin──▶ joining ──end──▶ fitting                          ready for the next state
-//                         └────lose───▶ ahead ──begin──▶ joining ...     the rows hold more than the vector counts
-//   fitting ──rows_lost──▶ behind ──begin──▶ replacing ──end──▶ fitting   the rows lack entries that the vector counts
-//                             ◀────lose─────────┘
+//   fitting     The rows match the version vector.
+//   joining     A peer's state is being joined with the rows.
+//   ahead       A join could not be finished. The rows hold more than the version vector counts.
+//   behind      The file has lost entries. The rows lack entries that the version vector counts.
+//   replacing   A peer's state is replacing the rows that have lost entries.
 //
-// The progress is stored in the space's row of the file (docs/disk.md, table space). So an interrupted join can begin
-// again.
+// These functions change the stage:
+//
+//   begin()       fitting or ahead ─▶ joining;   behind ─▶ replacing
+//   end()         any stage ─▶ fitting
+//   lose()        joining ─▶ ahead;              replacing ─▶ behind
+//   rows_lost()   fitting or ahead ─▶ behind;    joining ─▶ replacing
+//
+// The file stores the progress (docs/disk.md, table `space`). So an interrupted join can begin again.
 #pragma once
 #include "../../net/gossip/heads.hpp"
 
@@ -18,10 +25,11 @@ public:
     /// These numbers are stored in the file. `replacing` means that the state replaces rows that have lost entries.
     enum class stage : std::uint8_t { joining = 1, ahead = 2, behind = 3, replacing = 4, fitting = 5 };
 
-    /// `stored`: what write() has written. `last_row`: the last log row at that time.
+    /// Restores the progress from the bytes that write() has written. `last_row` was the last log row at that time.
     void read(bytes_view stored, std::uint64_t last_row);
-    /// `ends`: this write ends a join. `hidden`: heads that say which entries hidden rows may include
-    /// (first_state.hpp), or empty. Writes nothing if there has been no join and the rows match the version vector.
+    /// Encodes the progress for the file. `ends` is true if this write ends a join. `hidden` is empty, or has the heads
+    /// that say which entries hidden rows may include (first_state.hpp). Writes nothing if there has been no join and
+    /// the rows match the version vector.
     void write(encoder& out, bool ends, bytes_view hidden) const;
 
     bool is(stage s) const { return stage_ == s; }

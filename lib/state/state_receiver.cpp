@@ -53,7 +53,8 @@ void state_receiver::give_up() {
 }
 
 void state_receiver::erase_hidden_rows() {
-    if (host_.has_lost_file()) return; // the rows are deleted when the file is open again
+    // While the file has failed, nothing can be deleted. This function is called again when the file is open.
+    if (host_.has_lost_file()) return;
     rows_.erase_all(host_.place_of_state(true), [this](bool is_cleared) {
         if (!is_cleared || state_ || !first_.hides_rows()) return;
         first_.end(false);

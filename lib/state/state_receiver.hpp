@@ -1,11 +1,12 @@
 // State receiver: receives the state of a space from a peer, piece by piece, and writes it to rows of the file.
 //
-//   take() ─▶ the piece is checked as a whole (incoming_state.hpp) ─▶ staging rows, joined with ours later
-//                                                                  └▶ or in place, if the space had no rows
+// Each piece is checked as a whole (incoming_state.hpp). Normally its objects are written to separate staging rows,
+// which are joined with the rows of the space later. If the space has no rows yet, the objects are written directly
+// into its own rows ("in place").
 //
 // Rows that are written in place are hidden until the state is complete (first_state.hpp). If the transfer is given up,
 // they are deleted. A new transfer replaces the previous one.
-// Threads  the executor of the space.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "../object/row_access.hpp"
 #include "first_state.hpp"
@@ -22,8 +23,8 @@ public:
     /// Called when all rows of the piece are on disk. If `ok` is false, the piece was refused or could not be written,
     /// and the transfer must be given up.
     virtual void piece_is_written(bool ok) = 0;
-    /// Saves the join progress. For a state written in place, it says which entries the received rows may include, so
-    /// it is saved before those rows.
+    /// Saves the join progress (join_progress.hpp). For a state that is written in place, the progress says which
+    /// entries the received rows may include. So it must be saved before those rows.
     virtual void save_progress() = 0;
     /// Called when the rows of a partly received state (first_state.hpp) are deleted. The space can use its rows again.
     virtual void hidden_rows_are_gone() = 0;
@@ -48,7 +49,8 @@ public:
     /// The state that is being received, or that is complete and being joined. Null: there is none.
     incoming_state* get() const { return state_.get(); }
     incoming_state* operator->() const { return state_.get(); }
-    /// Continues with a state that was received completely before the last start, or before the file was opened again.
+    /// Continues with a state whose rows are all in the file already. They were received before the node restarted, or
+    /// before the file failed and was opened again.
     void resume() { begin(false); }
     /// Forgets the state, because it was joined or because its rows may be lost.
     void end() { state_.reset(); }

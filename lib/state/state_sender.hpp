@@ -1,18 +1,23 @@
-// State sender: sends the state of a space to peers that ask for it, piece by piece. incoming_state.hpp
-// receives it, lib/space/state_joiner.hpp joins it.
+// State sender: sends the state of a space to peers that ask for it, piece by piece. incoming_state.hpp receives the
+// state, and lib/space/state_joiner.hpp joins it.
 //
-//   piece := 0 | heads                                               the heads when the transfer began
-//          | 1 | u n, n x {writer 24, u number} | u last hash | bytes schema
-//              | u m, m x {bytes type, bytes key, bytes state}
-//          | 2 | u n, n x series                                     entries applied since then, in order
-//          | 3 | u more | bytes part                                 part of a piece that is too large for a message
+// A transfer sends the heads first, then all objects, and then the entries that were applied meanwhile. The first byte
+// of a piece says what it contains (piece_kind). The rest has these bytes, in the notation of crdt/bytes/codec.hpp:
 //
-// The space keeps changing while its objects are read. So each piece with objects carries the version vector at which
-// it was read. The receiver joins a later entry with an object only if this vector lacks the entry. In the end, all
-// objects of the receiver are at the same version vector.
-// `schema` is the state of the schema object. It names the fields in this piece.
-// Bounds   at most 8 transfers. A transfer is given up if the peer does not continue it for a minute.
-// Threads  the executor of the space.
+//   0  heads     the heads of the space when the transfer began
+//   1  objects   u n, n x {writer 24, u number} | u last hash | bytes schema
+//                | u m, m x {bytes type, bytes key, bytes state}
+//   2  entries   u n, n x series
+//   3  part      u more | bytes part
+//
+// A series holds consecutive entries of one writer (net/wire/entry.hpp). `schema` is the state of the schema object,
+// which names the fields in this piece. A piece that is too large for a message is sent as several parts.
+//
+// The space keeps changing while its objects are read. So each piece with objects begins with the version vector at
+// which it was read. The receiver joins a later entry with an object only if this vector lacks the entry. In the end,
+// all objects of the receiver are at the same version vector.
+// Bounds   At most 8 transfers run at a time. A transfer is given up if the peer does not continue it for a minute.
+// Threads  Used only on the executor of the space.
 //
 // Folder lib/state/: the whole state of a space, for a peer that lacks too much. Read next: join_progress.hpp and
 // first_state.hpp (how a node handles a state that it receives).
@@ -56,7 +61,7 @@ public:
                  std::function<void(std::uint64_t request, state_piece piece)> answer)
         : known_(known), source_(source), answer_(std::move(answer)) {}
 
-    /// Reads the next piece. `token` 0: the first piece of a new transfer.
+    /// Reads the next piece of the transfer `token`. If `token` is 0, begins a new transfer and reads its first piece.
     void read(std::uint64_t request, std::uint64_t token, std::string const& cursor, instant now);
     void drop(std::uint64_t token);
 

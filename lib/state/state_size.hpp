@@ -1,10 +1,12 @@
-// State size: decides whether a peer that lacks many entries gets a space faster as a state than from the log.
+// State size: decides whether a peer that lacks many entries catches up faster from the state of the space or from its
+// log.
 //
 // Both sizes are estimates. Objects are sent in the order of their hashes, which are evenly spread. So the size of the
 // state can be estimated from its first objects. The size of the missing entries is estimated from the part of the log
 // that was just read for the peer. A wrong estimate only costs time.
 //
-// Size    constant.   Threads  one at a time.
+// Size     It uses a constant amount of memory.
+// Threads  Only one thread may use it at a time.
 #pragma once
 #include "../store/store_rows.hpp"
 #include <chrono>

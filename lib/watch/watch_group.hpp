@@ -1,12 +1,13 @@
-// Watch group: the watches of one object or of one type. It stores a change once for all of them, not once for each.
+// Watch group: holds the watches of one object or of one type. It stores each change once for all of them, so the cost
+// of a change does not depend on the number of watches.
 //
-//   note(change) ... notify() ──post──▶ a few watches at a time: catch up, call the handler ──post──▶ the next few
+// note() stores a change. notify() then posts the handlers of the waiting watches, a few at a time, so that they do not
+// block the executor. A handler may add or remove watches, or stop the node.
 //
-// So the cost of a change does not depend on the number of watches, and their handlers do not block the executor. A
-// watch reads the stored changes when next() is called, or when too many are stored. Watches with `saved` receive each
-// change at once, because they report it only when it was saved. A handler may add or remove watches, or stop the node.
-// Bounds   64 changes are stored for watches that have not read them.
-// Threads  the executor of the space.
+// A watch reads the stored changes when its next() is called, or when too many changes are stored. Watches that report
+// only saved changes are an exception. They get each change at once, and keep it until it is on disk.
+// Bounds   At most 64 changes are stored for watches that have not read them.
+// Threads  Used only on the executor of the space.
 #pragma once
 #include "watches.hpp"
 #include <boost/asio/any_io_executor.hpp>

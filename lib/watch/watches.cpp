@@ -66,7 +66,9 @@ void object_watch::cancel() {
 
 void object_watch::join(change_record& to, change_record const& c) {
     to.members |= c.members;
-    to.erased = c.erased || (to.erased && to.key.empty()); // a record of several objects keeps the flag
+    // For one object, the later change decides whether it is erased. A record without a key covers several objects, and
+    // stays marked if any of them was erased.
+    to.erased = c.erased || (to.erased && to.key.empty());
     to.remote |= c.remote;
     if (c.last) to.last = c.last;
 }

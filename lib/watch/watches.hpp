@@ -1,12 +1,13 @@
-// Watches: remember which changes each watch has not reported yet.
+// Watches: a watch tells the program about the changes of one object, or of all objects of a type. This file keeps the
+// changes that each watch has not reported yet.
 //
-// A watch keeps one record for each key, with a bit mask of the changed members. It has no queue: changes that were not
-// fetched yet are merged into the record of their key. Watches are notified after a whole entry was applied. With
-// `saved`, a watch reports a change only when the change is on this node's disk. The same holds for the present state,
-// which the watch of an object reports first. A record is removed only when it is delivered, so cancelling next() loses
-// no change.
+// A watch has no queue. It keeps one record for each key, with a bit mask of the changed members, and merges further
+// changes into that record. A record is removed only when it is delivered, so cancelling next() loses no change.
+//
+// Watches are notified after a whole entry was applied. A watch made with `when::saved` reports a change only when the
+// change is on this node's disk. The same holds for the present state, which the watch of an object reports first.
 // Bounds  A watch distinguishes 62 members (all others share one bit), 1,024 keys of a type (16,384 if the objects were
-//         erased), and 64 unsaved entries. Beyond that, changes are merged. Then `touched` may report a member that did
+//         erased), and 64 unsaved entries. Beyond that, changes are merged. A record may then name a member that did
 //         not change, but it never misses a change. A record that covers several objects has no key.
 //
 // Folder lib/watch/: what each watch has not reported yet. Read next: watch_group.hpp: the watches of one object or
