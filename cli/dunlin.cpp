@@ -1,7 +1,8 @@
 // The program `dunlin`: makes keys, and asks running nodes. It is not a member of the cluster: to change something, it
 // asks a node to make the change.
 //
-// Exit status: 0 done; 1 the command failed (no answer, wrong key, no such object); 2 wrong arguments.
+// The exit status is 0 on success, 1 if the command failed (no answer, wrong key, no such object), and 2 if the
+// arguments are wrong.
 #include "asking.hpp"
 #include "objects.hpp"
 #include <dunlin/lib/schema/schema.hpp>
@@ -109,7 +110,7 @@ int main(int argc, char** argv) {
     } catch (wrong_arguments const& e) {
         std::cerr << "dunlin: " << dunlin::printable(e.what) << "\n" << (argc > 1 ? "Try `dunlin help`.\n" : usage);
         return 2;
-    } catch (boost::system::system_error const& e) { // e.what() is not used: it would add the source location
+    } catch (boost::system::system_error const& e) { // avoid e.what(), which adds the source location
         auto subject = dunlin::subject_of(e);
         auto error = subject.empty() ? e.code() : dunlin::explained(e.code(), "'" + dunlin::printable(subject) + "'");
         std::cerr << "dunlin: " << error.message() << "\n";

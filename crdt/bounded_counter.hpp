@@ -4,29 +4,37 @@
 // Concurrent  all deposits and spends count. A deposit of n creates n rights to spend. Each right is in one place, and
 //             a node spends only the rights that it has.
 //
-//   deposit n --> pocket of this run --try_spend--> spent         value = deposited - spent >= 0, in every causal state
+// Rights move between these places. lib/escrow/rights.hpp allows only moves that were confirmed.
+//   deposit n --> pocket of this run --try_spend--> spent
 //                   |      ^    |
 //          put back v      |    +--give--> reserve of another node
-//              reserve of this node                               confirmed moves only: lib/escrow/rights.hpp
+//              reserve of this node
+// The value is deposited - spent. It is at least 0 in every causally consistent state.
 //
-//   share of a writer := number, deposited, spent, pocketed (net), wanted (ever), gifts {writer -> sum}
-//     Only its writer changes a share, so the share with the later number replaces the other one as a whole.
-//     The pocket of a writer is pocketed - spent - gifts. The reserve of a node is the sum of deposited - pocketed over
-//     all its writers, plus the gifts that these writers have received. A later run does not inherit the pocket of a
-//     run that died, because nobody knows how much the dead run has spent until it is closed. The shares of a node's
-//     closed runs are then merged into one, and their unspent rights go to the reserve.
-//   delta := u parts | [u deposited] [u spent] [u pocketed] [u wanted] [u n, n x {u writer, u sum}]     sums so far
+// The state has a share for each writer. A share has the number of the entry that last changed it, and the writer's
+// sums: `deposited`, `spent`, `pocketed` (moved into the pocket, minus put back), `wanted` (requested), and the gifts
+// to each other writer. Only its writer changes a share, so the share with the later number replaces the other one as a
+// whole.
+//
+// The pocket of a writer is pocketed - spent - gifts. The reserve of a node is the sum of deposited - pocketed over all
+// its writers, plus the gifts that these writers have received. A later run does not inherit the pocket of a run that
+// died, because nobody knows how much the dead run has spent until it is closed. The shares of a node's closed runs are
+// then merged into one, and their unspent rights go to the reserve.
+//
+// A delta has the new totals of the sums that have changed, and the bits of `parts` say which these are. A state has
+// all shares (notation: bytes/codec.hpp):
+//   delta := u parts | [u deposited] [u spent] [u pocketed] [u wanted] [u n, n x {u writer, u sum}]
 //   state := u n, n x {u writer, u number, u deposited, u spent, u pocketed, u wanted, u m, m x {u writer, u sum}}
 //
 // The counter also works as an upper bound: deposit the number of items for sale, and spent() never exceeds that
 // number. It cannot be inside a map: map<K, bounded_counter> does not compile. A node can erase the counter's object
 // only if all rights are in the pocket of that node.
-// State   a share for each run that changed it and is not closed, and one for each node.
-// Size    40 bytes; 130 more after the first change, and 64 per writer.
-// Cost    deposit, try_spend, value: O(1), no allocation after the first change; delta 2 to 10 bytes.
+// State   It has a share for each run that changed it and is not closed, and one for each node.
+// Size    It takes 40 bytes, 130 more after the first change, and 64 per writer.
+// Cost    deposit, try_spend and value are O(1), and do not allocate after the first change. A delta has 2 to 10 bytes.
 // Errors  out_of_bound if the sum of this writer's deposits would not fit into 63 bits.
-// Source  Balegas et al. 2015, Extending Eventually Consistent Cloud Databases for Enforcing Numeric Invariants (SRDS);
-//         pockets, and rights that belong to a run, are dunlin's own additions.
+// Source  Balegas et al. 2015, Extending Eventually Consistent Cloud Databases for Enforcing Numeric Invariants (SRDS).
+//         Pockets, and rights that belong to a run, are dunlin's own additions.
 #pragma once
 #include "counter.hpp"
 #include <span>

@@ -1,4 +1,5 @@
-// The functions of counter that a program calls, and its slots and their total. Replication is in counter_ops.cpp.
+// The functions of counter that a program calls, and the code that keeps its slots and their total. Replication is in
+// counter_ops.cpp.
 #include "counter.hpp"
 #include <limits>
 
@@ -105,7 +106,8 @@ void counter::add_wide(wide_int n) {
 
 counter& counter::operator-=(std::int64_t n) {
     if (n != std::numeric_limits<std::int64_t>::min()) return *this += -n;
-    touch(); // from here on, n is the least int64_t: -n needs 128 bits
+    // Here n is the least int64_t, so -n does not fit into 64 bits.
+    touch();
     add_wide(-wide_int(n));
     return *this;
 }

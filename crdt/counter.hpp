@@ -3,20 +3,25 @@
 //
 // Concurrent  additions add up. A reset or an erase cancels exactly the additions that it has seen; others still count.
 //
-//   slot of a writer := epoch, number, sum, base number, base sum          value = sum over slots of (sum - base sum)
-//     Join: the later number wins for (number, sum), the later base number for the base. A later epoch wins over both.
-//     A reset sets the base to the number and the sum that it has seen. The slot's writer starts a new epoch only if
-//     the base number equals the number. When the closed runs of a node are folded (merged), the slot of the last run
-//     gets their sum and the greatest number. A reset of that slot covers all these runs.
+// A counter has a slot for each writer. A slot has an epoch, the number of the writer's last entry, and the writer's
+// sum. It also has a base: the number and the sum that a reset has seen and cancelled. The value of the counter is the
+// total of (sum - base sum) over all slots.
+//
+// When two slots of a writer are joined, the one with the later epoch wins. Within an epoch, the later number decides
+// the sum, and the later base number decides the base. The slot's writer starts a new epoch only if the base number
+// equals the number. When the closed runs of a node are folded (merged), the slot of the last run gets their sum and
+// the greatest number. A reset of that slot covers all these runs.
+//
+// A delta and a state are encoded as follows (notation: bytes/codec.hpp):
 //   delta := u 4 * bases + 2 * new epoch + added | [i sum] | bases x {u writer, u number, u number - epoch, i sum}
 //   state := u slots x {u 2 * writer + based, u number, u number - epoch, i sum, [u number - base number, i base sum]}
 //
-// State   one slot inline; several in an array. A cancelled slot is a tombstone: not live, and not in digests. It stays
-//         until its writer has seen the reset (tombstone_walk), because a delta has the writer's whole sum. So if a
-//         node has seen a slot but no longer has it, the slot was cancelled, and a join removes it on the other side
-//         too.
-// Size    40 bytes; 56 more for each writer after the first.
-// Cost    += and reading O(1), no allocation, no call; delta 2 to 4 bytes.
+// State   A single slot is stored inline, and several are stored in an array. A cancelled slot is a tombstone: it is
+//         not live, and not in digests. It stays until its writer has seen the reset (tombstone_walk), because a delta
+//         has the writer's whole sum. So if a node has seen a slot but no longer has it, the slot was cancelled, and a
+//         join removes it on the other side too.
+// Size    A counter takes 40 bytes, and 56 more for each writer after the first.
+// Cost    += and reading are O(1), and need no allocation and no function call. A delta has 2 to 4 bytes.
 // Errors  out_of_bound if this writer's own sum would not fit into 64 bits; then nothing has changed. The total is kept
 //         in 128 bits. value() saturates, in the same way on every node.
 // Source  embedded counters: Baquero, Almeida, Lerche 2016 (PaPoC). The rule for concurrent resets is dunlin's own.

@@ -89,7 +89,8 @@ public:
         bool const had_many = c.many_;
         if (head & 1) {
             auto mine = before;
-            bool lied = mine.at.number() >= a.at.number(); // only a forged slot can name this entry already
+            // The author's slot can already have this entry's number, or a later one, only if the slot was forged.
+            bool lied = mine.at.number() >= a.at.number();
             if ((head & 2) || !mine.at || lied) mine = {a.at, a.at.number(), 0, 0, 0};
             mine.at = a.at;
             mine.sum = a.in.i();

@@ -42,7 +42,8 @@ public:
         removal r;
         if (!f.erased)
             each(x, [&](dot d) {
-                if (forget || d.slot() != f.self()) r.add(d); // the new dot also removes the author's older one
+                // Only a reset must name the author's own older dot. In other cases, the new dot replaces it.
+                if (forget || d.slot() != f.self()) r.add(d);
             });
         bool written = !forget || !r.empty();
         if (written) {

@@ -1,15 +1,21 @@
 // type: kind D
-// Disable-wins flag: yes or no. A disable wins over a concurrent enable.
+// Disable-wins flag: a boolean in which a disable wins over a concurrent enable.
 //
-// Concurrent  an enable and a disable: disabled. An enable removes the disables that it has seen, and only those.
+// Concurrent  if one node enables the flag and another disables it, the flag is disabled. An enable removes the
+//             disables that it has seen, and only those.
 //
-//   delta := u 3 * removed + what | removed x {u writer, u number}      what: 0 forgotten, 1 disabled, 2 enabled
+// A delta and a state are encoded as follows (notation: bytes/codec.hpp). `what` is 0 for a reset, 1 for a disable, and
+// 2 for an enable.
+//   delta := u 3 * removed + what | removed x {u writer, u number}
 //   state := dots of enables, dots of disables
 //
 // A disable leaves its dot behind (a tombstone: not live, not in digests). Without it, the disable could not win over
 // an enable that arrives later. A reset removes the dots of both enables and disables, and so does an erase of the
 // object or element that contains the flag. Neither counts as a disable.
-// State   a dot for each concurrent change.   Size  24 bytes.   Cost  O(1); delta 1 to 5 bytes.   Errors  none.
+// State   It keeps a dot for each concurrent change.
+// Size    It takes 24 bytes.
+// Cost    Every operation is O(1). A delta has 1 to 5 bytes.
+// Errors  It reports no errors.
 // Source  disable-wins flag: as a remove-wins set of one element, Zawirski et al. 2016 and AntidoteDB (flag_dw).
 #pragma once
 #include "type/type_ops.hpp"

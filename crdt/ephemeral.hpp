@@ -3,11 +3,11 @@
 //
 //   struct avatar {
 //       dunlin::latest<std::string> name;
-//       dunlin::ephemeral<point> position;                        sixty times a second: no entry, no row, no commit
+//       dunlin::ephemeral<point> position;                        may change 60 times a second without a disk write
 //   };
 //   alice->position = point{3, 4};
 //   if (alice->position.age() < 2s) draw(alice->position.value());
-//   room->cursors["alice"] = point{3, 4};                         dunlin::map<std::string, dunlin::ephemeral<point>>
+//   room->cursors["alice"] = point{3, 4};                         `cursors` is a map<std::string, ephemeral<point>>
 //
 // Concurrent  the newest stamp wins; if stamps are equal, the greater writer. So nodes that have received the same
 //             values show the same one. A write always wins over a value that its node had seen, whatever the clocks
@@ -16,15 +16,19 @@
 // The last write of a turn is sent to the linked nodes, with its object, field, stamp and writer. A newer value
 // replaces one that still waits for its link (net/gossip/ephemeral_table.hpp). The value stays until a newer one
 // arrives, until reset(), or until its object is erased. The space keeps a bounded table of values; when it is full,
-// the oldest is dropped. A node that joins later receives the values in this table. No delta, state or digest contains
-// the value, and an entry or a state that names this kind is malformed. An object or a map element that is a struct
-// counts as absent if only its ephemerals have values. A map of ephemerals is ephemeral itself: its keys are those that
-// have a value. An element of a list exists from its insert to its erase, even if only ephemerals are in it. The
+// the oldest is dropped. A node that joins later receives the values in this table.
+//
+// No delta, state or digest contains the value. An entry or a state that names an ephemeral field is malformed. The
 // rollback of an `atomic` restores the old value.
-// Size    24 bytes and the value; about 400 bytes and the value in the space's table (lib/space/space_ephemerals.cpp).
-// Cost    a write: O(1). Each link sends the type, the key, about 40 bytes, and the value.
+//
+// An object, or a map element that is a struct, counts as absent if only its ephemerals have values. A map of
+// ephemerals is ephemeral itself: its keys are those that have a value. An element of a list exists from its insert to
+// its erase, even if only ephemerals are in it.
+// Size    The field takes 24 bytes plus the value. The space's table takes about 400 bytes plus the value
+//         (lib/space/space_ephemerals.cpp).
+// Cost    A write is O(1). Each link sends the type, the key, about 40 bytes, and the value.
 // Errors  out_of_bound if the value exceeds 16 KiB, or if all map keys on the path to it together exceed 16 KiB.
-// Source  newest-wins awareness as in y-protocols, with hybrid stamps; conflation.
+// Source  This is the awareness of y-protocols, in which the newest value wins, with hybrid stamps and conflation.
 #pragma once
 #include "bytes/value.hpp"
 #include "type/type_ops.hpp"

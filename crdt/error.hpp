@@ -1,4 +1,4 @@
-// Errors of crdt/: the errors that values report.
+// Errors of crdt/: the errors that fields and their operations report.
 //
 //   out_of_bound   a local change would exceed a bound (a counter's 64 bits, a string's 1 MiB); nothing has changed
 //   bad_operation  a change by name (operation.hpp) is not possible; nothing has changed

@@ -18,9 +18,9 @@
 // may differ by that much. A write after the deadline begins with an empty struct that has no deadline. A struct that
 // holds only a deadline does not exist. In a detached struct, the time is always 0. An expired element of a list is
 // still shown, unchanged, until it is erased (list.hpp).
-// State, size and errors: register.hpp.
-// Cost    setting the deadline sends 1 + 7 bytes. Every entry that changes the struct has 12 bytes more.
-// Source  a deadline as a lattice: the greatest of the writes that have not been replaced (register.hpp).
+// State, size and errors are those of a register (register.hpp).
+// Cost    Setting the deadline sends 1 + 7 bytes. Every entry that changes the struct has 12 bytes more.
+// Source  The deadline is a lattice: it is the greatest of the writes that have not been replaced (register.hpp).
 #pragma once
 #include "time_span.hpp"
 #include "type/register.hpp"

@@ -31,7 +31,8 @@ public:
         removal r;
         if (!f.erased)
             x.dots_.each([&](dot d) {
-                if (!on || d.slot() != f.self()) r.add(d); // the new dot also removes the author's older one
+                // An enable need not name the author's own older dot, because the new dot replaces it.
+                if (!on || d.slot() != f.self()) r.add(d);
             });
         bool written = on || !r.empty();
         if (written) {

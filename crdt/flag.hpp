@@ -1,12 +1,18 @@
 // type: kind F
-// Flag: yes or no (enable-wins flag).
+// Flag: a boolean in which an enable wins over a concurrent disable (enable-wins flag).
 //
-// Concurrent  an enable and a disable: enabled. A disable removes the enables that it has seen, and only those.
+// Concurrent  if one node enables the flag and another disables it, the flag is enabled. A disable removes the enables
+//             that it has seen, and only those.
 //
-//   delta := u 2 * removed + enabled | removed x {u writer, u number}       state := dots
+// A delta names the enables that it removes, and says whether it adds one. A state has the dots of the enables
+// (notation: bytes/codec.hpp):
+//   delta := u 2 * removed + enabled | removed x {u writer, u number}
+//   state := dots
 //
-// State   a dot for each concurrent enable, usually one or none; a disable leaves no tombstone.
-// Size    16 bytes.   Cost  O(1); delta 1 to 5 bytes.   Errors  none.
+// State   It keeps a dot for each concurrent enable, usually one or none. A disable leaves no tombstone.
+// Size    It takes 16 bytes.
+// Cost    Every operation is O(1). A delta has 1 to 5 bytes.
+// Errors  It reports no errors.
 // Source  enable-wins flag: Shapiro et al. 2011 (RR-7506) as an observed-remove set of one element.
 #pragma once
 #include "type/type_ops.hpp"

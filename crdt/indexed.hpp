@@ -1,17 +1,17 @@
-// Indexed: a field by which the objects of a type can be sorted. Each node that queries it keeps an index
-// (lib/query.hpp).
+// Indexed: indexed<F> is a field of type F by which queries can sort the objects of a type. Each node that queries by
+// the field keeps an index (lib/query.hpp).
 //
 //   struct player { dunlin::indexed<dunlin::counter> score; };
 //   node.all<player>().order_by(&player::score, dunlin::descending).limit(10)
 //
-// Concurrent  the same as F. indexed<F> has the bytes, the kind and the methods of F. So you can add or remove
+// Concurrent  changes behave as in F. indexed<F> has the bytes, the kind and the methods of F. So you can add or remove
 //             `indexed` at any time: nodes with it and nodes without it understand each other.
 //
 // F needs a value() with an order: counter, bounded_counter, flag, latest, maximum and minimum of numbers, enums, bool,
 // double, strings and bytes. Objects are sorted by value(), which is T() if the field was never set.
-// Size    nothing in the object; about 160 bytes per object on a node that queries.
-// Errors  those of F. Inside a nested struct or a map, indexed<F> is a plain F, and you cannot query by it.
-// Source  secondary index.
+// Size    It adds nothing to the object. On a node that queries, the index takes about 160 bytes per object.
+// Errors  They are those of F. Inside a nested struct or a map, indexed<F> is a plain F, and you cannot query by it.
+// Source  This is the secondary index of databases.
 #pragma once
 #include "maximum.hpp"
 #include "object.hpp"

@@ -9,9 +9,9 @@
 //   BOOST_DESCRIBE_STRUCT(extent, (), (width, height))
 //   dunlin::joined<extent> page;            page.join({80, 24});            page.value().height
 //
-// A lattice L    L() is the bottom: the value before any write. a.join(b) is idempotent, commutative and associative,
-//                and a.join(L()) is a. Equal values have equal bytes. `check_type<L>` (lib/sim/check_type.hpp) tests
-//                all this.
+// Your lattice type L must follow these rules. L() is the bottom: the value before any write. a.join(b) is idempotent,
+// commutative and associative, and a.join(L()) is a. Equal values have equal bytes. `check_type<L>`
+// (lib/sim/check_type.hpp) tests all this.
 //
 // Concurrent  both writes are kept, and value() is their join. The next join by a node that has seen both replaces
 //             them.
@@ -25,12 +25,14 @@
 // beside the value until a program that can read it joins something, or until a reset or an erase. If decode accepts a
 // write that encode would write differently, the write is read and also kept. Each such write costs one decode at every
 // change. A program that does not know L treats the field as `siblings` of bytes.
-// State   as siblings (register.hpp): one write, and at most one more per writer until a join replaces them.
-// Size    24 bytes and an L. Each further write takes 48 and its bytes; the first of them also 88 and an L.
-// Cost    a read only reads memory; the first one after a concurrent write also decodes and joins that write. A change
+// State   Like `siblings` (register.hpp), it keeps one write, and at most one more per writer until a join replaces
+//         them.
+// Size    It takes 24 bytes and an L. Each further write takes 48 bytes plus its encoding. The first of these also
+//         takes 88 bytes and another L.
+// Cost    A read only reads memory. The first read after a concurrent write also decodes and joins that write. A change
 //         copies, joins and compares an L, and sends 1 byte and all of L. Keep L small, and use maps and sets for data
 //         that grows.
-// Errors  out_of_bound above 1 MiB.
+// Errors  out_of_bound if the encoded value exceeds 1 MiB.
 // Source  state-based CRDT as a join semilattice: Shapiro et al. 2011 (RR-7506); dots make it removable.
 #pragma once
 #include "type/register.hpp"

@@ -1,11 +1,11 @@
 // type: kind R
-// Latest: one value, the last write wins (last-writer-wins register with causal stamps).
+// Latest: holds one value, and the last write wins (last-writer-wins register with causal stamps).
 //
 // Concurrent  the write with the greater stamp wins; if the stamps are equal, the value with the greater bytes. A write
 //             always wins over a value that its node had seen, whatever the clocks say.
 //
 // The stamp of a write is max(stamp of the entry, greatest stamp seen in this field + 1), saturating (stamp.hpp).
-// State, size, cost, bytes and errors: register.hpp; a change costs 2 bytes and the value.
+// register.hpp describes the state, size, cost, encoding and errors. A change sends 2 bytes and the value.
 // Source  LWW register: Shapiro et al. 2011 (RR-7506), here over a multi-value register (causal).
 #pragma once
 #include "type/register.hpp"

@@ -14,7 +14,7 @@ std::string list_problem(std::size_t at, std::size_t count, std::size_t size) {
     if (count > 1)
         return "the list has no " + number(count) + " elements from position " + number(at) + " on: it has " +
                number(size) + " in all";
-    if (at == ~std::size_t(0)) return "the list is empty, so it has no last element"; // size() - 1
+    if (at == ~std::size_t(0)) return "the list is empty, so it has no last element"; // `at` was size() - 1
     return "the list has no position " + number(at) + ": its size is " + number(size) + ", and positions begin at 0";
 }
 } // namespace

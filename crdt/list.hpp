@@ -1,20 +1,10 @@
 // type: kind L
-// List: values or fields in an order that people choose: a playlist, the stops of a tour, a to-do list (a list CRDT
-// whose elements can be moved).
+// List: holds values or fields in an order that people choose, as in a playlist, the stops of a tour or a to-do list.
+// It is a list CRDT whose elements can be moved.
 //
 // Concurrent  If two nodes insert at the same place, their elements are not interleaved. If two nodes move or set the
 //             same element, the later change wins, and the element is never duplicated. If one node erases an element
 //             that another node moves, sets or changes, the element stays, with all its content.
-//
-//   delta  := u 4 * n + 2 * edits + removes | [removes: u m, m x {u writer, u number}] | [edits: sequence/body.hpp]
-//             | n x {id, u how, [how & moved: id of its new unit, version] [how & set: version, bytes value]
-//             [how & changed: delta of the field]}
-//   how    := 1 moved | 2 set | 4 changed | 8 it was erased
-//   state  := sequence/state.hpp | u n, n x {id, u how, dots, [moved: id, version] [set: version, bytes value]
-//             [changed: state of the field]}, by id
-//   id     := u 0: the writer and the number of the id before | u writer + 1, u number; 0 in a delta: this entry
-//             | i n less that of the id before
-//   version := u 0: never | u count + 1, i the entry's stamp less its own; in a state: u its own
 //
 // A sequence of units holds the order and the inserted values. An element is identified by its first unit. All other
 // data of the element is in a record (list_elements.hpp): where it was moved to, which value was set, its field, and
@@ -28,9 +18,23 @@
 // If it were hidden, the positions of all others would change by themselves, at different times on different nodes.
 // Ephemerals belong to their element wherever it is moved (list_ephemerals.cpp).
 //
-// Size    16 bytes; 28 per element, plus its value if longer than 15 bytes, plus about 200 if it has a record.
-// Cost    insert, erase, move, set, [ ] O(log n), or O(1) next to the previous access; a delta has 6 to 20 bytes and
-//         the value.
+// A delta and a state are encoded as follows (notation: bytes/codec.hpp). Both have the sequence, and then n records:
+//   delta   := u 4 * n + 2 * edits + removes | [removes: u m, m x {u writer, u number}] | [edits: sequence/body.hpp]
+//              | n x {id, u how, [how & moved: id of its new unit, version] [how & set: version, bytes value]
+//              [how & changed: delta of the field]}
+//   state   := sequence/state.hpp | u n, n x {id, u how, dots, [moved: id, version] [set: version, bytes value]
+//              [changed: state of the field]}, by id
+// `how` is a sum of flags that say what has happened to the element: 1 moved, 2 set, 4 changed, 8 erased.
+// `id` names a unit by its author (a writer and an entry number) and its n. A single 0 stands for the author of the
+// previous id. In a delta, the entry number 0 means this entry:
+//   id      := (u 0, or u writer + 1, u number) | i n minus the n of the previous id
+// `version` orders the moves, or the sets, of one element. A single 0 means that there was none:
+//   version := u count + 1 | in a delta: i the entry's stamp minus the version's; in a state: u the version's stamp
+//
+// Size    A list takes 16 bytes, and 28 per element. A value longer than 15 bytes adds its size, and a record adds
+//         about 200 bytes.
+// Cost    insert, erase, move, set and [ ] are O(log n), or O(1) next to the previous access. A delta has 6 to 20 bytes
+//         and the value.
 // Bounds  one writer can insert 2^30 elements, and a list can hold 2^30 in total.
 // Errors  out_of_bound for a position that is not there, and for a value above 1 MiB.
 // Source  The Art of the Fugue (sequence/body.hpp). Moves by a register for each element: Kleppmann, Moving Elements in

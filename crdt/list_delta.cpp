@@ -110,7 +110,8 @@ bool list_body::elements::write_change(step& s, id_writer& ids, delta_writer& f)
     auto& r = *s.of;
     bool has_ended = r.marks & record::ended;
     if (has_ended && r.marks & record::fresh) return false;
-    if (has_ended) { // the element was erased, so a move or a set of this turn is not sent
+    // If the element was erased, a move or a set of this turn is not sent.
+    if (has_ended) {
         r.marks &= ~unsigned(record::moved | record::set);
         place(r, s.place);
         r.value = s.value;
@@ -126,7 +127,8 @@ bool list_body::elements::write_change(step& s, id_writer& ids, delta_writer& f)
         r.moved_at = s.moved_at.next(f.stamp);
         ids.put(r.place);
         ids.put(r.moved_at);
-        if (kind) how |= record::set; // send the value too: a node that erased the element has freed it
+        // A move also sends the value, because a node that has erased the element has freed its value.
+        if (kind) how |= record::set;
     }
     if (how & record::set) {
         if (r.marks & record::set) r.set_at = s.set_at.next(f.stamp);

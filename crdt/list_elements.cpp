@@ -267,7 +267,8 @@ std::size_t list_body::elements::weigh() const {
 std::size_t list_body::elements::heap_bytes() const {
     auto bytes = sizeof *this + order.heap_bytes() + steps.capacity() * sizeof(step) +
                  (records_.bucket_count() + moved_.bucket_count()) * 17 + early_.size() * 200;
-    std::size_t measured = 0, below = 0; // only the first records are measured: each one costs a cache miss
+    // Only the first records are measured, because each one costs a cache miss.
+    std::size_t measured = 0, below = 0;
     for (auto& [unit, r] : records_) {
         below += r->value.capacity() + r->lives.heap_bytes() +
                  (r->child ? sizeof(header) + child->size() + 16 + child->heap_bytes(r->child_value()) : 0);

@@ -1,11 +1,14 @@
-// Elements of a list: their order, and a record for each element that needs more than its unit.
+// Elements of a list: keeps the order of the elements, and a record for each element that needs more data than its unit
+// in that order can hold.
 //
-//   order     a sequence of units. An element is shown at its first unit or, if it was moved, at the unit that its last
-//             move has inserted. The unit holds the element's value, unless the element has a record
-//   record    lives      each writer's last change that no erase has seen; the element exists if there is any
-//             place      the unit where it is shown, and the version of the move that has put it there
-//             value      in a list of values: the value, and the version of the write
-//             child      in a list of fields: the field
+// The order is a sequence of units (sequence/unit.hpp). An element is shown at its first unit or, if it was moved, at
+// the unit that its last move has inserted. The unit holds the element's value, unless the element has a record.
+//
+// A record has these members:
+//   lives   each writer's last change that no erase has seen; the element exists if there is any
+//   place   the unit where the element is shown, and the version of the move that has put it there
+//   value   in a list of values: the value, and the version of the write
+//   child   in a list of fields: the field
 //
 // An element without a record exists as long as its unit is not erased. The record of an erased element stays until the
 // marker of its unit is freed. `lives`, `place` and `value` only move to later versions, so the order in which changes

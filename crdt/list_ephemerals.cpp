@@ -1,9 +1,10 @@
-// Ephemerals in elements of lists (ephemeral.hpp): sent, received, and removed with their element.
+// Sends and receives the ephemerals (ephemeral.hpp) in the elements of lists, and removes them with their element.
 //
-//   name := writer id 24, number 8, n 4     the unit with which the element began: the first entry of its author, and n
+// Positions and slots differ from node to node. So the path to an ephemeral identifies an element by the name of its
+// first unit. This name has the unit's writer, that writer's first entry in the list, and the unit's number n:
+//   name := writer id 24, number 8, n 4
 //
-// Positions and slots differ from node to node, so a path identifies an element by this name. A name has a fixed length
-// and begins with the writer. So the names of one writer's elements are adjacent in `early_`.
+// A name has a fixed length and begins with the writer. So the names of one writer's elements are adjacent in `early_`.
 #include "ephemeral.hpp"
 #include "list_elements.hpp"
 

@@ -97,7 +97,8 @@ void* map_ops::reach(body& x, type_ops const& child, bytes_view path) {
     if (key.size() > value_bytes_max || path.size() > value_bytes_max + 16)
         throw_out_of_bound("map: a key, with those above it, is at most 1 MiB");
     if (child.ephemerals() == ephemerals_in::all) ephemeral_body::check_path(path.size());
-    x.touch(); // called first, so that nothing is created if it throws
+    // touch() comes first, so that no child is created if it throws.
+    x.touch();
     auto& r = rows_of(x, child);
     auto p = r.table_.has_alikes() ? r.table_.find_alike(key, [&](auto at) { return r.shows(at); }) : row_none;
     if (p == row_none) p = r.make(key);

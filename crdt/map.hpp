@@ -1,9 +1,12 @@
 // type: kind M
-// Map: keys to children of any type, nested to any depth (observed-remove map, updates win).
+// Map: maps keys to children, which are fields of any type and can be nested to any depth. It is an observed-remove map
+// in which updates win.
 //
 // Concurrent  changes below one key are joined, even if several nodes created the child, because a child is identified
 //             by (key, type). An erase removes the changes below the key that it has seen. Concurrent changes stay.
 //
+// A delta names the dots that a clear has removed, and has the n changed children. A state has all children
+// (notation: bytes/codec.hpp):
 //   delta := u 2 * n + cleared | [u m, m x {u writer, u number}] | n x {key, child's delta}
 //   state := u n, n x {key, child's state}, by key
 //
@@ -12,8 +15,9 @@
 // written is deleted when the turn is sealed. ordered(), from() and range() read in the order of the keys. An erased
 // child stays in memory only if it has a tombstone (crdt/counter.hpp).
 //
-// Size    16 bytes; about 32 bytes and the child per key.
-// Cost    O(1) per key. clear and erase are O(removed data); their delta is O(writers) if there are no counters.
+// Size    A map takes 16 bytes. Each key takes about 32 bytes plus its child.
+// Cost    An operation on one key is O(1). clear and erase are O(removed data). Their delta is O(writers) if they
+//         remove no counters.
 // Errors  out_of_bound for a key above 1 MiB.
 // Source  observed-remove map with one causal context: Almeida, Shoker, Baquero 2018 (JPDC 111), section 7.
 #pragma once
@@ -250,7 +254,8 @@ public:
         value_type operator*() const {
             key_view k{};
             value_codec<K>::get(of_->key(at_), k);
-            return {k, *static_cast<V const*>(of_->child_at(at_))}; // it may have expired since it was found
+            // The child is returned even if it has expired since the iterator found it.
+            return {k, *static_cast<V const*>(of_->child_at(at_))};
         }
         iterator& operator++() {
             ++at_;

@@ -33,7 +33,8 @@ bool map_ops::flush(void* v, delta_writer& f) const {
     f.erased = below;
     f.more = done < r.changes.size();
     drop_positions(r.changes, done);
-    if (f.more) { // another entry follows and needs the same positions, so empty rows are not deleted yet
+    // If another entry follows, it needs the same positions. So the empty rows are not deleted yet.
+    if (f.more) {
         r.changes.insert(r.changes.end(), vacant.begin(), vacant.end());
         f.out.patch(start, written * 2 + !gone.empty());
         return true;

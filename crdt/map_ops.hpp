@@ -1,4 +1,4 @@
-// The operations (type_ops.hpp) of a map. Private to these files:
+// The operations (type_ops.hpp) of a map. Only these files, which implement the map, include this header:
 //
 //   map.cpp         what a program calls: finding, creating and erasing children
 //   map_delta.cpp   the changes of a turn: written, rolled back, checked and joined

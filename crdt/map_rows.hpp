@@ -1,4 +1,5 @@
-// Rows of a map: its children by key, the changes of this turn, and the fields that this program does not declare.
+// Rows of a map: stores the children of a map by key. It also keeps the changes of this turn, and the fields of
+// children that this program does not declare.
 //
 // Each row has one of three marks:
 //   hidden    nothing in the child is live: it has only a tombstone, or was created but not written

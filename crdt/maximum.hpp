@@ -6,7 +6,7 @@
 //
 // A value that does not exceed the present one is not a change and is not sent. So it does not survive a concurrent
 // erase.
-// State, size, cost, bytes and errors: register.hpp; a change costs 1 byte and the value.
+// register.hpp describes the state, size, cost, encoding and errors. A change sends 1 byte and the value.
 // Source  max-register as a join of values: Shapiro et al. 2011 (RR-7506); dots make it removable.
 #pragma once
 #include "type/register.hpp"

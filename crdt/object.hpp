@@ -1,5 +1,6 @@
 // Object: declares a user's struct to dunlin, with its public name and the names of its fields.
 //
+// There are three ways to declare a struct:
 //   DUNLIN_OBJECT(player, name, score)                     public name "player"
 //   DUNLIN_OBJECT_AS("shop.account", account, balance)     another public name
 //   template <> inline constexpr auto dunlin::fields_of<player> =     without a macro

@@ -4,22 +4,25 @@
 // Concurrent  if two nodes accept one id before either has heard of the other, both return true. After that, accept
 //             returns false on every node that has heard of it.
 //
-//   once<std::string, std::chrono::hours, 24>  :=  map of slices of time to sets of ids         slice = 1/8 of the time
+// For example, a field `once<std::string, std::chrono::hours, 24> requests` remembers ids for 24 hours:
+//   node.atomic([&] {
+//       if (!account->requests.accept(request_id)) return false;      // done already, here or at a peer
+//       account->balance.deposit(n);
+//       return true;
+//   });
 //
-//       node.atomic([&] {
-//           if (!account->requests.accept(request_id)) return false;      // done already, here or at a peer
-//           account->balance.deposit(n);
-//           return true;
-//       });
+// The field is a map from slices of time to sets of ids. A slice is an eighth of the declared time.
 //
 // An id is kept for the declared time, and at most a quarter longer if accept() is called again. Each accept() of a new
 // id removes the expired slices by an ordinary erase, so all nodes keep the same ids, whatever their clocks say. If a
 // clock is wrong by less than an eighth of the time, no id is forgotten too early.
-// State   a set for each slice that has ids.   Size  16 bytes; per id about 40 and the id itself; 200 per slice.
-// Cost    accept: up to ten table lookups; delta 5 bytes and the id, and 3 bytes per writer for an expired slice.
-// Errors  as set.
-// Source  idempotent receiver (Hohpe, Woolf 2003). The field's owner (field.hpp) supplies the time; in a detached field
-//         it is 0.
+// State   It keeps a set for each slice that has ids.
+// Size    It takes 16 bytes, 200 per slice, and for each id about 40 bytes plus the id itself.
+// Cost    accept() needs up to ten table lookups. Its delta has 5 bytes and the id, and 3 bytes per writer if a slice
+//         has expired.
+// Errors  They are those of a set.
+// Source  Idempotent receiver (Hohpe, Woolf 2003). The field's owner (field.hpp) supplies the time. In a field that
+//         belongs to no space, the time is 0.
 #pragma once
 #include "map.hpp"
 #include "set.hpp"

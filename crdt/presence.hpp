@@ -1,10 +1,11 @@
 // type: kind P
-// Presence: names that nodes announce, each with a value. They end when the node that announced them stops or fails.
+// Presence: holds names that nodes announce, each with a value, for example who is in a room. An announcement ends when
+// its node stops or fails.
 //
 //   struct room {
 //       dunlin::presence<seat> who;
 //   };
-//   room->who.announce("ada", seat{3});                     shown until this node stops or fails, or until:
+//   room->who.announce("ada", seat{3});                     shown until this node stops, fails or calls leave()
 //   room->who.leave("ada");
 //   for (auto [name, here] : room->who) here.value();
 //
@@ -16,8 +17,10 @@
 // in the space (lib/expiry/leases.hpp). So an unchanged announcement causes no traffic of its own. When a node fails,
 // all its announcements end at once, on every node by its own clock. Later they are erased like elements with an
 // expiry. If something needs a deadline of its own, use a map element with an `expiry` instead.
-// State   a map of names to registers like `latest`.   Size  16 bytes; about 90 and the value per name.
-// Cost    an announcement: the name, 3 bytes and the value; the lease 20 bytes.   Errors  as map.
+// State   It is a map from names to registers like `latest`.
+// Size    It takes 16 bytes. Each name takes about 90 bytes plus its value.
+// Cost    An announcement sends the name, 3 bytes and the value. The lease takes 20 bytes.
+// Errors  They are those of a map.
 // Source  leases: Gray, Cheriton 1989 (SOSP 12); awareness as in y-protocols, but with a lease per node, not per name.
 #pragma once
 #include "map.hpp"

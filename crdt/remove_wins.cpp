@@ -26,7 +26,8 @@ bool remove_wins_body::change(bytes_view element, mark to) {
 
 bool remove_wins_body::erase_bytes(bytes_view element) {
     bool was_in = change(element, removed);
-    while (was_in && contains_bytes(element)) change(element, removed); // it may be stored as both 0.0 and -0.0
+    // The loop is needed because the element may be stored twice, with 0.0 and with -0.0.
+    while (was_in && contains_bytes(element)) change(element, removed);
     return was_in;
 }
 
@@ -183,7 +184,9 @@ public:
             auto element = cut_value(a.in, element_);
             auto what = a.in.u();
             auto gone = a.pairs(what / 2);
-            gone.add(a.at); // removes the author's older dot, and also this dot if a malicious delta repeats an element
+            // This removes the author's older dot. If a malicious delta repeats an element, it also removes this
+            // entry's dot.
+            gone.add(a.at);
             auto& d = x.rows_->elements[x.rows_->elements.insert(element).first].payload;
             x.size_ -= d.in();
             d.drop(gone);
@@ -280,7 +283,8 @@ private:
         bool in = row.key.mark() == body::added;
         removal r;
         row.payload.each([&](dot d) {
-            if (d.slot() != f.self()) r.add(d); // the new dot also removes the author's older one
+            // The delta need not name the author's own older dot, because the new dot replaces it.
+            if (d.slot() != f.self()) r.add(d);
         });
         row.payload.inserts.clear();
         row.payload.erases.clear();

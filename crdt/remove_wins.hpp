@@ -1,7 +1,9 @@
-// Remove wins: a set in which an erase wins over a concurrent insert. Base of set<T, remove_wins>.
+// Remove wins: a set in which an erase wins over a concurrent insert. It is the base class of set<T, remove_wins>.
 //
-//   row    element -> dots of inserts, dots of erases            present if it has an insert and no erase
+// Each element has a row with the dots of its inserts and the dots of its erases. The element is in the set if it has
+// an insert and no erase.
 //
+// A delta and a state are encoded as follows (notation: bytes/codec.hpp):
 //   delta := u 2 * n + cleared | [removal] | n x {element, u 2 * removed + inserted, removed x dot}
 //   state := u n, n x {element, dots of inserts, dots of erases}, by element
 //
@@ -9,8 +11,8 @@
 // leaves a row behind (a tombstone: not live, not in digests). Without it, the erase could not win over an insert that
 // arrives later. A reset deletes all rows, and so does an erase of the object or element that contains the set. Neither
 // counts as an erase of the set's elements.
-// Size    16 bytes; about 50 per element, erased or not, plus its bytes if it is longer than 14.
-// Cost    insert, erase, contains O(1), clear O(n); delta of a change 2 bytes and the element.
+// Size    A set takes 16 bytes, and about 50 per element, erased or not. An element longer than 14 bytes adds its size.
+// Cost    insert, erase and contains are O(1), and clear is O(n). The delta of a change has 2 bytes and the element.
 // Source  remove-wins set: Bieniusa et al. 2012 (arXiv 1210.3368), section 2, and AntidoteDB (set_rw).
 #pragma once
 #include "type/table.hpp"

@@ -289,7 +289,8 @@ private:
         bool in = row.key.mark() == body::added;
         removal r;
         row.payload.each([&](dot d) {
-            if (!in || d.slot() != f.self()) r.add(d); // the new dot also removes the author's older one
+            // An insert need not name the author's own older dot, because the new dot replaces it.
+            if (!in || d.slot() != f.self()) r.add(d);
         });
         if (in)
             row.payload.assign(f.at);

@@ -5,14 +5,16 @@
 // Concurrent  if one node inserts an element and another node erases it, the element stays in a set<T>. In a set<T,
 //             remove_wins> it is erased. An erase removes the inserts that it has seen, and only those.
 //
+// A delta and a state are encoded as follows (notation: bytes/codec.hpp). This grammar and the rows below it describe
+// set<T> and set<T, grow_only>. For set<T, remove_wins>, see remove_wins.hpp.
 //   delta := u 2 * n + cleared | [u m, m x {u writer, u number}] |
 //            n x {element, u 2 * removed + added, removed x {u writer, u number}}
-//   state := u n, n x {element, dots}, by element                                         (W: see remove_wins.hpp)
+//   state := u n, n x {element, dots}, by element
 //
-// State   one dot per element (more only after concurrent inserts); an erased element leaves nothing. This line and
-//         those below are about S and G; for W, see remove_wins.hpp.
-// Size    16 bytes; about 33 per element, plus its bytes if it is longer than 14.
-// Cost    insert, erase, contains O(1); clear O(1), O(writers) bytes; delta of a change 2 bytes and the element.
+// State   Each element has one dot, and more only after concurrent inserts. An erased element leaves nothing behind.
+// Size    A set takes 16 bytes, and about 33 per element. An element longer than 14 bytes adds its size.
+// Cost    insert, erase, contains and clear are O(1). The delta of a clear has O(writers) bytes. The delta of another
+//         change has 2 bytes and the element.
 // Errors  out_of_bound for an element above 1 MiB.
 // Source  optimised observed-remove set: Bieniusa et al. 2012 (arXiv 1210.3368). Its causal context is the space's
 //         version vector.

@@ -3,7 +3,7 @@
 //
 // Concurrent  all values stay until a node that has seen them writes. The program, or its user, decides which is right.
 //
-// State, size, cost, bytes and errors: register.hpp; a change costs 1 byte and the value.
+// register.hpp describes the state, size, cost, encoding and errors. A change sends 1 byte and the value.
 // Source  multi-value register: Shapiro et al. 2011 (RR-7506).
 #pragma once
 #include "type/register.hpp"

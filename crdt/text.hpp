@@ -4,15 +4,16 @@
 // Concurrent  if two nodes type at the same place, their texts are not interleaved. An erase removes exactly the
 //             characters that its node saw, so text that others have typed between these characters stays.
 //
-//   delta, state   those of a sequence of code points: sequence/body.hpp, sequence/state.hpp
+// A text is a sequence of code points. sequence/body.hpp describes its deltas, and sequence/state.hpp its state.
 //
 // The content is valid UTF-8. Positions count code points from 0. For editors, they can be converted to offsets in
 // UTF-8 or UTF-16. An erased character leaves a marker of its id, until no node can refer to it any more. Formatting
 // and undo are not part of this type; the format has room for both.
 //
-// Size    16 bytes; from the first change on about 400, the content, and 12 bytes for each place where someone typed.
-// Cost    insert, erase, read at a position O(log n), or O(1) next to the previous access; a delta has 6 to 10 bytes
-//         per keystroke, without the name of the field.
+// Size    An unchanged text takes 16 bytes. From the first change on, it takes about 400 bytes, its content, and 12
+//         bytes for each place where someone typed.
+// Cost    insert, erase and reading at a position are O(log n), or O(1) next to the previous access. A delta has 6 to
+//         10 bytes per keystroke, without the name of the field.
 // Bounds  one writer can insert 2^30 code points, and a text can hold 2^30 in total.
 // Errors  out_of_bound for a position that is not there, not_utf8 for bytes that are not valid UTF-8.
 // Source  Weidner and Kleppmann, The Art of the Fugue, 2023 (arXiv 2305.00583).

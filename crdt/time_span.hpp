@@ -1,9 +1,8 @@
-// Time span: a duration that a user gives, in any unit.
+// Time span: a parameter type that accepts a duration in any unit, and converts it without overflow. A duration that is
+// too long for the unit becomes Unit::max(), which means "forever".
 //
-// In a call such as copies(2, std::chrono::hours::max()), the conversion of std::chrono would overflow. The result
-// would be a few nanoseconds, or a negative time.
-//
-// A duration that is too long for the unit becomes Unit::max(), which means "forever".
+// Without it, the conversion of std::chrono would overflow in copies(2, std::chrono::hours::max()). The result would be
+// a few nanoseconds, or a negative time.
 #pragma once
 #include <chrono>
 #include <concepts>

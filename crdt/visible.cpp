@@ -55,7 +55,8 @@ bool is_surely_between(char32_t before, char32_t after) {
 std::size_t first_visible(std::u32string_view text) {
     if (text.empty()) return 0;
     auto last = class_of(text[0]);
-    bool is_picture = last == break_class::picture; // so far: a picture, followed only by characters that extend it
+    // is_picture is true while the text so far is a picture, followed only by characters that extend it.
+    bool is_picture = last == break_class::picture;
     unsigned regions = last == break_class::region;
     std::size_t n = 1;
     for (; n < text.size(); ++n) {

@@ -1,6 +1,6 @@
-// Visible: where one visible character ends and the next one begins (grapheme clusters of Unicode 15.0).
+// Visible: finds where one visible character ends and the next one begins (grapheme clusters of Unicode 15.0).
 //
-//   a letter with its accent, or a flag emoji: one visible character of two code points
+// For example, a letter with its accent is one visible character that has two code points. So is a flag emoji.
 //
 // Source  Unicode Standard Annex #29, Unicode Text Segmentation, revision 41.
 #pragma once

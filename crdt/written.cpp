@@ -23,7 +23,8 @@ public:
     /// False if the state cannot be read to its end: then the bytes after it cannot be read either.
     bool read(std::string_view kind) {
         if (found.size() >= most_) return false;
-        if (kind.starts_with('<')) kind.remove_prefix(kind.find('>') + 1); // a named kind: use the kind after the name
+        // A kind of the form <name>kind is treated as the kind that follows the name (later_kind.hpp).
+        if (kind.starts_with('<')) kind.remove_prefix(kind.find('>') + 1);
         switch (kind.front()) {
         case 'R':
         case 'V':
@@ -97,7 +98,7 @@ private:
 
 std::vector<written_value> written_in(type_ops const& type, void const* field, kind_registry const& kinds,
                                       std::size_t most) {
-    if (type.ephemerals() == ephemerals_in::all) return {}; // never stored, so it has no state
+    if (type.ephemerals() == ephemerals_in::all) return {}; // an ephemeral field has no stored state
     slot_set used;
     type.each_slot(field, used);
     std::vector<std::uint32_t> slots;

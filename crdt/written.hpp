@@ -1,7 +1,8 @@
 // Written: lists the writes that a field holds, and their writers. This helps to find out why a field has its value.
 //
-//   title   "Start"  by writer 3, stamp ...   shown
-//           "Home"   by writer 1, stamp ...   a concurrent write that lost
+// For example, a field `title` may hold these two writes:
+//   "Start"  by writer 3, stamp ...   the write that is shown
+//   "Home"   by writer 1, stamp ...   a concurrent write that lost
 //
 // A write that lost is known until somebody writes again. Only registers keep their writes, also inside maps. For
 // counters, sets and flags, only the writers are known.

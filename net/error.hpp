@@ -1,4 +1,5 @@
-// Errors of net: what can go wrong between nodes, each with a name that never changes and a text that says what to do.
+// Errors of net/: the errors that can occur between nodes. Each has a name that never changes, and a text that says
+// what to do.
 //
 // The table below is the whole list; docs/errors.md has a row for each. A code is thrown as
 // boost::system::system_error, or returned with as_tuple. message() is "dunlin.net.NAME: TEXT".

@@ -1,11 +1,13 @@
-// Explained errors: codes whose message() names the address, path or option that they are about.
+// Explained errors: error codes whose message() also names the address, path or option that caused the error.
 //
+// For example, these are the messages of a plain code and of an explained one:
 //   plain      dunlin.net.bad_address: an address is host:port, ...
 //   explained  dunlin.net.bad_address: DUNLIN_LISTEN 'foo': an address is host:port, ...
 //
 // An explained code equals the plain one, so `ec == net_error::bad_address` still holds, thrown or with as_tuple. Codes
-// are copied freely and may outlive everything. So their texts are never freed, and there is room for 256 of them;
-// after that, codes stay plain. Use this for values that the user has set, not for what peers send. Threads: any.
+// are copied freely and may outlive everything, so their texts are never freed. There is room for 256 texts. After
+// that, codes stay plain. Explain only values that the user has set, not values that peers send.
+// Threads Any thread may use it.
 #pragma once
 #include <boost/system/error_code.hpp>
 #include <boost/system/system_error.hpp>

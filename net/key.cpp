@@ -69,7 +69,8 @@ bool stays_exposed(int fd, struct stat const& s, bool restrict) {
     if (!(s.st_mode & others)) return false;
     bool ours = restrict && s.st_uid == ::geteuid() && ::fchmod(fd, s.st_mode & 07770) == 0;
     struct stat now{};
-    return !ours || ::fstat(fd, &now) != 0 || (now.st_mode & others); // some file systems ignore fchmod()
+    // The permissions are read again, because some file systems ignore fchmod().
+    return !ours || ::fstat(fd, &now) != 0 || (now.st_mode & others);
 }
 
 /// Reads a secret file into `text`. Returns false if there is no such file.

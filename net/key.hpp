@@ -1,22 +1,25 @@
 // Keys: the key of the cluster, which all its nodes share, and the key of a node, which it shares with nobody.
 //
-//   cluster key   32 secret bytes; as text the line   dunlin-key-1:<43 letters base64url>
-//                   psk      proves membership inside the handshake        derive(secret, "dunlin-1", 1)
-//                   mac_key  lets a stranger's first frame be dropped      derive(secret, "dunlin-1", 2)
-//                   id       4 bytes in clear, to tell keys apart          derive(secret, "dunlin-1", 3)
-//   identity      an X25519 pair; node id = BLAKE2b-128 of its public half
-//                 as text the line   dunlin-identity-1:<54 letters>   of secret 32 | BLAKE2b-64 of the secret 8
-//                 as a file FILE.identity, mode 0600, made at the first start. It is written under another name,
-//                 synced, and then linked to its name, so there is never half a file. A copy of it is the same node:
-//                 leave it out of backups.
+// The cluster key consists of 32 secret bytes. As text, it is `dunlin-key-1:` and 43 letters of base64url. Three values
+// are derived from it, with derive(secret, "dunlin-1", n):
+//   n = 1   psk       proves during the handshake that a node belongs to the cluster
+//   n = 2   mac_key   lets a node drop the first frame of a caller that does not have the key
+//   n = 3   id        has 4 bytes and is sent unencrypted, so that nodes can tell keys apart
 //
-// Both files may be UTF-8 or UTF-16, with or without a byte-order mark. Their group may have any permissions, because
-// Kubernetes gives the group some at each start, and the next process may run as another user. The permissions of all
-// other users are removed if possible. That fails if another user owns the file or the disk is read-only, which is
-// common for secrets in containers. The file is still read then, and `exposed` is set.
+// The key of a node is its identity, an X25519 key pair. The node id is the BLAKE2b-128 hash of the public key. As
+// text, an identity is `dunlin-identity-1:` and 54 letters. These encode the 32 secret bytes and their BLAKE2b-64 hash.
 //
-// Threads  the same rules as for any value type.
-// Errors   net_error::key_* and identity_*, with the name of the file. The text says what to do.
+// A node makes the file FILE.identity, with mode 0600, at its first start. The file is written under another name,
+// synced, and then linked to its real name, so it is never half written. A node that starts with a copy of this file
+// has the same identity, so leave the file out of backups.
+//
+// Key files and identity files may be UTF-8 or UTF-16, with or without a byte-order mark. Their group may have any
+// permissions, because Kubernetes gives the group some at each start, and the next process may run as another user. The
+// permissions of all other users are removed if possible. That fails if another user owns the file or the disk is
+// read-only, which is common for secrets in containers. The file is still read then, and `exposed` is set.
+//
+// Threads  Keys follow the same rules as any value type.
+// Errors   The errors are net_error::key_* and identity_*. Their text names the file and says what to do.
 #pragma once
 #include "../crdt/causal/writer.hpp"
 #include "system/crypto.hpp"

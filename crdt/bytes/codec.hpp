@@ -1,15 +1,24 @@
 // Codec: writes and reads the bytes of entries, messages, states and rows.
 //
+// All encodings are built from these parts. `u` is an unsigned integer, `i` a signed one, `bytes` a string of bytes,
+// and `fixed` an integer of a fixed width, such as u8:
 //   u      := one byte 0..0xF7, or 0xF7 + k and k bytes big-endian (k = 1..8), the least k that fits
 //   i      := 0x80 + x for -64..63; 0xBF + k and k bytes of x for larger; 0x40 - k and k bytes for smaller
 //   bytes  := u length, then the bytes
 //   fixed  := big-endian
 //
+// The grammars in other files use this notation:
+//   u 2 * n + flag   This is one `u` whose value is 2 * n + flag. So it holds a count and a flag together.
+//   writer 24        A number after a name is a size in bytes.
+//   a, b   a | b     Both mean that b follows a. Only where a rule lists choices does `|` mean "or".
+//   n x {a, b}       The group is repeated n times.
+//   [c: a]           The part a is optional. It is present if the condition c holds.
+//
 // Encoded integers sort as bytes in the order of their values, and each value has exactly one encoding. So bytes can be
 // compared, hashed and sorted instead of values. The decoder does not trust its input. It never reads past the end,
 // never allocates for a length that it has not checked, and refuses an encoding that is longer than necessary. After an
 // error it returns only zeros, so one call of ok() at the end is enough.
-// Source: the length-first integers of SQLite 4 (varint), here with all lengths.
+// Source  These are the length-first integers of SQLite 4 (varint), here with all lengths.
 //
 // Folder crdt/bytes/: how numbers, texts and lists become bytes. Read next: value.hpp and value_list.hpp: what a field
 // can hold.

@@ -1,21 +1,30 @@
-// Values: the contents of registers, the elements of sets and the keys of maps, as canonical bytes.
+// Values: encodes the contents of registers, the elements of sets and the keys of maps as canonical bytes.
 //
-//   i  signed integer      codec i           u  unsigned integer   codec u
-//   b  bool                0 or 1            d  double             8 bytes, ordered; one NaN, 0x7FF8...
-//   s  string              any bytes         y  bytes              std::vector<std::uint8_t>, std::vector<std::byte>
-//   v  described struct    its members by name (value_struct.hpp)
-//   a  one of several      std::optional, std::variant (value_alternative.hpp)
-//   y  own bytes           of a type that has `void encode(encoder&) const` and `void decode(decoder&)`
-//   y  list                std::vector of values (value_list.hpp)
+// One letter, the kind of the value, says how a value is encoded:
+//   kind  C++ type                                         bytes
+//   i     signed integer                                   `i` of codec.hpp
+//   u     unsigned integer                                 `u` of codec.hpp
+//   b     bool                                             0 or 1
+//   d     double                                           8 bytes that sort like numbers; NaN is always 0x7FF8...
+//   s     string                                           any bytes
+//   v     described struct                                 its members by name (value_struct.hpp)
+//   a     std::optional, std::variant                      one of the alternatives (value_alternative.hpp)
+//   y     std::vector of std::uint8_t or std::byte         these bytes
+//   y     std::vector of other values                      a list (value_list.hpp)
+//   y     a type with `void encode(encoder&) const`        its own bytes
+//         and `void decode(decoder&)`
 //
 // A float is stored as a double. A std::chrono::system_clock::time_point is stored as i: nanoseconds since 1970. An
-// enum is stored as its number. Equal values have equal bytes. Bytes also sort like the values, except for v, a, lists
-// and own bytes. Tables, tie-breaking and the canonical order rely on this, because they only see bytes. On the wire,
-// i, u, b and d are self-delimiting, and all other kinds have a length prefix. So a node can cut out, keep and relay
-// kinds of values that it does not know. A program may read a narrower type than was written (int for a 64-bit number,
-// a struct with fewer members). Then it sees the nearest value that it can hold, and the exact bytes are kept and
-// passed on.
-// Bounds  1 MiB per value; structs nest to depth 32.
+// enum is stored as its number.
+//
+// Equal values have equal bytes. Bytes also sort like the values, except for v, a, lists and a type's own bytes.
+// Tables, tie-breaking and the canonical order rely on this, because they only see bytes.
+//
+// On the wire, i, u, b and d are self-delimiting, and all other kinds have a length prefix. So a node can cut out, keep
+// and relay kinds of values that it does not know. A program may read a narrower type than was written (int for a
+// 64-bit number, a struct with fewer members). Then it sees the nearest value that it can hold, and the exact bytes are
+// kept and passed on.
+// Bounds  A value has at most 1 MiB. Structs can be nested at most 32 levels deep.
 #pragma once
 #include "../error.hpp"
 #include "codec.hpp"

@@ -1,6 +1,8 @@
-// Alternatives: std::optional and std::variant of values, as bytes (kind a).
+// Alternatives: encodes a std::optional or a std::variant of values as bytes. The kind of such a value is `a`.
 //
-//   alternative := u 0: none | u number, u8 kind, value
+// If there is no value, the bytes are a single 0. Otherwise they say which alternative is held, its kind, and its
+// value:
+//   alternative := u number, u8 kind, value
 #pragma once
 #include "value.hpp"
 #include <boost/mp11/algorithm.hpp>

@@ -1,12 +1,16 @@
-// Lists: std::vector<T> of values, also of lists, as bytes that every program can keep and pass on (kind y).
+// Lists: encodes a std::vector<T> of values as bytes that every program can keep and pass on. T may be a list itself.
+// The kind of such a value is `y`.
 //
-//   list := 0xFF '[' 0xFF ']', u8 kind, n x value       each as put_value writes it, up to the end
+// A list begins with four fixed bytes and the kind of its elements. The elements follow up to the end, each as
+// put_value writes it:
+//   list := 0xFF '[' 0xFF ']', u8 kind, n x value
 //
 // JSON shows such bytes as a list. Other bytes are not mistaken for a list: no text contains 0xFF, and only one hash in
 // 10^11 begins like this. Bytes that are not a list of T read as an empty vector: they may be damaged, or come from a
 // program with another element type. The exact bytes are kept and passed on.
 //
-// Bounds  1 MiB of bytes, as any value; 64 MiB in memory; 32 levels.
+// Bounds  Like any value, a list has at most 1 MiB of bytes. It may take at most 64 MiB in memory, and be nested at
+//         most 32 levels deep.
 #pragma once
 #include "value.hpp"
 

@@ -1,6 +1,8 @@
-// Structs of values, as bytes (kind v). For structs of fields, see crdt/type/struct.hpp.
+// Structs of values: encodes a described struct as bytes. The kind of such a value is `v`. For structs of fields, see
+// crdt/type/struct.hpp.
 //
-//   struct := u n, n x {bytes name, bytes kind, value}, by name
+// The bytes have the number of members, and then the members, sorted by name:
+//   struct := u n, n x {bytes name, bytes kind, value}
 #pragma once
 #include "value.hpp"
 #include <boost/describe/members.hpp>

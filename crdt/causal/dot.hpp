@@ -1,12 +1,13 @@
 // Dots and vectors: a dot names one change; a version vector says which changes a replica has seen.
 //
-//   dot     (writer, number of the entry), one 64-bit word: 19 bits of slot, 44 of number; 0 is none; the
-//           top bit is free, so that a word shifted left by one can carry a tag in its low bit
-//   vector  per writer, the highest contiguous number: everything up to it was seen
+// A dot consists of a writer and the number of its entry. It is one 64-bit word, with 19 bits for the writer's slot and
+// 44 for the number. The word 0 means no dot. The top bit is free, so that a word shifted left by one can carry a tag
+// in its low bit.
 //
-// Entries apply in order, so a vector has no gaps, and one number for each writer is enough (version vector, Parker et
-// al. 1983). A removal has the same form, but only for the writers concerned.
-// Size: 8 bytes per writer. A writer can make 2^44 entries (five centuries at a thousand per second).
+// A vector has one number for each writer: all entries of the writer up to this number were seen. That is enough,
+// because entries are applied in order and without gaps (version vector, Parker et al. 1983). A removal (dots.hpp) has
+// the same form, but lists only the writers concerned.
+// Size  A vector takes 8 bytes per writer. A writer can make 2^44 entries (five centuries at a thousand per second).
 //
 // Folder crdt/causal/: names of changes, and what a node has seen of them. Read next: dots.hpp (what a change removes),
 // writer.hpp (who makes changes) and stamp.hpp (clocks).

@@ -1,14 +1,16 @@
-// Dot sets and removals: a dot set holds the changes that keep a thing alive; a removal names those that a change
-// removes.
+// Dot sets and removals: a dot set holds the dots of the changes that keep an element or a value alive. A removal names
+// the dots that a change removes.
 //
-//   dot_set   at most one dot per writer; a single dot is stored inline, several in a sorted array; 8 bytes
-//   removal   for each writer concerned the greatest dot removed ("up to")
+// A dot_set has at most one dot per writer, and takes 8 bytes. It stores a single dot inline, and several in a sorted
+// array.
 //
-// Why "up to" removes exactly the right dots: let d = (w, s) be a live dot, with s at most the removal's number for w.
-// The remover had seen d, because a vector has no gaps. If d was live at the remover, removing it is correct. If not,
-// an earlier entry had removed d, and causal order has applied that entry here too. A dot that the remover had not seen
-// has a greater number and survives: add wins.
-// Source: optimised observed-remove set, Bieniusa et al. 2012 (arXiv 1210.3368); the context is the space's vector.
+// A removal has only the greatest removed dot of each writer concerned. It removes all dots of that writer up to this
+// one, and these are exactly the right dots. To see why, take a live dot d whose number is at most the removal's number
+// for its writer. The remover had seen d, because a vector has no gaps. If d was live at the remover, removing it is
+// correct. If not, an earlier entry had removed d, and causal order has applied that entry here too. A dot that the
+// remover had not seen has a greater number and survives, so an add wins.
+// Source  Optimised observed-remove set, Bieniusa et al. 2012 (arXiv 1210.3368). Its causal context is the space's
+//         version vector.
 #pragma once
 #include "dot.hpp"
 #include <boost/container/small_vector.hpp>

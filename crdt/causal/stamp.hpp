@@ -1,6 +1,7 @@
 // Stamp: a time of a hybrid logical clock. It decides between concurrent writes, and nothing else.
 //
-//   stamp := milliseconds since 1970 : 48 | count : 16          63 bits are used; saturating
+// A stamp has 48 bits of milliseconds since 1970, followed by a count of 16 bits. Only 63 bits are used in all. A stamp
+// saturates instead of overflowing.
 //
 // Each new stamp is greater than all earlier ones of this clock, and near the wall clock. A remote stamp moves the
 // clock to at most `ahead_max` beyond our own wall clock. So one machine whose clock runs ahead cannot pull all others

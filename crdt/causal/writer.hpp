@@ -1,11 +1,12 @@
 // Writers: the ids of writers, and the small numbers (slots) that stand for them in memory.
 //
-//   writer_id := node id 16 | run 4 | nonce 4          24 bytes, one run of one node, never used again
-//   slot      := the number of a writer in one space of one process; never sent or stored
+// A writer_id names one run of one node, and is never used again. It has 24 bytes: 16 for the node id, 4 for the number
+// of the run, and 4 for a nonce.
 //
-// While a process runs, its table only grows, up to 2^19 writers. When it is full, `intern` returns `none`, and
-// whatever names the new writer is refused. Entries of other nodes are refused a little earlier (foreign_max).
-// Source: a writer is one run of a node, similar to Riak's actor epochs.
+// A slot is the number of a writer in one space of one process. It is never sent or stored. While a process runs, its
+// table of slots only grows, up to 2^19 writers. When it is full, `intern` returns `none`, and whatever names the new
+// writer is refused. Entries of other nodes are refused a little earlier (foreign_max).
+// Source  Treating each run of a node as a writer of its own is similar to Riak's actor epochs.
 #pragma once
 #include <array>
 #include <boost/unordered/unordered_flat_map.hpp>

@@ -157,7 +157,8 @@ class reader {
     char kind_of(boost::json::value const& from, test const& holds, holds_value const& as) {
         if (!holds) return only_kind(from);
         for (char kind : kinds_like(from)) {
-            if (kind == 'v' || kind == 'a') { // try an empty value: that tests the kind alone, without the members
+            // For these kinds, an empty value is tried. That tests only the kind, and not the members.
+            if (kind == 'v' || kind == 'a') {
                 if (as(kind, bytes_view("\0", 1))) return kind;
             } else if (kind == 'y' && from.is_array()) {
                 for (char element : all_kinds)

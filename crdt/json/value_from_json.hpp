@@ -1,12 +1,19 @@
-// Value from JSON: the bytes of a value (value.hpp), read from the JSON that value_to_json writes.
+// Value from JSON: reads the JSON that value_to_json writes, and returns the bytes of the value (value.hpp).
 //
-//   i, u   a whole number                  b  true, false           d  a number, "NaN", "Infinity", "-Infinity"
-//   s      a string                        v  an object             a  null, or the value of one alternative
-//   y      a list; bytes are {"$bytes":"base64"}, and so is a string that is not UTF-8
+// Each kind of value has this form in JSON:
+//   i, u   a whole number
+//   b      true or false
+//   d      a number, "NaN", "Infinity" or "-Infinity"
+//   s      a string, or {"$bytes":"base64"} if the string is not UTF-8
+//   v      an object
+//   a      null, or the value of one alternative
+//   y      an array for a list, and {"$bytes":"base64"} for other bytes
 //
-// JSON has fewer types than values have: 5 may be i, u or d. Kinds of members, elements and alternatives come from a
-// value of the same type, or from the type itself. If neither is known, only values that allow one kind are accepted.
-// Bounds  1 MiB per value; 32 levels; at most 256 MiB are examined while the alternatives of one value are tried.
+// JSON has fewer types than values have: 5 may be i, u or d. So the kinds of members, elements and alternatives are
+// taken from a value of the same type, or from the type itself. If neither is known, JSON is accepted only if it fits
+// exactly one kind.
+// Bounds  A value has at most 1 MiB and 32 levels. At most 256 MiB are examined while the alternatives of one value are
+//         tried.
 #pragma once
 #include "../bytes/value.hpp"
 #include <functional>

@@ -1,4 +1,4 @@
-// Ancestors: climbs the tree of insertions (integrate.hpp) in O(log n) steps, however deep it is.
+// Ancestors: finds an ancestor in the tree of insertions (integrate.hpp) in O(log n) steps, however deep the tree is.
 //
 // The tree is deep where people take turns at the end of a chat, or always insert at the front. So an insertion gets a
 // jump to one of its ancestors, 1, 3, 7, 15, ... levels up. Jumps are made when a long climb first needs them.

@@ -1,9 +1,13 @@
-// Author: who has inserted units of a sequence, and what is remembered of these insertions.
+// Author: records who has inserted the units of a sequence, and what must be remembered about these insertions.
 //
-//   author     (writer, number of its first entry in this sequence). So the ids of one author follow each other,
-//              whatever else the writer does, and a sequence that is erased and made anew never repeats an id.
-//   insertion  units that were typed one after the other; records the original neighbours of the first unit
-//   batch      consecutive entries that each inserted the same number of units; records which entry inserted which unit
+// An author is a writer, together with the number of its first entry in this sequence. So the ids of one author follow
+// each other, whatever else the writer does. And a sequence that is erased and made anew never repeats an id.
+//
+// An insertion consists of units that were typed one after the other. It records the original neighbours of its first
+// unit.
+//
+// A batch consists of consecutive entries that each inserted the same number of units. It records which entry inserted
+// which unit.
 //
 // A unit's neighbours are needed only to place insertions that are concurrent with it. So insertions and batches are
 // dropped when every node has them (collect.hpp). The last insertion of each author stays, because the next delta may

@@ -1,4 +1,5 @@
-// Body: the state of a sequence that several writers edit: a list CRDT in which units keep their ids (Fugue).
+// Body: the state of a text or a list that several writers edit. It is a list CRDT (Fugue). Its items, the units, keep
+// their ids for ever.
 //
 // Concurrent  if two writers insert at the same place, the units of each writer stay together. They are not
 //             interleaved. An erase removes exactly the units that it names.
@@ -7,25 +8,28 @@
 // Another node needs only these two neighbours to place the unit (integrate.hpp). An erased unit leaves a marker, which
 // has its id but no content.
 //
+// A delta lists the authors that it names, and then n operations (notation: bytes/codec.hpp):
 //   delta   := u 8 * n + 4 * inserts + 2 * others + own | [own: u first] | [others: u k, k x {u writer, u number}]
 //              | [inserts: u n of the first new unit] | n x op
-//   first   := the number of the author's first entry in this sequence; 0: the entry that contains this delta
 //   op      := u 16 * units + 4 * how + kind | [kind 0: id] | [kind 1, 2; how < 3: id left, id right]
 //              | [how 2: u m, m x id] | [kind 1: content]
-//   kind    := 0 erases these units | 1 inserts them | 2 inserts them as erased (inserted and erased in one turn)
-//   how     := 0 | 1 the right unit had been inserted directly behind the left one
-//              | 2 skips obsolete markers (collect.hpp)
-//              | 3 behind the author's last unit, with the same right neighbour as that unit
-//   id      := u author | [author > 0: i n minus n of the previous id]     0 none, 1 own, k + 1 the k-th of the others
-//   content := UTF-8 of `units` code points | units x cell                                                 cell.hpp
+//   id      := u author | [author > 0: i n minus n of the previous id]
+// The names in it mean:
+//   first    The number of the author's first entry in this sequence. 0 is the entry that contains this delta.
+//   kind     0 erases the units, and 1 inserts them. 2 inserts them as erased, because one turn did both.
+//   how      0 is an ordinary insert. With 1, the right unit had been inserted directly behind the left one. 2 skips
+//            obsolete markers (collect.hpp). 3 inserts behind the author's last unit, with the same right neighbour.
+//   author   0 is none, 1 is the delta's own author, and k + 1 is the k-th of the others.
+//   content  For a text, the UTF-8 of the code points. For a list, one cell for each unit (cell.hpp).
 //
 // The design allows formatting and undo to be added. A formatting range can begin and end beside a unit, and `name`
 // gives each unit a name that all nodes know. An erase can be undone by inserting the same content between the same
 // neighbours. Kind 3 is unused.
 //
-// Size    12 bytes per span of units that were typed together, and 20 each time that somebody types at a new place.
-// Cost    insert, erase: O(log n), or O(1) next to the last edit. The delta of one typed letter has 6 to 10 bytes.
-//         A unit of another node that competes with others for its place: at most O(log^2 n) look-ups, amortised.
+// Size    Each span of units that were typed together takes 12 bytes. Typing at a new place takes 20 bytes each time.
+// Cost    insert and erase are O(log n), or O(1) next to the last edit. The delta of one typed letter has 6 to 10
+//         bytes. If a unit of another node competes with others for its place, it needs at most O(log^2 n) look-ups,
+//         amortised.
 // Source  Weidner and Kleppmann, The Art of the Fugue, 2023 (arXiv 2305.00583).
 //
 // Folder crdt/sequence/: a list or text that several writers edit. Read next: unit.hpp (what a sequence consists of),

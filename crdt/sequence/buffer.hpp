@@ -67,7 +67,7 @@ public:
     }
     void insert(std::uint32_t at, T const* from, std::uint32_t n) {
         if (n == 1)
-            *open(at, 1) = *from; // a typed letter: no call of memcpy
+            *open(at, 1) = *from; // avoids memcpy for a single typed letter
         else if (n)
             std::memcpy(static_cast<void*>(open(at, n)), from, n * sizeof(T));
     }

@@ -1,11 +1,11 @@
-// Cell: the content of a list's element, as the bytes of its value.
+// Cell: holds the content of a list's element, as the bytes of its value.
 //
-//   up to 15 bytes   inline
-//   longer ones      on the heap. A cell only points to them: the container that stores the cell calls keep() to copy
-//                    them, and free() to release them
-//   none             the element's content is kept elsewhere (crdt/list.hpp)
+// Up to 15 bytes are stored inline. Longer content is on the heap, and the cell only points to it. The container that
+// stores the cell calls keep() to copy these bytes, and free() to release them. A cell has no content if the element's
+// content is kept elsewhere (crdt/list.hpp).
 //
-// On the wire and in states: u 0 for none; otherwise u size + 1, followed by the bytes.
+// On the wire and in states, a cell without content is the number 0. Any other cell is its size + 1, and then its
+// bytes.
 #pragma once
 #include "../bytes/codec.hpp"
 #include "unit.hpp"

@@ -1,14 +1,14 @@
 // Collect: decides when the markers of erased units are freed. Only body.cpp includes this.
 //
-// A marker can be freed when no node can refer to it any more. Two version vectors decide this:
-//   stable   every node that can still write has these entries. So the author of every later delta knew them
-//   settled  every such node has announced that these entries are stable
+// A marker can be freed when no node can refer to it any more. That depends on two stages that each entry reaches:
+//   stable   Every node that can still write has the entry. So the author of every later delta knew it.
+//   settled  Every such node has announced that the entry is stable.
 //
-//   entry of   stable                                            settled
-//   insertion  its neighbours are forgotten, because nothing
-//              can be concurrent to it any more
-//   erase      the marker is obsolete: a new unit names the      the marker is freed, unless a unit that is not
-//              first neighbour behind it instead                 stable names it as its neighbour
+// These are the rules:
+//   - When an insertion is stable, its neighbours are forgotten, because nothing can be concurrent to it any more.
+//   - When an erase is stable, its marker is obsolete. A new unit then names the first neighbour behind the marker
+//     instead of the marker.
+//   - When an erase is settled, its marker is freed, unless a unit that is not stable names it as its neighbour.
 //
 // So when a marker is freed, no node names it in new deltas, and all earlier deltas that named it have arrived. Each of
 // these rules is needed. Without any one of them, nodes diverge in some histories (tests/crdt/sequence_model_test.cpp).
@@ -80,7 +80,8 @@ template <class C> void body<C>::collect(version_vector const& stable, version_v
             has_collected_ = true;
         }
         bool is_gone = a.end && a.common == a.end && !tree_.find({std::uint32_t(&a - authors_.data()), a.end - 1});
-        if (is_gone) a.insertions.clear(); // its last unit is freed, so no delta can continue its last insertion
+        // If the author's last unit is freed, no delta can continue the author's last insertion.
+        if (is_gone) a.insertions.clear();
     }
     bool any = false;
     auto const later = erased_later(stable);

@@ -1,12 +1,13 @@
-// Columns: the numbers of a state, written so that most of them are small or 0. Only state.hpp includes this.
+// Columns: encodes the numbers in the state of a sequence so that most of them are small or 0. Only state.hpp includes
+// this.
 //
-//   v := seven bits a byte, the low ones first; the high bit says that more follow
-//   w := v 2 * x, or v -2 * x - 1 for negative x
+// `v` is an unsigned number. It has seven bits in each byte, the low ones first, and the high bit says that more bytes
+// follow. `w` is a signed number x. It is written as the `v` of 2 * x, or of -2 * x - 1 if x is negative.
 //
-// A state names units by their numbers, and most of these numbers can be predicted (state.hpp has the columns):
-//   landmarks   the first unit of an insertion is named by the index of that insertion in the author's list
-//   outline     text is typed into other text. So where an insertion ends, the interrupted insertion usually continues
-//   free_entry  an entry that has erased something has usually inserted nothing
+// A state names units by their numbers (state.hpp has the grammar). Three classes predict most of these numbers:
+//   landmarks   The first unit of an insertion is named by the index of that insertion in the author's list.
+//   outline     Text is typed into other text. So where an insertion ends, the interrupted insertion usually continues.
+//   free_entry  An entry that has erased something has usually inserted nothing.
 #pragma once
 #include "../bytes/codec.hpp"
 #include "author.hpp"

@@ -1,14 +1,14 @@
 // Earlier state: how body<Content> reads the first form of a state, which no program writes any more. Only body.cpp
 // includes this.
 //
-//   state      := bytes content | u a, a x author | u s, s x v {4 * units + state} | runs | s x w {n, see below}
+// This form differs from the present one in the following rules. state.hpp has all other rules.
+//   state      := bytes content | u a, a x author | u s, s x v {4 * units + state} | runs | s x w {n}
 //                 | a x starts | a x insertions | a x batches | u e, e x erased
 //   runs       := {u author, u spans} until each span has an author
-//   n          is written as the difference from the end of the author's previous span
-//   batches    := u k, k x {v number, v n, v units}                    number, n: differences from the previous batch
+//   batches    := u k, k x {v number, v n, v units}
 //   obsolete, fresh := u k | k x v number | k x u author | k x w n | k x v {4 * units + step + 1}
-//                                                                      number, n: differences from the previous erasure
-//   the rest   state.hpp
+// The n of a span is written as the difference from the end of the author's previous span. In a batch or an erasure,
+// `number` and `n` are differences from the previous batch or erasure.
 #pragma once
 #include "state_reader.hpp"
 

@@ -1,10 +1,11 @@
 // Id index: finds the leaf of a sequence's tree that contains a unit.
 //
-//   author -> pages of 1,024 ids -> blocks of 16 ids -> one leaf, or a leaf for each id
+// Each author has pages of 1,024 ids, and a page consists of blocks of 16 ids. A block names either one leaf for all
+// its ids, or a leaf for each id.
 //
 // A look-up is a few array reads, whatever the size. Consecutive ids are mostly in one leaf, so a block is mostly a
 // single number. For an id that does not exist, or no longer exists, the result has no meaning.
-// Size    0.3 bytes per id for typed text, 4.3 bytes per id for insertions at random places.
+// Size    It takes 0.3 bytes per id for typed text, and 4.3 bytes per id for insertions at random places.
 #pragma once
 #include "unit.hpp"
 #include <array>

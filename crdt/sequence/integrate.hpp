@@ -1,4 +1,4 @@
-// Integrate: how a unit of another node finds its place (Fugue). Only body.cpp includes this.
+// Integrate: finds the place in the sequence for a unit x from another node (Fugue). Only body.cpp includes this.
 //
 // The units form a tree, in which each unit hangs on its parent. Let L and R be the neighbours that an author saw when
 // it inserted x. If R had been inserted directly behind L, x hangs on R and stands before R. Otherwise x hangs on L and

@@ -138,7 +138,8 @@ template <class C> void tree<C>::drop_leaf(leaf& l) {
     rest();
     (l.previous ? l.previous->next : first_) = l.next;
     (l.next ? l.next->previous : last_) = l.previous;
-    rest(); // again: the first call moved the cursor to the first leaf, which may be the removed one
+    // The first rest() has moved the cursor to the first leaf, which may be the removed one. So it is called again.
+    rest();
     remove_child(l.parent, l.slot);
     leaves_[l.number] = nullptr;
     unused_.push_back(l.number);

@@ -1,19 +1,22 @@
-// State: how body<Content> writes its state. Only body.cpp includes this.
+// State: writes the whole state of a sequence (body<Content>) as bytes. Only body.cpp includes this.
 //
+// A state has the shown content, the authors, the spans in document order, and what is remembered about insertions and
+// erases. bytes/codec.hpp explains the notation. columns.hpp explains `v`, `w`, landmarks and the expected numbers.
 //   state      := bytes content | u8 255 | u a, a x author | a x starts | a x batches | u s, spans
 //                 | a x insertions | u e, e x erased
-//   author     := u writer, u number, u end, u common                  sorted
-//   starts     := u k, k x v {n minus the previous n}                  of the insertions that are remembered
+//   author     := u writer, u number, u end, u common
+//   starts     := u k, k x v {n minus the previous n}
 //   batches    := u k | k x v landmark | k x v units | k x w {number minus the expected one}
 //   spans      := s x v {0: as expected; or landmark + 1} | authors of the spans that are not as expected
-//                 | s x v {4 * units + state}                          units 0: up to the end of its insertion
+//                 | s x v {4 * units + state}
 //   authors    := u r, r x {v author, v how many}
-//   insertions := k x {u how, [how & 1: id left], [how & 2: id right]} how & 4: under_right is not as guessed
+//   insertions := k x {u how, [how & 1: id left], [how & 2: id right]}
 //   id         := u 0 | u author + 1, w {n of the insertion minus n of this id}
 //   erased     := u writer, obsolete, fresh
 //   obsolete, fresh := u k | k x v {4 * units + step + 1} | authors | k x w {number minus the expected one}
 //                     | k x w {n minus the previous n}
-//   v, w, landmark, and what is expected: columns.hpp
+// The authors are sorted. `starts` says where the remembered insertions of an author begin. A span with 0 units reaches
+// to the end of its insertion. If how & 4 is set, the insertion's `under_right` is not as guessed.
 //
 // The content comes first, and can be read alone. Numbers of one sort stand together, so they compress well. The
 // original neighbours of an insertion are usually the nearest older units on its left and right. In that case the

@@ -1,7 +1,7 @@
-// Tree: the units of a sequence in document order, as a B+tree of spans.
+// Tree: stores the units of a sequence in document order, as a B+tree of spans (unit.hpp).
 //
-//   inner   up to 32 children, with the amount of shown content below each child
-//   leaf    up to 64 spans, and the content of the shown spans in one contiguous buffer
+// An inner node has up to 32 children, and knows the amount of shown content below each child. A leaf has up to 64
+// spans, and holds the content of the shown spans in one contiguous buffer.
 //
 // Each leaf stores its content in document order. So a span needs no pointer to its content, a leaf is read in one
 // pass, and erased content is freed at once. The cursor remembers the leaf and the span of the last access, and by how
@@ -9,8 +9,8 @@
 // typing costs a few comparisons and one small memmove.
 //
 // Leaves grow first and are split afterwards. So when a leaf is split, all counts above it are right.
-// Cost    every operation O(log n); O(1) at the place of the previous operation.
-// Size    12 bytes per span, plus the content, both with a third of spare capacity; 90 bytes per leaf.
+// Cost    Every operation is O(log n), or O(1) at the place of the previous operation.
+// Size    A span takes 12 bytes plus its content, both with a third of spare capacity. A leaf takes 90 bytes.
 #pragma once
 #include "buffer.hpp"
 #include "id_index.hpp"

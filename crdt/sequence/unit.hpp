@@ -1,8 +1,9 @@
-// Units: what a sequence consists of, and how their content is kept.
+// Units: the items of which a sequence consists, their ids, and how their content is kept.
 //
-//   unit      one code point of a text, or one element of a list; its id never changes
-//   unit_id   (author, n): the n-th unit that this author has inserted
-//   span      units in document order whose ids follow each other, all in the same state: 12 bytes
+// A unit is one code point of a text, or one element of a list. Its id (unit_id) never changes. The id is a pair
+// (author, n), and names the n-th unit that this author has inserted.
+//
+// A span describes adjacent units whose ids follow each other, and which are all in the same state. It takes 12 bytes.
 //
 // The content of a leaf consists of pieces: bytes of UTF-8 for code_points, one cell per element for lists (cell.hpp).
 // Only units that are shown have content.

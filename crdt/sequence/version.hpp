@@ -1,9 +1,9 @@
-// Version: which units of a sequence were shown at some moment, in their order.
+// Version: records which units of a sequence were shown at some moment, so that later edits can be found.
 //
-// The order of two units never changes. So the units that two versions share have the same order in both. All other
-// units were erased or inserted.
-// Size    12 bytes for each run of units that were inserted together.
-// Cost    edits_to: O(r log r) for r runs between the first and the last difference, and O(1) for each other run.
+// A version lists the units in their order. The order of two units never changes. So the units that two versions share
+// have the same order in both. All other units were erased or inserted.
+// Size    It takes 12 bytes for each run of units that were inserted together.
+// Cost    edits_to is O(r log r) for r runs between the first and the last difference, plus O(1) for each other run.
 #pragma once
 #include "../causal/dot.hpp"
 #include <vector>

@@ -1,8 +1,7 @@
-// Applying: a named operation (operation.hpp) on its way through structs and maps to the field that it changes.
+// Applying: carries a named operation (operation.hpp) through structs and maps to the field that it changes.
 //
-//   a struct    takes the next name of the path as the name of a field
-//   a map       takes the next name of the path as a key
-//   the field   chooses the operation, reads the argument, and only then gets its own value from reach()
+// A struct takes the next name of the path as the name of a field. A map takes it as a key. The field at the end of the
+// path chooses the operation and reads the argument. Only then does it get its own value from reach().
 //
 // So everything is checked before anything is created or changed. All functions that fail throw bad_operation.
 #pragma once

@@ -1,6 +1,6 @@
-// Dot calls: an element of a map is used like the field that it names.
+// Dot calls: lets a program call the methods of a map's child with a dot, as if the element were the field itself.
 //
-//   bag["x"].insert(1)      scores["ann"].value()       the same as with an arrow: bag["x"]->insert(1)
+// For example, bag["x"].insert(1) does the same as bag["x"]->insert(1).
 //
 // C++ cannot overload the dot operator. So this file lists the methods of all field types once, and an element offers
 // the methods that its field has. A method that only reads does not create the child. If the child is a user's struct,

@@ -43,7 +43,8 @@ bool kind_registry::add(std::string_view type, std::string_view name, std::strin
     if (kind_text.size() > kind_bytes_max || name.empty()) return false;
     auto id = field_id(name, kind_text);
     if (auto known = find(type, id)) return known->name == name && known->type->kind() == kind_text;
-    bool is_struct = kind_text.starts_with('{'); // a struct needs a header, so it cannot be a field
+    // A struct cannot be a field itself, because it needs a header in front of it.
+    bool is_struct = kind_text.starts_with('{');
     auto made = is_struct || lines_ == lines_max ? nullptr : kind(kind_text);
     if (!made) return false;
     types_[std::string(type)].emplace(id, line{std::string(name), made});

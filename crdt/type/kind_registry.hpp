@@ -1,10 +1,14 @@
-// Kind registry: the names and kinds of fields, learned from the schema of a space, and the operations of each kind.
+// Kind registry: knows the fields that the schema of a space lists, and makes the operations (type_ops.hpp) for each of
+// them. With these, a program can handle fields that it does not declare.
 //
-//   line := (type name, field name, kind)          identity of a field: id = 32-bit hash of "name:kind"
+// For each field, the schema gives the name of the object's type, the name of the field, and its kind. The registry
+// keeps this as one `line`. The id of a field is the 32-bit hash of "name:kind".
 //
-// A kind gives the type of a field and of its values. That is enough to check, join, erase, store and show the field
-// without its C++ type. Two kinds under one name are two fields: both are kept, and an alarm reports it.
-// Bounds  65,536 lines, kinds of 256 bytes, nesting of depth 32; beyond these, add returns false.
+// A kind is a short code for the type of a field and of its values, such as "Rs" for latest<std::string>. It is enough
+// to check, join, erase, store and show the field without its C++ type. If one name occurs with two kinds, these are
+// two fields. Both are kept, and an alarm reports it.
+// Bounds  The registry holds at most 65,536 fields. The code of a kind has at most 256 bytes, and is nested at most 32
+//         levels deep. Beyond these limits, add() returns false.
 #pragma once
 #include "type_ops.hpp"
 #include <boost/unordered/unordered_flat_map.hpp>
@@ -34,7 +38,7 @@ public:
     /// Returns false if the kind is not valid, or a bound is reached; then nothing has changed.
     bool add(std::string_view type, std::string_view name, std::string_view kind);
     line const* find(std::string_view type, std::uint32_t id) const;
-    /// Calls f(id, line) for each field of a type.
+    /// Calls f(id, line) for each field of a type. `line` has the name and the operations of the field.
     template <class F> void each_field(std::string_view type, F f) const {
         if (auto t = types_.find(type); t != types_.end())
             for (auto& [id, l] : t->second) f(id, l);

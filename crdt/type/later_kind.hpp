@@ -1,6 +1,8 @@
-// Later kind: a kind of field that came after the first release. Programs that do not have it keep, join and relay it.
+// Later kind: lets a later release add a type of field that older programs can still keep, join and relay.
 //
-//   later  := '<' name '>' behind                                    <list>MuRs
+// The kind of such a field is a name in angle brackets, followed by an older kind, as in <list>MuRs. That older kind is
+// said to stand `behind` the name. It must be a register, a set or a map (type_ops.hpp explains the letters):
+//   later  := '<' name '>' behind
 //   behind := R value | X value | N value | V value | S value | G value | W value | M value kind
 //
 // A program that does not know the name treats the field as the kind that follows the name. So deltas, states, digests,

@@ -1,14 +1,18 @@
 // Operation: a change of a field, given by a name and an argument in JSON. type_ops::apply performs it.
 //
-//   {{"score"}, "add", 5}                        path, name, argument
-//   {{"bag", "sword", "runes"}, "insert", "fire"}    from a field through maps: a key, a field of a struct, a key
+// An operation has a path, a name and an argument. The path begins with a field, and goes on through keys of maps and
+// fields of structs. Two examples:
+//   {{"score"}, "add", 5}
+//   {{"bag", "sword", "runes"}, "insert", "fire"}
 //
-// As text, an operation has the form used in JSON Patch (RFC 6902), and its path is a JSON Pointer (RFC 6901):
-//   {"op":"add","path":"/score","value":5}       in a name, ~1 stands for a slash and ~0 for ~
+// As text, an operation has the form used in JSON Patch (RFC 6902):
+//   {"op":"add","path":"/score","value":5}
+// Its path is then a JSON Pointer (RFC 6901), in whose names ~1 stands for a slash and ~0 for ~.
+//
 // The names of fields and keys, and the arguments, are those that to_json shows. docs/changes_by_name.md lists what
 // each type can do.
-// Bounds  1,000 operations in one text, paths of 64 names.
-// Errors  bad_operation: its text names the value and the path, and lists what is possible. Nothing was changed.
+// Bounds  One text has at most 1,000 operations. A path has at most 64 names.
+// Errors  The text of bad_operation names the value and the path, and lists what is possible. Nothing was changed then.
 #pragma once
 #include <boost/json/value.hpp>
 #include <span>

@@ -1,26 +1,34 @@
-// Register: keeps the writes that no other write has replaced. Base of `latest`, `maximum`, `minimum`, `siblings`,
-// `joined`, `expiry` and `presence`.
+// Register: keeps the writes that no other write has replaced. It is the base of `latest`, `maximum`, `minimum`,
+// `siblings`, `joined`, `expiry` and `presence`.
 //
-//   writes    dot -> value, at most one per writer; one write is shown, the others are kept beside it
+// A write is a dot and a value. A register has at most one write per writer. One write is shown, and the others are
+// kept beside it.
 //
-// Concurrent  all writes are kept until a write that has seen them replaces them. It names them by their dots. If
-//             the shown write is removed, another one is shown. On a node that had dropped the other writes, the
-//             register would then be empty, unlike on nodes with the same version vector. The view decides which write
-//             is shown, and which new values are written at all:
+// Concurrent  all writes are kept until a write that has seen them replaces them. The new write names them by their
+//             dots. The writes that are not shown must be kept, because one of them is shown if the shown write is
+//             removed. A node that had dropped them would have an empty register, unlike other nodes with the same
+//             version vector.
 //
-//   latest     shows the greatest (stamp, bytes); writes every value
-//   maximum    shows the greatest bytes; writes only a greater value        minimum   the same with the least
-//   siblings   shows all; writes every value                                joined    shows their join
-//   expiry     shows the greatest bytes; writes every value
-//   presence   as latest, but shows only writes of runs that have a lease
+// Each type is a view of the register. The view decides which write is shown, and which new values are written at all:
+//   latest     shows the greatest (stamp, bytes), and writes every value
+//   maximum    shows the greatest bytes, and writes only a greater value
+//   minimum    shows the least bytes, and writes only a lesser value
+//   siblings   shows all writes, and writes every value
+//   joined     shows the join of all writes
+//   expiry     shows the greatest bytes, and writes every value
+//   presence   works like latest, but shows only writes of runs that have a lease
+// Bytes sort like the values, so no view needs to know T.
 //
+// A delta and a state are encoded as follows (notation: bytes/codec.hpp). Only latest (kind R) and presence (kind P)
+// have stamps.
 //   delta := u 2 * removed + written | removed x {u writer, u number} | [R, P: u stamp - entry's stamp] [value]
 //   state := u n, n x {u writer, u number, [R, P: u stamp], value}
 //
-// Bytes sort like the values, so no view needs to know T.
-// Size    24 bytes plus the value. Each write that is not shown takes 48 plus its bytes, and the first one adds 88.
-// Cost    O(1) and the value's assignment; O(n) with n concurrent writes.
-// Errors  out_of_bound above 1 MiB.   Source  multi-value register: Shapiro et al. 2011 (RR-7506).
+// Size    A register takes 24 bytes plus the value. Each write that is not shown takes 48 bytes plus its encoding, and
+//         the first such write adds 88 bytes.
+// Cost    A write is O(1) plus the assignment of the value. With n concurrent writes, it is O(n).
+// Errors  out_of_bound if the encoded value exceeds 1 MiB.
+// Source  multi-value register: Shapiro et al. 2011 (RR-7506).
 #pragma once
 #include "../bytes/value.hpp"
 #include "type_ops.hpp"

@@ -1,4 +1,4 @@
-// A register as JSON, and operations that come as JSON (operation.hpp).
+// Writes a register as JSON, and applies the operations that come as JSON (operation.hpp).
 #include "../expiry.hpp"
 #include "applying.hpp"
 #include "register_ops.hpp"
@@ -71,9 +71,11 @@ void register_ops::write(void* v, bytes_view value) const {
 std::string register_ops::argument(applying const& a) const {
     auto of = hint_of(access_);
     if (!access_.is_declared && has_length() && access_.kind != 's')
-        of.like = bytes(a.reach()); // the C++ type is unknown, so the present value serves as a sample of the structure
+        // The C++ type is unknown, so the present value serves as a sample of the structure.
+        of.like = bytes(a.reach());
     auto list = view_ == register_view::siblings && access_.kind != 'y' ? a.argument().if_array() : nullptr;
-    return a.value(access_.kind, list && list->size() == 1 ? list->front() : a.argument(), of); // siblings: [x] means x
+    // For `siblings`, an array with the single element x stands for the value x.
+    return a.value(access_.kind, list && list->size() == 1 ? list->front() : a.argument(), of);
 }
 
 /// True if this value would replace the value that a maximum or minimum shows. False for NaN.

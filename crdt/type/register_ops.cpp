@@ -85,7 +85,9 @@ void register_ops::check(delta_validator& c) const {
 void register_ops::join_delta(void* v, delta_reader& a) const {
     auto head = a.in.u();
     auto r = a.pairs(head / 2);
-    if (head & 1) r.add(a.at); // replaces the author's older write, even one of this entry (a malicious repeated key)
+    // A write replaces its author's older write. If a malicious delta repeats a key, the replaced write
+    // may be one of this entry.
+    if (head & 1) r.add(a.at);
     drop(v, r);
     if (!(head & 1)) return;
     std::uint64_t ahead = stamped() ? a.in.u() : 0, stamp = 0;
@@ -159,7 +161,7 @@ std::size_t register_ops::heap_bytes(void const* v) const {
     if (b)
         for (auto& l : b->losers) n += sizeof(l) + l.value.capacity();
     if (has_length()) {
-        auto size = bytes(v).size(); // estimate: a value takes about as much heap as its encoding
+        auto size = bytes(v).size(); // assume that a value takes about as much heap as its encoding
         if (size > 15) n += size + 16;
     }
     return n;

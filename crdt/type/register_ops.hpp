@@ -1,4 +1,4 @@
-// The operations (type_ops.hpp) of a register. Private to these files:
+// The operations (type_ops.hpp) of a register. Only these files, which implement them, include this header:
 //
 //   register_ops.cpp    deltas and states, and which of the writes are kept and shown
 //   register_json.cpp   the register as JSON, and operations that come as JSON

@@ -1,4 +1,4 @@
-// Set operations: the changes by name (operation.hpp) of all sets. Private to the sources of sets.
+// Set operations: applies the changes by name (operation.hpp) to any type of set. Only the sources of sets include it.
 #pragma once
 #include "applying.hpp"
 #include <boost/json/array.hpp>

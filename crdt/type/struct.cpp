@@ -12,7 +12,8 @@ struct_ops::struct_ops(std::string name, std::size_t size, void (*maker)(void*),
     std::sort(members_.begin(), members_.end(), [](auto& a, auto& b) { return a.id < b.id; });
     for (std::size_t k = 1; k < members_.size(); ++k)
         require(members_[k - 1].id != members_[k].id, "two fields of one struct have the same 32-bit id; rename one");
-    may_end_ = false; // only declared members count here; each value is checked for undeclared fields later
+    // may_end_ covers only the declared members. Each value is checked for undeclared fields later.
+    may_end_ = false;
     may_forget_ = members_.empty();
     for (auto& m : members_) {
         may_end_ = may_end_ || m.type->may_end();
@@ -267,7 +268,8 @@ void struct_ops::check(delta_validator& c) const {
         auto known = find(id);
         auto line = known || !c.kinds ? nullptr : c.kinds->find(name_, id);
         auto type = known ? known->type : line ? line->type : nullptr;
-        if (!type) return c.in.fail(); // unknown field: a valid sender puts a field into the schema before its deltas
+        // A valid sender puts a field into the schema before it sends deltas of it. So an unknown field is an error.
+        if (!type) return c.in.fail();
         decoder in(delta);
         delta_validator inner{in, c.writers, c.number, c.depth + 1, c.kinds, c.seen};
         type->check(inner);

@@ -1,6 +1,7 @@
 // Struct: the operations (type_ops.hpp) of a user's struct of fields. It lists the members with names, kinds and
 // offsets.
 //
+// A delta and a state name each member by its id. They are encoded as follows (notation: bytes/codec.hpp):
 //   delta := u 2 * n + erased | [u m, m x {u writer, u number}] | n x {id 4, bytes delta}, by id
 //   state := u n, n x {id 4, bytes state}, by id
 //

@@ -1,4 +1,4 @@
-// A struct as JSON, and the field that an operation names (operation.hpp).
+// Writes a struct as JSON, and finds the field that an operation names (operation.hpp).
 #include "../bytes/value.hpp"
 #include "applying.hpp"
 #include "struct.hpp"
@@ -18,7 +18,8 @@ void struct_ops::to_json(void const* v, boost::json::value& out) const {
         for (auto& i : *x) {
             if (!i.type->live(i.value)) continue;
             auto name = json_name(*i.name);
-            if (o.contains(name)) name = json_name(*i.name + ":" + i.type->kind()); // two kinds are two fields
+            // Two fields may have the same name and different kinds. The second one is then shown as "name:kind".
+            if (o.contains(name)) name = json_name(*i.name + ":" + i.type->kind());
             i.type->to_json(i.value, o[name]);
         }
 }

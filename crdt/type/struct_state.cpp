@@ -59,7 +59,8 @@ void struct_ops::decode(void* v, state_reader& l) const {
                                                 : nullptr;
         if (!value) return l.in.fail();
         type->decode(value, inner);
-        if (!in.finished() || (type->vacant(value) && !l.is_copy)) return l.in.fail(); // an empty member is not written
+        // A correct node never writes an empty member, so a state that has one is malformed.
+        if (!in.finished() || (type->vacant(value) && !l.is_copy)) return l.in.fail();
     }
     --l.depth;
 }

@@ -1,13 +1,13 @@
 // Table: a dense hash table from keys, which are bytes, to a small payload. Sets and maps are built on it.
 //
-//   rows      [key 16 | payload 8] ...      in no order; the last row replaces an erased row
-//   index     hash of the key -> position in rows
+// The rows are in one array, in no particular order. Each has 16 bytes for the key and 8 for the payload. When a row is
+// erased, the last row takes its place. An index leads from the hash of a key to the position of its row.
 //
 // A key of up to 14 bytes is stored inline, a longer one on the heap. Each row has a mark of two bits for the owner of
 // the table. Positions are valid until the next erase.
-// Size    per row 24 bytes, up to 3 of spare capacity, 6 to 12 of index, and the bytes of a long key. A table that is
-//         less than a quarter full gives its memory back.
-// Cost    O(1), amortised.
+// Size    Each row takes 24 bytes, up to 3 bytes of spare capacity, 6 to 12 bytes of the index, and the bytes of a long
+//         key. A table that is less than a quarter full gives its memory back.
+// Cost    Each operation is O(1), amortised.
 #pragma once
 #include "../bytes/codec.hpp"
 #include "row_array.hpp"

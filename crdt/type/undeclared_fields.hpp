@@ -4,7 +4,8 @@
 // Their types come from the schema (crdt/type/kind_registry.hpp): they are the ordinary field types, but keep their
 // values as bytes. Operations by name (operation.hpp) change these fields, and so does an erase of the whole struct.
 //
-//   [header][value]      each field has a block of its own; its first change in a turn is passed on to the struct
+// Each field has its own block of memory, with a header before the value. The first change of a field in a turn is
+// reported to the struct.
 #pragma once
 #include "type_ops.hpp"
 #include <algorithm>

@@ -1,13 +1,16 @@
-// Closed runs: runs of nodes that have ended, and of which every node has all entries. Vectors no longer name them.
+// Closed runs: records which runs of nodes are closed. A closed run has ended, and every node has all its entries. So
+// version vectors no longer need to name it.
 //
-//   closing 1, 2, 3 ...    A closing is a list of runs, each with the number of its last entry. It is the same on every
-//                          node. lib/members/closing.hpp describes how the nodes agree on it.
+// Runs are closed in rounds, which are called closings and are numbered 1, 2, 3 and so on. A closing is a list of runs,
+// each with the number of its last entry. It is the same on every node. lib/members/closing.hpp describes how the nodes
+// agree on it.
 //
 // The runs of a node have ascending numbers, so one number for each node says which runs are closed. The runs of the
 // latest closing are kept separately, with their last entries, because a peer that has not heard of this closing still
 // names them. The runs of all earlier closings are `retired`: every node that may still write knows that they are
 // complete.
-// Size  20 bytes for each node, 40 for each run of the latest closing.   Threads  none.
+// Size     Each node takes 20 bytes, and each run of the latest closing takes 40.
+// Threads  It has no rules of its own about threads.
 #pragma once
 #include "../wire/entry.hpp"
 #include <chrono>

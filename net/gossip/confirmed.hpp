@@ -1,10 +1,10 @@
-// Confirmed: which entries of a space each peer has said that it has, in memory or on disk. So a node can tell how far
-// a peer is behind, also after their link has ended.
+// Confirmed: records which entries of a space each peer has confirmed to have, in memory or on disk. With this, a node
+// can tell how far a peer is behind, even after their link has ended.
 //
 // An entry that was only sent to a peer does not count. A peer confirms entries of this node as soon as they are on its
 // disk. About once a second it confirms all other entries, including those that it keeps only in memory.
-// State   one version vector for each node that was linked in this run, for at most `nodes_max` nodes.
-// Threads the space's executor.
+// State   It keeps one version vector for each node that was linked in this run, for at most `nodes_max` nodes.
+// Threads It is used on the executor of the space.
 #pragma once
 #include "heads.hpp"
 #include <algorithm>

@@ -1,8 +1,9 @@
-// Durable copies: which entries of a space the other nodes have reported to be on their disks.
+// Durable copies: records which entries of a space the other nodes have reported to be on their disks. With this, a
+// node can tell how many copies of an entry exist.
 //
-// The roster says which nodes count. Only a counted node can be a copy or a witness. This node itself is neither.
-// State   one version vector for each node. It stays when the node is no longer linked.
-// Threads the space's executor.
+// copies() and witnesses() count only some of the other nodes: the roster decides which. They never count this node.
+// State   It keeps one version vector for each node, even when the node is no longer linked.
+// Threads It is used on the executor of the space.
 #pragma once
 #include "heads.hpp"
 #include <map>

@@ -80,7 +80,8 @@ bool ephemeral_table::take(ephemeral_value&& c, peer_number from, std::int64_t n
     if (ahead && is_full(at, v) && !rows_.contains(at)) return false;
     auto id = put(std::move(at), std::move(v), from);
     keep_bounds(dropped);
-    return by_id_.contains(id); // if the table is full and the value is the oldest, it was dropped again
+    // If the table was full and the new value is the oldest, keep_bounds() has dropped it again.
+    return by_id_.contains(id);
 }
 
 bool ephemeral_table::erase(std::string_view type, std::string_view key, std::uint64_t stamp, writer_id const& by,

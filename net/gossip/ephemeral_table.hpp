@@ -1,25 +1,32 @@
-// Ephemeral table: the values of one space that are sent and never stored (crdt/ephemeral.hpp). It holds the newest
-// value of each field, and which fields are due (still to be sent) on each link. A state machine: no clock, no
-// coroutines, no I/O.
+// Ephemeral table: holds the values of one space that are sent but never stored (crdt/ephemeral.hpp), and decides what
+// to send to which peer. It keeps the newest value of each field. For each link, it knows which fields are due, that
+// is, still to be sent. It is a state machine that uses no clock, no coroutines and no I/O.
 //
-//   written or received ──▶ take: newer than the known value? ──▶ due at the other links ──▶ next(link), when idle
-//                             no: the sender is sent the newer value
+// Each value that is written or received goes to take(). If it is newer than the known value, it becomes due on the
+// other links, and next() later returns it for each of them. If it is older, its sender is sent the newer value.
 //
 // Each link has a set of fields that are due, not a queue. A newer value replaces one that still waits. So a slow link
 // costs no memory, and gets the newest values. The due fields of a link are sent round-robin. A link gets its next
 // frame when it has nothing else to send, so entries go first.
-// Only a value that was newer is passed on, so the flooding ends. Where every node is linked to every other, all get a
-// value from its author. Nodes tell each other to whom they are linked. If a peer has its own link to the sender of a
-// value, this node passes the value on to that peer only at the next tick, so at most once a second. That repairs
-// losses.
+//
+// A node passes a value on only if it was newer than the known one, so the flooding ends. If every node is linked to
+// every other, all get a value from its author. Nodes tell each other to whom they are linked. If a peer has its own
+// link to the sender of a value, this node passes the value on to that peer only at the next tick, so at most once a
+// second. That repairs losses.
+//
 // A peer gets no values until it has sent an `ephemerals` message itself. So an older program, which does not know this
-// message, gets only one short one. The field `erased` (0) of an object removes all older values of the object, and
-// rejects older values that arrive later.
-// State   bounded in values and bytes: the oldest stamp is dropped first. A value that was taken back or erased counts
-//         as a minute older, which is enough time to send it. A stamp ahead of our clock counts as the time at which
-//         it was heard, so a wrong clock does not fill the table for ever. A link: 50 bytes for each field that is due.
-// Cost    take: O(log n).   Threads the space's executor.   Errors  none: a value that does not fit is dropped.
-// Source  conflation; round-robin; flooding with a newest-wins table.
+// message, gets only one short message of this type.
+//
+// The erase of an object is kept as a value of the field number 0 (`erased`). It removes all older values of the
+// object, and rejects older values that arrive later.
+// State   The number of values and their bytes are limited. When the table is full, the value with the oldest stamp is
+//         dropped. A value that was reset or erased counts as a minute older, which leaves enough time to send it. A
+//         stamp ahead of our clock counts as the time at which it was received, so a wrong clock does not fill the
+//         table for ever. A link needs 50 bytes for each field that is due.
+// Cost    take() is O(log n).
+// Threads It is used on the executor of the space.
+// Errors  It reports no errors. A value that does not fit is dropped.
+// Source  It combines conflation, round-robin sending, and flooding with a table in which the newest value wins.
 #pragma once
 #include "../wire/message.hpp"
 #include <map>

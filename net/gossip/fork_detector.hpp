@@ -2,7 +2,7 @@
 //
 // A fork is proved when the writer's own node sends two different hashes for one entry number. Then the writer is
 // frozen: no more of its entries are applied. Hashes that other nodes send prove nothing.
-// State  two numbers for each writer whose own node was linked.
+// State  It keeps two numbers for each writer whose own node was linked.
 #pragma once
 #include "../../crdt/causal/writer.hpp"
 #include <algorithm>

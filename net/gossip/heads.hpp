@@ -1,19 +1,30 @@
-// Heads: for each writer of a space, the last entry that was applied; and the check whether a new entry connects to it.
+// Heads: records, for each writer of a space, the last entry that was applied. This record is the writer's head. The
+// class also checks whether a new entry can be applied next.
 //
-//   head   := number, stamp, hash, and the dependencies that the writer's entries have named so far
-//   heads  := u n, n x {writer 24, u number, u stamp, hash 16, u m, m x {u index of a writer in this list or
-//             beyond it in `others`, u number}}, preceded by u k, k x writer 24 (others)
-//   whole  := heads, and the closed runs (closed_runs.hpp) once there are any
+// A head has the number, the stamp and the hash of the entry, and the dependencies that the writer's entries have named
+// so far. The numbers of all heads form the version vector of the applied entries.
 //
-// The numbers of all heads are the applied vector of the space. An entry connects when its number is the next one, its
-// prior is the first half of the head's hash, its stamp is the head's stamp plus its step, and its dependencies are
-// applied. So the entries of each writer are applied without gaps, and causes come before effects. The digest is a sum
-// over the hashes of the heads, so one addition keeps it up to date. Equal heads have equal digests, in whatever order
-// the entries came.
-// State   grows with the writers that were seen. A head has 56 bytes, plus 16 for each writer that it depends on,
-//         however high their slots are. So a small message cannot cause a large allocation.
-// Threads the space's executor. Errors: verdicts, and false for a malformed list.
-// Source  hash chains as in Secure Scuttlebutt.
+// An entry can be applied next (it "connects") if all of this is true:
+//   - Its number is the head's number plus one.
+//   - Its `prior` is the first half of the head's hash.
+//   - Its stamp is the head's stamp plus the step that the entry gives.
+//   - All entries on which it depends are applied.
+// So the entries of each writer are applied without gaps, and causes come before effects.
+//
+// The digest is a sum over the hashes of the heads, so one addition keeps it up to date. Equal heads have equal
+// digests, in whatever order the entries came.
+//
+// write() writes the heads as follows (notation: crdt/bytes/codec.hpp):
+//   heads      := u k, k x writer 24 | u n, n x {writer 24, u number, u stamp, hash 16, u m, m x dependency}
+//   dependency := u index of a writer, u number
+// The first k writers have no head, and are only named by dependencies. An index counts the n writers with a head
+// first, and then these k. write_whole() appends the closed runs (closed_runs.hpp), if there are any.
+//
+// State   It grows with the number of writers that were seen. A head has 56 bytes, plus 16 for each writer that it
+//         depends on, however high their slots are. So a small message cannot cause a large allocation.
+// Threads It is used on the executor of the space.
+// Errors  check() returns a verdict. read() returns false for a malformed list.
+// Source  The hash chains are those of Secure Scuttlebutt.
 #pragma once
 #include "../../crdt/causal/dot.hpp"
 #include "../wire/entry.hpp"

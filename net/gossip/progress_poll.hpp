@@ -1,11 +1,11 @@
 // Progress poll: finds the writers that have seen all entries that this node had when the poll began.
 //
-//   begin() ─▶ own_progress(true) to each peer ─▶ its answer ─▶ receive()
+// After begin(), the message own_progress(true) is sent to each peer. Each answer is passed to receive().
 //
 // A writer counts only when this node has also applied all entries that the writer made before its answer. So every
 // further entry of that writer was made with knowledge of the polled entries. The `heads` message cannot show this,
 // because it does not say which run of a node sent it.
-// Threads  the executor of the space.
+// Threads  It is used on the executor of the space.
 #pragma once
 #include "../../crdt/type/ops_context.hpp"
 #include "replication.hpp"

@@ -148,7 +148,8 @@ void replication::committed(actions& out) {
     }
     auto& known = space_.known();
     for (auto& p : peers_) {
-        if (p.congested) continue; // the mesh may drop the message, and we would count it as sent
+        // A congested peer is skipped. The mesh might drop the message, and we would still count it as sent.
+        if (p.congested) continue;
         word::durable d;
         std::erase_if(p.owed, [&](auto slot) {
             if (durable[slot] > p.sent_durable[slot] && !known.is_closed(slot)) {

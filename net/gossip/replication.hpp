@@ -1,27 +1,34 @@
-// Replication: how one space exchanges entries with its peers. A state machine: no clock, no coroutines, no I/O.
+// Replication: exchanges the entries of one space with its peers, until all have the same entries. It is a state
+// machine that uses no clock, no coroutines and no I/O.
 //
-//   digest ->                     <- same                           the heads are equal: nothing more to do
-//   digest ->                     <- heads (complete, reply)  heads ->    both know what they lack
-//   pull (have) ->                <- range (basis, more) ...        until nothing is missing
-//   pull (have) ->                <- behind;  state_pull ->  <- state_chunk ...    the log no longer has these entries,
-//                                                                   or the state is much smaller than they are
-//   push ->                                                         a new entry of our own, at once, to every peer
-//   durable ->                                                      after a commit, to the sender and the author
-//   closed ->                     <- closed                         once runs were closed: see replication_closed.cpp
+// These are the exchanges of messages. `->` goes to the peer, and `<-` comes from it.
+//   digest ->  <- same                  The heads are equal, so there is nothing more to do.
+//   digest ->  <- heads  heads ->       The heads differ. Afterwards, both nodes know which entries they lack.
+//   pull ->  <- range ...               The peer sends ranges of its log, until no entry is missing.
+//   pull ->  <- behind                  The log no longer has the entries, or the state is much smaller than they are.
+//   state_pull ->  <- state_chunk ...   After `behind`, this node fetches the peer's state in pieces.
+//   push ->                             A new entry of this node goes to every peer at once.
+//   durable ->                          After a commit, the sender and the author of an entry learn that it is on disk.
+//   closed ->  <- closed                Once runs were closed, the nodes compare closings (replication_closed.cpp).
 //
 // Pushes make replication fast, pulls make it complete. About once a second (+-20 %) the machine sends a digest to one
 // peer, chosen at random. This alone repairs whatever was lost, reordered or dropped. There is no queue for a slow or
 // dead peer: it misses pushes and pulls later. Entries that cannot be applied yet wait in a buffer, which may be
-// dropped. While too many of its writes wait for the disk, a space takes no entries and does not pull. It pulls when it
-// has room again. A range repeats the vector of its pull (`basis`), so a late range does no harm. After this node has
-// applied entries of other nodes, it sends its new heads to the peers, at most once in 100 ms.
-// An entry whose hash differs from that of ours with the same number is not applied, and there is an alarm. If this
-// proves that two nodes run as the same writer, the writer is frozen (fork_detector.hpp).
+// dropped.
 //
-// State   a few numbers for each writer and linked peer, and 1 MiB of waiting entries. For a node that is not linked,
-//         only its durable vector and the entries that it has confirmed.
-// Threads the space's executor. Time and random numbers are arguments. Errors are returned as events in `actions`.
-// Source  Scuttlebutt reconciliation (van Renesse 2008), with pushes; delta dependencies; `docs/wire.md`.
+// While too many of its writes wait for the disk, a space takes no entries and does not pull. It pulls when it has room
+// again. A range repeats the version vector of the pull that it answers (`basis`), so a late range does no harm. After
+// this node has applied entries of other nodes, it sends its new heads to the peers, at most once in 100 ms.
+//
+// If an entry has the same writer and number as one of ours but another hash, it is not applied, and an alarm is
+// raised. If this proves that two nodes run as the same writer, no more entries of it are applied (fork_detector.hpp).
+//
+// State   It keeps a few numbers for each writer and linked peer, and up to 1 MiB of waiting entries. Of a node that is
+//         not linked, it keeps only which entries that node has on disk, and which it has confirmed.
+// Threads It is used on the executor of the space. The caller passes in the current time and the random numbers.
+// Errors  They are returned as events in `actions`.
+// Source  This is Scuttlebutt reconciliation (van Renesse 2008), with pushes and delta dependencies. `docs/wire.md`
+//         describes the messages.
 //
 // Folder net/gossip/: how a space becomes equal on all nodes, as a machine without I/O. Read next: heads.hpp (what a
 // node has of each writer) and ephemeral_table.hpp (values that are not stored). The other files are parts of the

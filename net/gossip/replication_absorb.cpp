@@ -1,4 +1,4 @@
-// Handles incoming series and whole states. Each entry of a series is applied, buffered or refused.
+// Handles the series of entries and the whole states that peers send. Each entry is applied, buffered or refused.
 #include "replication.hpp"
 #include <algorithm>
 
@@ -38,7 +38,7 @@ replication::absorbed replication::walk(peer* from, series const& s, instant now
     for (auto prior = s.prior; at.next();) {
         auto e = at.entry();
         auto head = number();
-        if (e.number <= head) { // already applied: only its hash is needed
+        if (e.number <= head) { // the entry was applied already, and only its hash is needed
             prior = prior_of(entry_hash(prior, e.writer, e.number, e.stamp, e.body));
             if (e.number < head) continue;
             auto& ours = known.of(e.writer);

@@ -1,12 +1,12 @@
-// Closed runs between two nodes (closed_runs.hpp). Each node tells the other how many closings it knows. Compared with
-// this node, the peer knows:
+// How two nodes compare which runs they know to be closed (closed_runs.hpp). Each node tells the other how many
+// closings it knows. What happens next depends on the peer's number, compared with ours:
 //
-//   as many     Neither node names closed runs. There is nothing to do.
-//   one fewer   The peer still names the runs of the latest closing. If it lacks entries of them, it gets the state.
-//   even fewer  If the peer is a new node, it must take the state before we take any entries from it. If it runs on an
-//               old copy of a file, no node can tell which entries of closed runs it lacks. It is told that it is
-//               outdated, and stops.
-//   no answer   The peer runs a release from before closings existed. It would refuse our entries.
+//   the same     Neither node names closed runs. There is nothing to do.
+//   one less     The peer still names the runs of the latest closing. If it lacks entries of them, it gets the state.
+//   even less    If the peer is a new node, it must take the state before we take any entries from it. If it runs on an
+//                old copy of a file, no node can tell which entries of closed runs it lacks. It is told that its copy
+//                is too old to be joined (`outdated`), and it stops.
+//   no answer    The peer runs a release from before closings existed. It would refuse our entries.
 #include "replication.hpp"
 #include <algorithm>
 
@@ -41,7 +41,8 @@ void replication::on(peer& p, word::closed& w, instant, actions& out) {
     // was linked during these closings, and its message is only late.
     p.apart = p.foreign || ((first || p.apart) && w.closing + 2 <= ours.closing());
     if (p.told_closing != ours.closing()) send_closed(p, out);
-    if (first && ours.closing()) send_heads(p, true, true, out); // we ignored the peer's earlier messages
+    // We have ignored the peer's messages until its first `closed`, so the exchange of heads starts again.
+    if (first && ours.closing()) send_heads(p, true, true, out);
 }
 
 bool replication::understands(peer& p, space_message const& content, instant now, actions& out) {

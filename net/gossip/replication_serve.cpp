@@ -82,8 +82,9 @@ void replication::on(peer& p, word::state_pull& w, instant now, actions& out) {
         if (!may_give_state(p)) return send(p, word::busy{0, std::chrono::milliseconds(holding() ? 100 : 1000)}, out);
         it = serving_.insert(it, transfer_out{p.number, 0, 0, {}, {}});
     }
-    if (it->request) return;         // one piece at a time
-    if (!w.token) end_transfer(*it); // the peer starts again: the old transfer is not needed
+    if (it->request) return; // one piece at a time
+    // A request without a token starts a new transfer, so the old one is no longer needed.
+    if (!w.token) end_transfer(*it);
     it->request = ++last_request_;
     it->cursor = w.cursor;
     it->deadline = now + 3 * bounds_.state_deadline;

@@ -20,8 +20,10 @@
 // second. So many nodes on one host link quickly. The limiter counts by host, because the node is not known before the
 // handshake ends. It requires a completed handshake, because anybody can record a first frame and send it again.
 //
-// State   64 strangers, and more from hosts with known nodes; 1,024 known nodes.
-// Threads one executor. A pass must be destroyed before its limiter. No clock: time is an argument.
+// State   It tracks up to 64 strangers, and more if they call from hosts with known nodes. It remembers up to 1,024
+//         nodes that have completed a handshake.
+// Threads It is used on one executor. A pass must be destroyed before its limiter. The limiter reads no clock: the
+//         caller passes in the current time.
 #pragma once
 #include "../../crdt/causal/writer.hpp"
 #include <algorithm>

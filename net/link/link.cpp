@@ -193,7 +193,7 @@ awaitable<void> link::close() {
         if (reading_) co_return;
         std::string nothing;
         co_await receive(nothing);
-    } catch (system_error const&) {} // a waiting receive() gets the error too; the link is closed
+    } catch (system_error const&) {} // the link is closed anyway, and a waiting receive() gets the error too
     drop();
     goodbye_->cancel();
 }

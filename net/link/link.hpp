@@ -1,30 +1,37 @@
 // Link: carries whole messages between two nodes that know each other's identity, over any stream of bytes.
 //
-//   caller                                                        answerer
-//   magic 4 | version 1 | key id 4 | mac1 16 | noise message 1    ->       mac1 is checked before any costly step
-//                          <-  u16 length | noise message 2 { introduction }
-//   u16 length | noise message 3 { introduction }                 ->
-//                          <-  ready                              now the caller knows that the answerer has the key
-//   then, both ways   frame := u16 length | sealed ( kind 1 | bytes )
-//   kind              0 the last bytes of a message, 1 more of it follow (such a frame is full), 2 close, 3 ready
-//   introduction      u least version | u greatest version | secure 1 | node id 16 if not secure | bytes hello
-//   refusal           u16 0 | reason 1, in clear; only used for the text of the error, as anybody can forge it
+// The handshake has four steps. A number after a name is a size in bytes (notation: crdt/bytes/codec.hpp).
+//   caller -> answerer   magic 4 | version 1 | key id 4 | mac1 16 | noise message 1
+//   caller <- answerer   u16 length | noise message 2, which contains the answerer's introduction
+//   caller -> answerer   u16 length | noise message 3, which contains the caller's introduction
+//   caller <- answerer   a frame of kind `ready`, which shows the caller that the answerer has the key
+// In its introduction, a node says which versions it supports, and sends its hello:
+//   introduction := u least version | u greatest version | secure 1 | node id 16 if not secure | bytes hello
+// A node may refuse the link. Anybody can forge the unencrypted refusal, so it only decides the text of the error:
+//   refusal := u16 0 | reason 1
+// After the handshake, both nodes send frames:
+//   frame := u16 length | encrypted {kind 1 | bytes}
+// Kind 0 has the last bytes of a message. Kind 1 is a full frame, and more of its message follows. Kind 2 closes the
+// link, and kind 3 is `ready`.
 //
-// Noise XXpsk3 (noise.hpp) with prologue "dunlin/1" | pattern | key id. mac1 = keyed BLAKE2b-128 of all before it and
-// message 1. Each direction changes its key every 2^16 frames. Nodes without a cluster key talk on loopback only: key
-// id 0, no mac1, introductions and frames in clear. Nothing proves their node ids. A node with a key refuses such
-// links.
+// The handshake is Noise XXpsk3 (noise.hpp). Its prologue consists of "dunlin/1", the pattern and the key id. mac1 is a
+// keyed BLAKE2b-128 hash of the bytes before it and of noise message 1. The answerer checks it before any costly step.
+// Each direction changes its key every 2^16 frames.
 //
-// Messages are encrypted when they are queued, and written together: one write for each flush, no allocation for each
-// message.
-// State   two buffers that keep their size (up to 64 KiB in, 256 KiB out). Before the other node is known: 256 bytes
-//         and its introduction.
-// Bounds  first frame 73 bytes, introduction slightly above 1 KiB, message 4 MiB and 256 KiB, queue 8 MiB; 5 s for the
-//         handshake.
-// Threads one executor. One coroutine receives; any number queue and flush. Destroy a link only after the coroutines
-//         that use it have ended: drop() ends them.
-// Errors  net_error, and those of the stream. After any error the link is closed; later calls report the same error.
-// Source  the first-frame check is WireGuard's mac1; the rest is the Noise specification, sections 11 and 13.
+// Nodes without a cluster key talk on loopback only. They send the key id 0 and no mac1, and encrypt nothing. Nothing
+// proves their node ids. A node with a key refuses such links.
+//
+// Messages are encrypted when they are queued, and written together. Each flush needs one write, and a message needs no
+// allocation of its own.
+// State   A link has two buffers, which keep their size: up to 64 KiB for input and 256 KiB for output. Until the other
+//         node is known, it holds only 256 bytes and that node's introduction.
+// Bounds  The first frame has 73 bytes, and an introduction at most slightly more than 1 KiB. A message has at most
+//         4.25 MiB, and the queue holds at most 8 MiB. The handshake must end within 5 s.
+// Threads A link is used on one executor. One coroutine receives, and any number may queue and flush. Destroy a link
+//         only after the coroutines that use it have ended: drop() ends them.
+// Errors  The errors are net_error and those of the stream. After any error the link is closed, and later calls report
+//         the same error.
+// Source  The check of the first frame is WireGuard's mac1. The rest is the Noise specification, sections 11 and 13.
 //
 // Folder net/link/: an encrypted connection between two nodes. Read next: noise.hpp (the handshake), tcp.hpp (the
 // stream below) and handshake_limiter.hpp (limits for unknown callers).

@@ -1,18 +1,21 @@
 // Noise: the handshake between two nodes that have the same cluster key, and the ciphers that come out of it.
 //
-//   XXpsk3    ->  e                 the caller sends a fresh key
-//             <-  e, ee, s, es      the answerer sends a fresh key and, already encrypted, its identity
-//             ->  s, se, psk        the caller sends its identity, and both mix in the secret of the cluster
+// The handshake follows the pattern XXpsk3, which has three messages:
+//   ->  e                 the caller sends a fresh key
+//   <-  e, ee, s, es      the answerer sends a fresh key and, already encrypted, its identity
+//   ->  s, se, psk        the caller sends its identity, and both mix in the secret of the cluster
 //
-// A pattern holds the rows above as text. Each token is one step of the state machine, so no pattern needs code of its
-// own. The classes are pure values without random numbers, clock or I/O. The ephemeral key is passed in with the other
-// keys. Keys are wiped when they are destroyed.
+// A `pattern` holds the rows above as text. Each token is one step of the state machine, so no pattern needs code of
+// its own. The classes use no random numbers, no clock and no I/O. The caller passes in the ephemeral key together with
+// the other keys. Keys are wiped when they are destroyed.
 //
-// State   handshake about 600 bytes, cipher 48. Threads: as any value.
-// Errors  read() or write() returns false: the message is forged, damaged or truncated, or a key is weak. The handshake
-//         cannot go on then; close the connection.
-// Source  The Noise Protocol Framework, revision 34 (noiseprotocol.org), sections 5, 7, 9, 11.3; 25519, ChaChaPoly,
-//         SHA256. Not here: BLAKE2b as Noise's hash, patterns of four messages, two psk in one pattern.
+// State   A handshake takes about 600 bytes, and a cipher 48.
+// Threads The classes follow the same rules as any value type.
+// Errors  read() or write() returns false if the message is forged, damaged or truncated, or if a key is weak. The
+//         handshake cannot go on then, so close the connection.
+// Source  The Noise Protocol Framework, revision 34 (noiseprotocol.org), sections 5, 7, 9, 11.3, with 25519, ChaChaPoly
+//         and SHA256. This file does not support BLAKE2b as Noise's hash, patterns of four messages, or two psk in one
+//         pattern.
 #pragma once
 #include "../system/crypto.hpp"
 

@@ -76,7 +76,8 @@ public:
         keep_from_programs(acceptor_.native_handle());
         acceptor_.set_option(tcp::acceptor::reuse_address(true));
         acceptor_.bind(at);
-        acceptor_.listen(backlog); // the queue is short: further callers wait on their own machines
+        // The backlog is short on purpose. Further callers then wait on their own machines.
+        acceptor_.listen(backlog);
         local_ = text_of(acceptor_.local_endpoint());
     }
 

@@ -1,9 +1,11 @@
-// TCP: the transport of a node outside the simulator. See seams.hpp for its rules, address.hpp for addresses.
+// TCP: the transport that a node uses outside the simulator. seams.hpp has the rules for a transport, and address.hpp
+// the form of addresses.
 //
-// The system looks up a name again for each call. connect() takes the first address of a name that accepts; to find out
-// which address is a node, call lookup() and connect to each. To listen on "localhost" means 127.0.0.1, without a
-// lookup. Small writes are sent at once (no Nagle). IPv4 addresses in IPv6 are shown as IPv4.
-// Errors  net_error::bad_address, not_found; else those of the system, with the address in their text.
+// Host names are not cached: the system looks them up each time. connect() uses the first address of a name that
+// accepts the connection. To find out which address belongs to a node, call lookup() and connect to each address.
+// Listening on "localhost" uses 127.0.0.1, without a lookup. Small writes are sent at once (Nagle's algorithm is off).
+// IPv4-mapped IPv6 addresses are shown as IPv4.
+// Errors  The errors are net_error::bad_address, not_found, and those of the system, with the address in their text.
 #pragma once
 #include "../system/seams.hpp"
 

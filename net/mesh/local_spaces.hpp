@@ -1,5 +1,6 @@
-// Local spaces: the open spaces of this node. The mesh calls each on its own executor, in the order of the calls.
-// Threads the mesh's executor.
+// Local spaces: the open spaces of this node. The mesh calls each space through this class. The calls run on the
+// executor of that space, in the order in which the mesh has made them.
+// Threads It is used on the executor of the mesh.
 #pragma once
 #include "mesh.hpp"
 #include <boost/asio/post.hpp>
@@ -13,7 +14,7 @@ public:
         space_access access_;
         any_io_executor executor_;
         std::shared_ptr<space_side> side_;
-        std::shared_ptr<std::size_t> posted_; // number of pending posted calls; null if on another executor
+        std::shared_ptr<std::size_t> posted_; // counts pending posted calls; null if the mesh has another executor
 
     public:
         space(any_io_executor executor, std::shared_ptr<space_side> side, bool here,
@@ -44,7 +45,8 @@ public:
         for (auto& [name, s] : open_)
             if (s.access() == which) f(name);
     }
-    /// True if the space is open and a peer may use it. `registered`: the peer is a registered node.
+    /// True if the space is open and a peer may use it. `registered` says whether mesh::register_nodes() named the
+    /// peer.
     bool may_use(std::string_view name, bool registered) const {
         auto it = open_.find(name);
         return it != open_.end() && (registered || it->second.access() == space_access::everybody);

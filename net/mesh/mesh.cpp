@@ -83,7 +83,7 @@ void mesh::start() {
     in.poke();
 }
 
-/// The coroutine is a static function: it may begin when the mesh does not exist any more, so it must not use `this`.
+/// The work is done by a static coroutine without `this`, because it may begin after the mesh was destroyed.
 awaitable<void> mesh::stop() { return stop(in_); }
 
 awaitable<void> mesh::stop(std::shared_ptr<inside> in) {

@@ -1,22 +1,25 @@
 // Mesh: the links of a node. It dials and accepts, keeps one link to each node that it knows, and carries the messages
 // between spaces.
 //
+// A message takes this way from a space on one node to the same space on another node:
 //   space ── space_line::send ──▶ session, link ──▶ ... ──▶ link, session ── space_side::receive ──▶ space
 //
 // If a link is idle, a message is encoded, encrypted and written at once, with one system call. A link with more than
-// 256 KiB of unsent bytes is congested, and its spaces are told. Above 4 MiB, messages of spaces are dropped; pulls
-// repair that. A space is told of a peer when the peer says that it has the space too. A link that was silent for 30 s
-// gets a ping. After 90 s it is closed, and then dialled again with a growing pause. Tools have links too, but are not
-// peers: they only ask questions and get answers.
+// 256 KiB of unsent bytes is congested, and its spaces are told so. Above 4 MiB, messages of spaces are dropped. The
+// peer later pulls the entries that it has missed.
 //
-// State   for each link its buffers and two tables of names; for each address 200 bytes.
-// Threads everything except space_line is used on the mesh's executor. If a space has another executor, calls between
+// A space is told of a peer when the peer says that it has the space too. A link that was silent for 30 s gets a ping.
+// After 90 s it is closed, and then dialled again with a growing pause. Tools, such as the program `dunlin`, have links
+// too. They are not peers: they only ask questions and get answers.
+//
+// State   Each link has its buffers and two tables of names. Each address takes 200 bytes.
+// Threads Everything except space_line is used on the mesh's executor. If a space has another executor, calls between
 //         the two are posted. After stop() no code of the mesh runs any more. If the mesh is destroyed without stop(),
 //         its coroutines end at their next step.
 // Errors  start() throws if it cannot listen. Network errors go to on_fault. They are only for people to read, and no
 //         logic depends on them.
 //
-// Folder net/mesh/: which nodes are linked, and what goes over these links. Read next: peers.hpp (whom to call),
+// Folder net/mesh/: which nodes are linked, and what goes over these links. Read next: peers.hpp (whom to dial),
 // mesh_links.hpp (the life of a link) and tool.hpp (questions of the program dunlin).
 #pragma once
 #include "../link/handshake_limiter.hpp"
@@ -29,7 +32,7 @@ namespace dunlin {
 
 using peer_number = std::uint32_t;
 
-/// What the mesh tells a space, on the executor of the space.
+/// The interface through which the mesh calls a space. The calls run on the executor of the space.
 class space_side {
 public:
     virtual ~space_side() = default;
@@ -37,7 +40,7 @@ public:
     virtual void peer_down(peer_number p) = 0;
     virtual void receive(peer_number from, space_message&& content) = 0;
     virtual void congested(peer_number p, bool is) = 0;
-    /// The answer to when_idle(): the link has nothing to send.
+    /// Called after space_line::when_idle(), as soon as the link has nothing to send.
     virtual void idle(peer_number) {}
 };
 
@@ -56,7 +59,7 @@ struct mesh_options {
     std::chrono::seconds ask_after{30}, close_after{90};
     std::size_t congested_bytes = 256 << 10, queue_bytes = 4 << 20;
     std::size_t tools = 32;
-    std::size_t questions = 16; // open questions of a tool at a time; each may have to read the whole space
+    std::size_t questions = 16; // the most unanswered questions of one tool; each may read a whole space
 
     explicit mesh_options(identity const& i) : own(i) {}
 };
@@ -86,7 +89,7 @@ class space_line {
 public:
     ~space_line();
     void send(peer_number to, space_message&& content);
-    /// Calls space_side::idle() once, when the link has nothing to send. For messages that may wait.
+    /// Calls space_side::idle() once, when the link has nothing to send. Use it for messages that are not urgent.
     void when_idle(peer_number p);
 };
 
@@ -123,7 +126,7 @@ public:
 
     /// From now on, a node for which `is` returns true gets no link, and is told that it was removed.
     void refuse(std::function<bool(node_id const&)> is);
-    /// Tells the node that it was removed, ends its links and forgets its addresses. See refuse() for later links.
+    /// Tells the node that it was removed, ends its links and forgets its addresses. refuse() prevents new links.
     void turn_away(node_id const& n);
     /// The handler is called when another node reports that this node was removed.
     void on_removed(std::function<void(node_id const& by)> handler);
@@ -139,7 +142,7 @@ public:
 
     void on_tool(std::function<void(tool_question)> handler);
     void answer(link_number to, std::uint64_t id, std::string json);
-    /// When the link that has just ended last received something, as a time of steady_now(). Call it in on_peer.
+    /// The time (of steady_now()) at which the link that has just ended last received data. Call it in on_peer.
     std::chrono::nanoseconds last_heard() const;
     /// The handler is called when a node becomes linked (`up` is true), and when its last link ends.
     void on_peer(std::function<void(known_peer const&, bool up)> handler);
@@ -148,7 +151,7 @@ public:
         std::function<void(std::string const& address, boost::system::error_code, std::string const& text)> handler);
 };
 
-/// For tools: asks one question over a link of its own. The answer fits into one message. See also tool.hpp.
+/// Lets a tool ask a node one question over a new link. The answer must fit into one message. See also tool.hpp.
 awaitable<std::string> ask(seams const& world, std::string address, identity own, std::optional<cluster_key> key,
                            std::string text);
 

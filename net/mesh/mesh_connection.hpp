@@ -1,4 +1,4 @@
-// Inside of the mesh: one link, and what the mesh knows of it.
+// Connection: one link, and what the mesh knows about it. Only the implementation of the mesh uses it.
 #pragma once
 #include "mesh.hpp"
 #include "remote_spaces.hpp"

@@ -1,4 +1,4 @@
-// Inside of the mesh: the life of a link, from handshake to goodbye. Only mesh.cpp includes this.
+// The implementation of the mesh: it handles each link from handshake to goodbye. Only mesh.cpp includes this.
 //
 // dial_one() or answer_one() makes a link, and adopt() decides whether to keep it. introduce() announces our spaces and
 // peers. Then run() reads and flush() writes. At the end, forget() unregisters the link and farewell() closes it.
@@ -26,7 +26,7 @@ public:
     mesh_options options;
     peers whom;
     handshake_limiter strangers;
-    task_group meetings, talks; // coroutines of handshakes (stop() cancels them), and of links (it closes them)
+    task_group meetings, talks; // stop() cancels the handshakes in `meetings`, and closes the links in `talks`
     std::unique_ptr<acceptor> door;
     std::unique_ptr<timer> dial_again, accept_again;
     std::map<link_number, connected> links;
@@ -54,7 +54,7 @@ public:
 
     /// The coroutine keeps this object alive: the mesh may be destroyed without stop() while its executor runs on.
     void go(task_group& owner, awaitable<void> work) { owner.spawn(std::move(work), shared_from_this()); }
-    /// Closes everything at once, without a goodbye.
+    /// Closes all links at once, without sending a goodbye.
     void drop();
 
     hello own_hello() const;
@@ -118,7 +118,7 @@ public:
             try {
                 came = co_await door->accept();
             } catch (...) {
-                auto [failed, text] = caught_error(); // out of descriptors, most likely
+                auto [failed, text] = caught_error(); // most likely the process has no free file descriptor
                 again = std::chrono::milliseconds(100);
                 fault(door->local_address(), failed, text);
             }
@@ -129,7 +129,7 @@ public:
         if (again.count() && !stopping) accept_again->expires_after(again, [this] { go(meetings, accept_all()); });
     }
 
-    /// Failures of strangers are reported at most once in 50 ms, however many there are.
+    /// Reports a failed handshake of an unknown caller. At most one such failure is reported in 50 ms.
     void strange(std::string const& address, error_code failed, std::string const& text) {
         if (now() < strange_again) return;
         strange_again = now() + std::chrono::milliseconds(50);
@@ -259,7 +259,7 @@ public:
                 if (failed != net_error::closed && failed != boost::asio::error::operation_aborted)
                     fault(c->address, failed, text);
             }
-            goes_on = goes_on && hear(*c, why); // not in the try: an error in a space is no error of the link
+            goes_on = goes_on && hear(*c, why); // outside the try, because a space's error is not a link error
         }
         if (why) {
             fault(c->address, net_error::damaged, why.text());
@@ -272,14 +272,14 @@ public:
     awaitable<void> farewell(connected c) {
         try {
             co_await c->over->close();
-        } catch (...) { // the link was to be closed anyway
+        } catch (...) { // the error does not matter, because the link is being closed
             caught_error();
             c->over->drop();
         }
     }
 
     /// Ends the link from our side. run() ends when the link is closed.
-    void end(connected c) { // by value: forget() erases it from `links`
+    void end(connected c) { // `c` is a copy, because forget() erases the pointer in `links`
         forget(*c);
         go(talks, farewell(c));
     }
@@ -301,7 +301,7 @@ public:
     // ---- receiving
 
     bool hear(connection& c, refusal& why) {
-        if (c.ended) return false; // spaces were told that the link is down: they must hear nothing more from it
+        if (c.ended) return false; // the spaces were told that the link is down, and must get no more messages
         c.heard = now();
         decoder in(c.buffer);
         message content;
@@ -350,10 +350,10 @@ public:
         auto it = links.find(to);
         if (it == links.end()) return;
         auto& c = *it->second;
-        // `ephemerals` and `closed` are not dropped, as no pull repairs their loss. A space queues only one at a time.
+        // No pull repairs a lost `ephemerals` or `closed`, so these are never dropped. A space queues one at a time.
         bool pulled =
             !std::holds_alternative<word::ephemerals>(content) && !std::holds_alternative<word::closed>(content);
-        if (pulled && c.over->queued_bytes() > options.queue_bytes) return; // dropped: the peer will pull
+        if (pulled && c.over->queued_bytes() > options.queue_bytes) return; // the peer will pull what is dropped
         if (c.write(space, content)) flush_soon(c);
     }
     void flush_soon(connection& c) {
@@ -364,7 +364,7 @@ public:
         c.flushing = true;
         go(talks, flush(it->second));
     }
-    /// Calls idle() of the space later, as the space may be in the middle of something.
+    /// Calls idle() of the space when the link is idle. The call is posted, because the space may be running now.
     void when_idle(link_number to, std::string const& name) {
         auto it = links.find(to);
         if (it == links.end() || !spaces.contains(name)) return;
@@ -385,7 +385,7 @@ public:
             co_await c->over->flush();
         } catch (...) {
             caught_error();
-            c->over->drop(); // receive() in run() fails too
+            c->over->drop(); // this makes receive() in run() fail too
         }
         c->flushing = false;
         if (c->congested && c->over->queued_bytes() <= options.congested_bytes / 4) congest(*c, false);

@@ -37,8 +37,8 @@ bool peers::learn(known_peer const& k, source from) {
         if (!known && of_node >= wire_bounds::addresses_max) continue;
         auto p = at(address, from);
         if (!p) continue;
-        // Other nodes may still report a node that had this address before. If we dialled it, the new link would
-        // replace the present one, and we would pass the old report on. That would repeat forever.
+        // Other nodes may still report that this address belongs to a node that had it earlier. If we believed that, we
+        // would dial the address, replace the present link, and pass the wrong report on. That would repeat forever.
         bool is_taken = p->is_its_own && p->node && links_.contains(*p->node);
         if (is_taken && !links_.contains(k.node)) continue;
         fresh |= !known || p->node != k.node;
@@ -90,7 +90,7 @@ bool peers::has_enough_links() const {
     return known.size() > 2 * bounds_.links;
 }
 
-/// Begins after the last dialled address, so that an address that fails at once does not keep the others waiting.
+/// The search begins after the last dialled address. So an address that fails at once does not keep the others waiting.
 std::string peers::next_dial(nanoseconds now) {
     if (dialling_ >= bounds_.dials || places_.empty() || has_enough_links()) return {};
     auto under_way = dialled();
@@ -219,7 +219,7 @@ peers::verdict peers::linked(link_number link, node_id const& node, std::string 
 void peers::unlinked(link_number link, nanoseconds now, chance& random) {
     for (auto it = links_.begin(); it != links_.end(); ++it) {
         if (it->second.link != link) continue;
-        // A link that ends soon counts as a failed attempt: the next one waits longer.
+        // A link that ends soon after it was made counts as a failed dial, so the next dial waits longer.
         bool lasted = now - it->second.since >= bounds_.race;
         for (auto& [address, p] : places_) {
             if (p.node != it->first) continue;

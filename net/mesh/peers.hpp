@@ -1,8 +1,14 @@
-// Peers: which addresses to dial, and which of two links to the same node stays. A state machine: no clock, no I/O.
+// Peers: decides which addresses this node dials, and which link stays if there are two links to the same node. It is a
+// state machine that reads no clock and does no I/O.
 //
-//   seed (of `join`)     never forgotten                       due --dial--> dialing --linked--> at rest while linked
-//   roster               until the roster forgets it            ^                |
-//   learned (gossip)     forgotten after ten failures in a row  +--- back-off ---+ failed
+// The source of an address decides when the address is forgotten:
+//   seed      An address from the option `join` is never forgotten.
+//   roster    An address from the roster is forgotten when the roster forgets it.
+//   learned   An address that another node has reported is forgotten after ten failed dials in a row.
+//
+// An address is dialled when it is due. After a successful dial, it is not dialled while its node is linked. After a
+// failed dial, it is due again after a back-off, which doubles from 0.1 s to 30 s. The actual wait is random, between
+// half of the back-off and all of it. So nodes that have lost the same peer do not dial it at the same time.
 //
 // If a host name resolves to other addresses, these are dialled instead of the name, each shortly after the one before.
 // They may belong to different nodes, or to this node, and that may change later. So a name in `join` is looked up
@@ -11,14 +17,14 @@
 // The address of a load balancer leads to one node now and to another one later. So if no node announces an address in
 // `join` as its own, the address is dialled again, at growing intervals, even while the node that answered is linked.
 //
-// With at most twice `links` nodes, each pair of nodes has one link. If a node knows more nodes than that, it dials
-// until it has `links` links. When two nodes dial each other at the same time, both keep the link that the node with
-// the lower id has dialled. If a second link comes long after the first, the other node has lost the first, so the
-// newer link stays. The back-off doubles from 0.1 s to 30 s. The actual wait is random, between half of the back-off
-// and all of it, so that nodes that have lost the same peer do not dial it together.
-// State   at most `addresses` entries of some 200 bytes.
-// Threads one executor. Time and random numbers are arguments.
-// Errors  none; input that cannot be accepted is ignored.
+// The setting peers_bounds::links (32 by default) limits the number of links. A node that knows at most twice that many
+// nodes links to all of them. A node that knows more nodes stops dialling when it has that many links.
+//
+// When two nodes dial each other at the same time, both keep the link that the node with the lower id has dialled. If a
+// second link comes long after the first, the other node has lost the first, so the newer link stays.
+// State   Each address takes about 200 bytes. The setting peers_bounds::addresses limits how many are learned.
+// Threads It is used on one executor. The caller passes in the current time and the source of random numbers.
+// Errors  It reports no errors. Input that cannot be accepted is ignored.
 #pragma once
 #include "../system/seams.hpp"
 #include "../wire/message.hpp"
@@ -33,7 +39,7 @@ struct peers_bounds {
     std::chrono::milliseconds back_off_most{30'000};
     std::chrono::seconds race{10};       // two links to one node that are made within this time count as simultaneous
     std::size_t links = 32;              // in a large cluster a node dials up to this many, and accepts twice as many
-    std::size_t dials = 8;               // dials at a time; as many again may wait for slow name lookups
+    std::size_t dials = 8;               // the most dials at a time; this many more may wait for slow name lookups
     std::chrono::milliseconds turn{250}; // pause before dialling the next new address of a host name
     // Shortest and longest pause between dials of an address that may lead to several nodes, like a load balancer's.
     std::chrono::seconds behind_least{15}, behind_most{3600};
@@ -57,18 +63,18 @@ public:
     /// option `join`, because it may resolve to other nodes too.
     void own_address(std::string const& address);
 
-    /// The next address to dial now; it is marked as being dialled. Empty: none.
+    /// Returns the next address to dial now, and marks it as being dialled. Returns an empty string if none is due.
     std::string next_dial(std::chrono::nanoseconds now);
-    /// When next_dial() may return an address; max(): never.
+    /// The earliest time at which next_dial() may return an address, or max() if there is no such time.
     std::chrono::nanoseconds next_due(std::chrono::nanoseconds now) const;
-    /// Dialling has failed. `hopeless`: another program answers there, or a node with another key.
+    /// Reports that a dial has failed. `hopeless` means that another program, or a node with another key, has answered.
     void failed(std::string const& address, std::chrono::nanoseconds now, chance& random, bool hopeless = false);
     /// Reports that the lookup of this name is slow. Another address may then be dialled in its place.
     void takes_long(std::string const& name);
-    /// The name was looked up and has these addresses: they are dialled instead of it.
+    /// Reports that the host name resolves to these addresses. They are then dialled instead of the name.
     void leads_to(std::string const& name, std::vector<std::string> const& addresses, std::chrono::nanoseconds now,
                   chance& random);
-    /// The name that led to the address; if there is none, the address itself.
+    /// The host name that resolved to this address. If there is none, returns the address itself.
     std::string const& name_of(std::string const& address) const;
     /// Whether the name or address leads to a node that is linked.
     bool is_reached(std::string const& name) const;
@@ -85,7 +91,7 @@ public:
 
     std::size_t links() const { return links_.size(); }
     bool is_linked(node_id const& n) const { return links_.contains(n); }
-    /// Nodes whose id and address are known, to tell other nodes.
+    /// The nodes whose id and address are known. The mesh sends this list to other nodes.
     std::vector<known_peer> known() const;
 
 private:
@@ -96,7 +102,7 @@ private:
         bool leads_on = false;   // this is a host name; the addresses that it resolves to are dialled
         std::string found_by{};  // the host name that resolved to this address
         bool is_its_own = false; // `node` announces this address itself; otherwise several nodes may share it
-        unsigned tries = 0;      // successful dials while it may be shared; each doubles the pause before the next
+        unsigned tries = 0;      // successful dials of an address that may be shared; each doubles the next pause
         unsigned failures = 0;
         std::chrono::nanoseconds due{};
     };

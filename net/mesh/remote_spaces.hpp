@@ -1,6 +1,9 @@
-// Remote spaces: the spaces that the node at the other end of a link has. If this node has such a space open too, the
-// space is told about the link and gets the messages that arrive over it.
-// Threads the mesh's executor.
+// Remote spaces: the spaces that the node at the other end of a link has open. If this node has such a space open too,
+// the space is told about the link and gets the messages that arrive over it.
+//
+// The other node is "registered" once it was passed to mesh::register_nodes(), which lib/ does for the nodes in the
+// roster. Until then, it may use only spaces with space_access::everybody.
+// Threads It is used on the executor of the mesh.
 #pragma once
 #include "local_spaces.hpp"
 #include <algorithm>
@@ -23,7 +26,8 @@ public:
 
     bool contains(std::string_view name) const { return names_.contains(name); }
     bool registered() const { return registered_; }
-    /// Call it when the other node has become registered. Reports the link to the spaces that required that.
+    /// Call it when mesh::register_nodes() has named the other node. Reports the link to the spaces that only such
+    /// nodes may use (space_access::registered).
     void be_registered() {
         registered_ = true;
         local_.each_name(space_access::registered, [&](auto& name) {
@@ -52,14 +56,14 @@ public:
             if (may_use(name)) local_.call(name, [p = peer_, is](space_side& x) { x.congested(p, is); }, true);
     }
 
-    /// The space wants to send something when the link is idle.
+    /// Notes that the space wants to send something as soon as the link is idle.
     void wait_for_idle(std::string const& name) {
         if (std::find(wait_for_idle_.begin(), wait_for_idle_.end(), name) == wait_for_idle_.end())
             wait_for_idle_.push_back(name);
     }
     bool one_may_go_on() const { return !one_goes_on_ && !wait_for_idle_.empty(); }
-    /// The link is idle: calls idle() of the next space that waits for it, and then `done`, on that space's executor.
-    /// No other space is called until went_on(). This way, even many busy spaces do not fill the link's queue.
+    /// Call it when the link is idle. It calls idle() of the next waiting space, and then `done`, on that space's
+    /// executor. No other space is called until went_on(). So even many busy spaces do not fill the link's queue.
     template <class F> void let_one_go_on(F const& done) {
         while (one_may_go_on()) {
             auto name = std::move(wait_for_idle_.front());

@@ -80,7 +80,7 @@ std::string write_page(tool_reply const& whole, std::size_t from) {
     auto& text = whole.text;
     from = std::min(from, text.size());
     auto end = std::min(from + tool_bounds::page_bytes, text.size());
-    while (end < text.size() && end > from && (std::uint8_t(text[end]) & 0xC0) == 0x80) --end; // not within a character
+    while (end < text.size() && end > from && (std::uint8_t(text[end]) & 0xC0) == 0x80) --end; // do not cut UTF-8
     auto head = std::string(whole.failed ? error_word : answer_word) + std::to_string(text.size()) + "\n";
     return head.append(text, from, end - from);
 }

@@ -1,14 +1,17 @@
-// Tool: asks a running node questions, over a link of its own. It is no member of the cluster, and changes
-// nothing itself.
+// Tool: lets a program such as `dunlin` ask a running node questions, over a link of its own. A tool is not a member of
+// the cluster, and changes nothing itself.
 //
-//   question  tool_request  {"ask":["get","player","alice"],"from":0}
-//   answer    tool_answer   answer 5242880\n{"name":...     bytes of the whole text, and the part that begins at `from`
-//                           error 26\nthere is no such type
+// A question is a `tool_request` message with JSON. `from` is the first byte of the answer that the tool wants:
+//   {"ask":["get","player","alice"],"from":0}
+// The node replies with a `tool_answer` message. It has the size of the whole text, and the page that begins at `from`:
+//   answer 5242880\n{"name":...
+//   error 26\nthere is no such type
 //
 // The node keeps the text while the tool gets it page by page, so all pages belong to one state. Nodes of older
 // releases know fewer questions. The first release uses another format (old_question), in which an error is an object
 // with the single field `error`.
-// Threads one executor. Errors: those of a link. An error of the node comes as an answer.
+// Threads It is used on one executor.
+// Errors  Errors of the link are thrown. An error of the node is returned as an answer.
 #pragma once
 #include "../key.hpp"
 #include "../system/seams.hpp"

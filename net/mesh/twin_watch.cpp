@@ -19,7 +19,8 @@ void twin_watch::met_own(met_itself const& e, std::string const& reached_at, hel
     hello other;
     if (!other.read(e.hello)) return;
     auto at = place_of(other, reached_at);
-    // Without a cluster key there is no hash. But both nodes are then on this machine, so a twin's hello differs.
+    // Without a cluster key, the handshake has no hash. But then both ends are on this machine, so a twin sends a hello
+    // that differs from ours.
     if (e.hash.empty()) return other == own ? void() : on_own_twin_(at);
     twins_.met_own(e.hash, at, clock_.steady_now());
     wait_for_other_end();

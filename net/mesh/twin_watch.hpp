@@ -1,6 +1,6 @@
-// Twin watch: notices that two nodes use one identity, and reports where they run. twins.hpp has the method. This class
-// adds the addresses where nodes listen, and a timer that waits for the other end of a handshake.
-// Threads the mesh's executor.
+// Twin watch: notices that two nodes use one identity, and reports where they run. twins.hpp explains how they are
+// detected. This class adds the addresses where nodes listen, and a timer that waits for the other end of a handshake.
+// Threads It is used on the executor of the mesh.
 #pragma once
 #include "../system/seams.hpp"
 #include "../wire/message.hpp"
@@ -18,16 +18,16 @@ class twin_watch {
     void wait_for_other_end();
 
 public:
-    /// `on_own_twin` is called with the place where a twin of this node runs.
+    /// `on_own_twin` is called with the address of a node that has the same identity as this node.
     twin_watch(dunlin::clock& clock, any_io_executor executor, std::function<void(std::string const&)> on_own_twin)
         : clock_(clock), other_end_(clock.make_timer(std::move(executor))), on_own_twin_(std::move(on_own_twin)) {}
     void stop() { other_end_->cancel(); }
 
     /// A handshake has ended because the other node has our identity. `own` is our hello.
     void met_own(met_itself const& e, std::string const& reached_at, hello const& own);
-    /// Another node has connected. If it has a twin, returns where the twin runs, and where the node runs.
-    /// Not for links that we have dialled: a node may have several addresses, so the dialled address does not show
-    /// where the node runs.
+    /// Reports that another node has connected to us. If a second node uses the same identity, returns the address of
+    /// that second node, and then the address of this one. Do not call it for links that we have dialled. A node may
+    /// have several addresses, so the dialled address does not show where the node runs.
     std::optional<std::pair<std::string, std::string>> came(node_id const& node, hello const& remote,
                                                             std::string const& reached_at);
 };

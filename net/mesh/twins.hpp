@@ -1,11 +1,17 @@
-// Twins: finds two nodes that run with one identity, because a data folder was copied with it. Each takes over the
-// links of the other.
+// Twins: detects two nodes that run with the same identity. This happens when a data folder is copied together with its
+// identity file. Each twin then takes over the links of the other.
 //
-// A third node sees them connect in turn: from a, from b, from a, from b. A node that has only moved does not come back
-// to its old address. Each twin itself notices that a node with its own identity answers. This also happens when a node
-// has dialled itself. But then both ends of the handshake are in this node, and report the same hash; with a twin, one
-// end is missing. Pure; time is an argument.
-// State: 64 nodes that connected lately, and 16 handshakes of which one end is known.
+// Twins are detected in two independent ways.
+//
+// 1. A third node sees the same identity connect from two addresses in turn: from a, from b, from a, from b. A node
+//    that has only moved does not come back to its old address. came() checks this.
+//
+// 2. A twin finds its own identity at the other end of a handshake. That also happens when a node has dialled itself.
+//    The hash of the Noise handshake, which is equal at both ends, tells the two cases apart. A node that has dialled
+//    itself runs both ends, so it reports this hash twice to met_own(). A twin reports it only once.
+//
+// The class reads no clock and does no I/O. The caller passes in the current time.
+// State  It remembers up to 64 nodes that connected lately, and up to 16 handshakes of which only one end was reported.
 #pragma once
 #include "../../crdt/causal/writer.hpp"
 #include "../error.hpp"
@@ -18,8 +24,8 @@ namespace dunlin {
 
 /// The error net_error::self. Both ends of a handshake throw it when they find that they have the same identity.
 struct met_itself : boost::system::system_error {
-    std::string hash;  // hash of the handshake; empty without a cluster key
-    std::string hello; // the hello of the other end
+    std::string hash;  // hash of the Noise handshake, equal at both ends; empty without a cluster key
+    std::string hello; // the `hello` message that the other end has sent
 
     met_itself(std::string const& address, std::string of, std::string received)
         : system_error(make_error_code(net_error::self), address), hash(std::move(of)), hello(std::move(received)) {}
@@ -45,11 +51,11 @@ class twins {
     std::map<std::string, end> ends_; // handshakes of which only one end was reported, by their hash
 
 public:
-    /// A node has connected from `from`. If it connects from two places in turn, returns the other place.
+    /// Reports that a node has connected from `from`. If it connects from two addresses in turn, returns the other one.
     std::optional<std::string> came(node_id const& n, std::string const& from, std::chrono::nanoseconds now) {
         std::pair which(n, from.starts_with('['));
         if (!places_.contains(which) && places_.size() >= nodes_most)
-            places_.clear(); // happens seldom, and the places are soon learned again
+            places_.clear(); // this happens seldom, and the addresses are soon learned again
         auto& p = places_[which];
         if (p.last != from) {
             bool returns = p.before == from && now - p.since <= lately;
@@ -61,7 +67,7 @@ public:
         return p.returns >= returns_least ? std::optional(p.before) : std::nullopt;
     }
 
-    /// Reports one end of a handshake with this node's own identity.
+    /// Reports one end of a handshake in which the other side had this node's own identity.
     void met_own(std::string const& hash, std::string const& address, std::chrono::nanoseconds now) {
         if (!ends_.erase(hash) && ends_.size() < ends_most) ends_[hash] = {address, now};
     }

@@ -1,4 +1,4 @@
-// Addresses as text: "host:port", with an IPv6 host in brackets. Nothing is looked up.
+// Addresses: parses and checks addresses of the form "host:port". An IPv6 host is in brackets. No name is looked up.
 #pragma once
 #include <cstdint>
 #include <string>

@@ -16,7 +16,7 @@ unsigned char const* octet(bytes_view b) { return reinterpret_cast<unsigned char
 // globals) uses the portable one, with the same results.
 [[maybe_unused]] int const sodium_ready = [] {
     int r = sodium_init();
-    if (r < 0) std::abort(); // there are no random numbers: nothing would be secure
+    if (r < 0) std::abort(); // without random numbers, nothing would be secure
     return r;
 }();
 

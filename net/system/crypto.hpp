@@ -1,14 +1,15 @@
-// Crypto: hashes, keys and ciphers, named as the rest of dunlin needs them.
+// Crypto: the hashes, keys and ciphers that the rest of dunlin uses.
 //
-//   hash64, hash128, hash256   BLAKE2b, plain or keyed; `hasher` takes its input in pieces
-//   sha256, hmac_sha256, hkdf_sha256, x25519, seal, open      what Noise needs
+//   hash64, hash128, hash256   compute BLAKE2b, with or without a key
+//   hasher                     computes BLAKE2b of an input that comes in pieces
 //   derive                     makes many secrets from one, each for its own purpose
-//   secret<N>                  bytes that are wiped when they are destroyed, and compared in constant time
+//   secret<N>                  holds bytes that are wiped when they are destroyed, and compared in constant time
+// The Noise handshake needs the others: sha256, hmac_sha256, hkdf_sha256, x25519, seal and open.
 //
 // crypto.cpp is the only file that includes <sodium.h>, and this header has no type of sodium.
-// State   none; all but fill_random are pure functions. Any thread.
-// Errors  a false or empty result means that the input was forged or weak: do not use the buffer then. Wrong sizes,
-//         which are errors of the program, abort it.
+// State   There is no state. All functions except fill_random are pure, and any thread may call them.
+// Errors  A false or empty result means that the input was forged or weak. Do not use the buffer then. A wrong size is
+//         a bug in the program, and aborts it.
 // Source  RFC 7693 (BLAKE2b), RFC 2104 and 5869 (HMAC, HKDF), RFC 7748 (X25519), RFC 8439 (ChaCha20-Poly1305).
 #pragma once
 #include "../../crdt/bytes/codec.hpp"

@@ -140,7 +140,8 @@ std::shared_ptr<lookup> lookup::begin(asio::any_io_executor const& executor, std
 }
 
 void lookup::answer(error_code error, addresses found) {
-    std::lock_guard lock(mutex_); // held during post(): shutdown() of the context waits for it
+    // The lock is held during post(), so that shutdown() of the context waits until the handler is posted.
+    std::lock_guard lock(mutex_);
     if (!waiting_) return;
     auto to = std::exchange(waiting_, std::nullopt);
     asio::post(to->executor, [done = std::move(to->done), error, found = std::move(found)]() mutable {

@@ -3,9 +3,9 @@
 // Asio does all lookups of a context on one thread. If a name server does not answer, that thread delays all other
 // names, and the end of the program. Here each name has its own thread, and only callers that asked for the name wait.
 //
-// Limits   `threads_max` names at a time in a program; more wait in a queue. Lookups of the same name at the same time
-//          share one answer.
-// Threads  any; the handler is called on the executor, once, or destroyed with its context.
+// Limits   A program looks up at most `threads_max` names at a time. Further names wait in a queue. Lookups of the same
+//          name at the same time share one answer.
+// Threads  Any thread may use it. The handler is called once, on the executor, or is destroyed with its context.
 #pragma once
 #include <boost/asio/any_completion_handler.hpp>
 #include <boost/asio/any_io_executor.hpp>

@@ -1,15 +1,17 @@
-// Seams: all that dunlin needs from the outside world, as four small interfaces.
+// Seams: four small interfaces through which dunlin gets all that it needs from the outside world. Each has a real
+// implementation, and one for the simulator.
 //
-//   clock      what time it is, and timers          net/system.hpp: the machine's;  lib/sim: virtual time
-//   chance     random bytes                         net/system.hpp: libsodium;      lib/sim: a seed
-//   transport  streams of bytes between addresses   net/link/tcp.hpp: TCP;          lib/sim: a seeded network
-//   (disk)     SQLite's VFS                         lib/store: the machine's;       lib/sim: a disk that loses writes
+//   interface   provides                             real implementation         in the simulator (lib/sim)
+//   clock       the time, and timers                 net/system.hpp              virtual time
+//   chance      random bytes                         net/system.hpp (libsodium)  bytes computed from a seed
+//   transport   streams of bytes between addresses   net/link/tcp.hpp            a network driven by a seed
+//   (disk)      files, through SQLite's VFS          lib/store                   a disk that loses writes
 //
 // Only the implementations may name io_context, steady_timer, system_clock, random_device or randombytes. So the
 // simulator runs the shipped code. A seam must live longer than everything that uses it; its owner is main() (through
 // dunlin::node) or the simulator.
-// Threads  an object of a seam is used on one executor; `seams` itself may be shared by several.
-// Errors   operations throw boost::system::system_error.
+// Threads  An object of a seam is used on one executor. Several executors may share the struct `seams` itself.
+// Errors   Operations throw boost::system::system_error.
 //
 // Folder net/system/: clock, random numbers, coroutines, addresses and ciphers. Read next: task_group.hpp (the owner of
 // coroutines).

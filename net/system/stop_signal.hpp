@@ -1,11 +1,12 @@
 // Stop signal: a cancellation signal that lives until an emitted cancellation has been handled.
 //
-//   co_spawn does not pass a cancellation on at once: it dispatches it, with an address inside of the signal's slot. If
-//   the executor posts it, the coroutine may have ended and the signal may be destroyed before it runs. So after emit()
-//   the signal is kept until everything that was posted so far has run.
+// co_spawn does not pass a cancellation on at once. It dispatches a handler that points into the signal's slot. If the
+// executor posts this handler, the coroutine may end and the signal may be destroyed before the handler runs. So after
+// emit(), the signal is kept until everything that was posted so far has run.
 //
-// Threads  the executor's.  Size  one allocation.  Source  co_spawn_cancellation_handler of Boost.Asio 1.81; found by
-//          the simulator.
+// Threads  It is used on its executor.
+// Size     It needs one allocation.
+// Source   See co_spawn_cancellation_handler in Boost.Asio 1.81. The simulator has found the problem.
 #pragma once
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/cancellation_signal.hpp>

@@ -2,7 +2,9 @@
 //
 // cancel() asks the running coroutines to end at their next wait. If a coroutine throws, the exception comes out of the
 // executor's run(). Only operation_aborted is ignored.
-// State   one allocation for each coroutine. Threads: one executor. Errors: none of its own.
+// State   Each coroutine needs one allocation.
+// Threads It is used on one executor.
+// Errors  It has no errors of its own.
 #pragma once
 #include "seams.hpp"
 #include "stop_signal.hpp"

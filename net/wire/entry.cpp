@@ -102,7 +102,8 @@ void entry_builder::begin(std::uint32_t author_slot) {
     for (auto s : slots_) index_of_slot_[s] = 0;
     slots_.clear();
     if (author_slot >= index_of_slot_.size()) index_of_slot_.resize(author_slot + 1);
-    index_of_slot_[author_slot] = 1; // the author has index 0; this vector holds index + 1, or 0 for none
+    // index_of_slot_ holds each index plus 1, and 0 for no index. So this gives the author the index 0.
+    index_of_slot_[author_slot] = 1;
     slots_.push_back(author_slot);
 }
 

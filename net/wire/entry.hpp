@@ -1,22 +1,28 @@
 // Entry: the deltas of one turn, as bytes. They are encoded once, and then logged, sent and hashed as they are.
 //
+// The bytes of one entry are its body. A series holds consecutive entries of one writer. They are encoded as follows
+// (notation: crdt/bytes/codec.hpp):
 //   body   := flags u8 | u stamp step | [1: u n, n x writer 24] | [2: u n, n x {u index, u number}]
 //             | [4: writer 24, u number, hash 16] | delta (the rest, opaque here)
 //   series := writer 24 | u first | u first stamp | [first > 1: prior 8] | u n | n x bytes body
-//   hash   := BLAKE2b-128(prior 8 | writer 24 | number 8 | stamp 8 | body); prior := first 8 bytes of the hash before
 //
-//   flag 1  the table of writers that the rest of the body names by index: 0 is the author, 1.. is this table
-//   flag 2  dependencies: the changes in the author's vector since its previous entry, indices ascending
-//   flag 4  the first entry of a run names the last entry of the node's previous run in this space
+// Each flag of a body adds an optional part:
+//   flag 1  A table of the writers that the body names by index. Index 0 is the author, and the table begins at 1.
+//   flag 2  The dependencies: the changes in the author's vector since its previous entry, by ascending index.
+//   flag 4  The last entry of the node's previous run in this space. Only the first entry of a run names it.
+//
+// The hash of an entry covers `prior`, which is the first 8 bytes of the previous entry's hash:
+//   hash   := BLAKE2b-128(prior 8 | writer 24 | number 8 | stamp 8 | body)
 //
 // A body has no writer and no number: these come from its series, in a log row and in a message alike. The stamp step
 // is the difference to the stamp of the author's previous entry. It is ignored in the first body of a series, because
 // the series has that stamp. `prior` identifies the entry before the first one. Its 8 bytes are enough to compute the
 // hashes that follow from any place in the chain. They also keep a series of one branch of a cloned writer from being
 // appended to the other branch.
-// State   `entry_builder` and `entry_body` keep their buffers: reuse one.
-// Size    an entry needs at most 40 bytes around its delta if it is alone, 3 to 7 in a series. Threads none.
-//         Errors: read() returns false for everything that is not exactly this grammar or is above a bound.
+// State   `entry_builder` and `entry_body` keep their buffers, so reuse these objects.
+// Size    Besides its delta, an entry needs at most 40 bytes if it is alone, and 3 to 7 bytes in a series.
+// Threads The classes have no rules of their own about threads.
+// Errors  read() returns false for bytes that do not follow this grammar exactly, or that exceed a bound.
 //
 // Folder net/wire/: the bytes that nodes send each other. Read next: message.hpp (all messages of a link).
 #pragma once

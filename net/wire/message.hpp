@@ -1,16 +1,18 @@
 // Messages: all messages that two nodes can send each other over a link, and their codec.
 //
-//   frame   := message*                            what a link carries at a time, at most frame_max bytes
-//   message := u length | kind u8 | payload        a program skips an unknown kind if its bit 0x80 is set
-//   payload of a message about a space := u space | the message's own fields
+// A link carries one frame at a time. A frame is a sequence of messages, and has at most frame_max bytes:
+//   frame   := message*
+//   message := u length | kind u8 | payload
+// The payload of a message about a space begins with the number of that space. A program skips a message whose kind it
+// does not know, if the bit 0x80 of the kind is set.
 //
 // docs/wire.md has the fields. Each link has its own numbers for spaces and writers (dictionary.hpp). Before the first
 // message that needs a number, `name_space` or `name_writer` defines it. A vector in a message is sorted by writer, has
 // each writer once, and no number 0.
-// State   up to 64 Ki writers and 4 Ki spaces in each direction; a buffer for one message.
-// Threads the link's executor.
-// Errors  a `refusal` says why a message was refused, and which kind it had if that is unknown. The link must then be
-//         closed. No part of a refused message is used.
+// State   A link has numbers for up to 65,536 writers and 4,096 spaces in each direction, and a buffer for one message.
+// Threads The codec is used on the executor of its link.
+// Errors  A `refusal` says why a message was refused. If the kind of the message was unknown, it names that kind. The
+//         link must then be closed. No part of a refused message is used.
 #pragma once
 #include "dictionary.hpp"
 #include "entry.hpp"
@@ -208,7 +210,8 @@ struct ephemerals {
 /// a space, and the other node answers it. A node that does not answer cannot take part in the space any more.
 struct closed {
     std::uint64_t closing = 0, mark = 0, origin = 0; // number and mark of the latest closing; mark of the first closing
-    bool outdated = false;                           // the receiver runs on an old file, and has missed closings
+    // True if the receiver's copy of the space is too old to be joined: it comes from an old file that missed closings.
+    bool outdated = false;
     bool operator==(closed const&) const = default;
 };
 /// Names the sender's present run and the entries that it has (progress_poll.hpp). The receiver may ignore it.
