@@ -1,16 +1,20 @@
-// Contexts: what the operations of a type get when they write, read or join a value. There is one for each direction.
+// Contexts: the arguments that the operations of a type (type_ops.hpp) get when they write, read or join a value. Each
+// task has its own context.
 //
-//   delta_writer      this turn's change -> delta      the entry's dot, stamp, table of writers
-//   delta_validator   checks a delta, changes nothing  the number of writers in the table, the depth
-//   delta_reader      delta -> state                   the same as delta_writer, after delta_validator
-//   state_writer      state -> bytes                   the state's table of writers; live_only for digests
-//   state_reader      bytes -> state                   likewise
-//   join_context      two pairs (state, vector)        both vectors
+//   context           task                                    what it holds
+//   delta_writer      writes this turn's change as a delta    the entry's dot, stamp and table of writers
+//   delta_validator   checks a delta, and changes nothing     the number of writers in that table, and the depth
+//   delta_reader      joins a checked delta into the state    the entry's dot, stamp and table of writers
+//   state_writer      writes a state as bytes                 the state's table of writers; live_only for digests
+//   state_reader      reads a state from bytes                the state's table of writers
+//   join_context      joins two states                        the version vectors of both states
 //
 // Each entry and each state has its own table of writers, and names a writer by its index there. Index 0 of an entry is
-// its author. The table of a state is sorted by writer id, so that equal states have equal bytes on all nodes. In a
-// delta, removals come before additions and name only dots of earlier entries, so a dot needs no third number. `self`
-// is the slot of this node's own writer: a counter keeps its own part separately.
+// its author. The table of a state is sorted by writer id, so that equal states have equal bytes on all nodes.
+//
+// In a delta, removals come before additions and name only dots of earlier entries. So a writer and an entry number are
+// enough to name a dot. `self` is the slot of this node's own writer. A counter needs it, because it keeps its own part
+// separately.
 #pragma once
 #include "../bytes/codec.hpp"
 #include "../causal/dots.hpp"
@@ -60,6 +64,10 @@ struct delta_writer {
     encoder path{}; // path to the value being flushed, if that value may contain ephemerals (type_ops.hpp)
     std::size_t removed_before = 0; // dots that put_part_of() has written already; carried over to the next entry
     std::size_t tombstones = 0;     // how many tombstones the counters have made
+
+    // Without a constructor, g++ first clears the whole struct with `rep stos`. That costs about 15 ns in every turn.
+    delta_writer(encoder& to, entry_writers& named, dot made_at, std::uint64_t made_stamp)
+        : out(to), table(named), at(made_at), stamp(made_stamp) {}
 
     bool full() const { return out.size() >= full_at_bytes || table.slots().size() >= full_at_writers; }
     std::uint32_t self() const { return at.slot(); }
@@ -111,7 +119,7 @@ struct delta_reader {
     std::uint64_t stamp;
     std::uint32_t self;
     kind_registry const* kinds = nullptr;
-    writers const* table = nullptr; // maps slots to writer ids; only texts and folded runs need it
+    writers const* table = nullptr;    // maps slots to writer ids; only texts and folded runs need it
     std::size_t* tombstones = nullptr; // counters add the number of tombstones that they make
 
     dot pair() {
