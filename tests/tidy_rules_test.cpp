@@ -81,6 +81,19 @@ TEST(tidy_rules, a_long_file_without_a_reason_is_found) {
     expect_allowed(length, {{"lib/a.cpp", "// length: one table\n" + lines}, {"lib/a.cpp", std::string(400, '\n')}});
 }
 
+TEST(tidy_rules, a_function_that_is_too_long_is_found) {
+    std::string const fits = "{" + std::string(49, '\n') + "}", too_long = "{" + std::string(50, '\n') + "}";
+    expect_refused(function_length, {{"lib/a.cpp", "void f() " + too_long},
+                                     {"lib/a.cpp", "struct a { int f() const noexcept override " + too_long + "};"},
+                                     {"lib/a.cpp", "auto f(int a,\n int b) -> std::vector<int> " + too_long},
+                                     {"lib/a.cpp", "void f() { g('}', \"}\"); " + too_long + "}"},
+                                     {"tests/a_test.cpp", "TEST(a, b) " + too_long}});
+    expect_allowed(function_length, {{"lib/a.cpp", "void f() " + fits},
+                                     {"lib/a.cpp", "void f();\nnamespace a " + too_long},
+                                     {"lib/a.cpp", "class a : public b " + too_long},
+                                     {"lib/a.cpp", "int const table[] = " + too_long}});
+}
+
 TEST(tidy_rules, a_line_that_is_too_long_is_found) {
     std::string const words(121, 'x'), arrows = "─▶";
     expect_refused(width, {{"lib/a.cpp", words}, {"lib/a.cpp", "\n// " + words + "\n"}});

@@ -25,6 +25,7 @@ TEST(tidy, crdt_includes_values_only) { expect_clean(pure_values); }
 TEST(tidy, one_file_includes_sodium_one_sqlite_and_one_zstd) { expect_clean(one_door); }
 TEST(tidy, clock_and_chance_come_through_the_seams) { expect_clean(seams); }
 TEST(tidy, a_long_file_says_why) { expect_clean(length); }
+TEST(tidy, functions_fit_on_a_screen) { expect_clean(function_length); }
 TEST(tidy, lines_are_not_too_long) { expect_clean(width); }
 TEST(tidy, names_say_what_a_thing_is) { expect_clean(names); }
 TEST(tidy, headers_open_with_what_they_are) { expect_clean(headers); }
