@@ -194,7 +194,7 @@ function(dunlin_points target copies)
     target_compile_options(${target} PRIVATE -Wno-subobject-linkage) # because of #line, g++ treats the sources as headers
   endif()
   target_compile_options(${target} PRIVATE "SHELL:-iquote ${PROJECT_SOURCE_DIR}/tests/points" ${folders})
-  target_compile_definitions(${target} PRIVATE DUNLIN_POINTS_DIR="${copies}")
+  target_compile_definitions(${target} PRIVATE DUNLIN_POINTS_DIR="${copies}" DUNLIN_LAYERS_DIR="${layers}")
 endfunction()
 
 # The instrumented objects come before the libraries on the link line, so they replace the original definitions.

@@ -1,6 +1,5 @@
 // Places: the source lines that are instrumented with a point, such as "net/link/link.cpp:50", and their code.
 #pragma once
-#include "../source_dir.hpp"
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
@@ -9,9 +8,10 @@
 
 namespace dunlin::points {
 
+/// Reads the sources that were compiled. In the build with planted bugs these are copies, with other line numbers.
 inline std::string code_at(std::string const& where) {
     auto colon = where.rfind(':');
-    std::ifstream in(std::filesystem::path(source_dir()) / where.substr(0, colon));
+    std::ifstream in(std::filesystem::path(DUNLIN_LAYERS_DIR) / where.substr(0, colon));
     std::string line;
     for (auto n = std::stoul(where.substr(colon + 1)); n && std::getline(in, line); --n) {}
     line = line.substr(0, line.find(" // "));

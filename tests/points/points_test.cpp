@@ -4,6 +4,7 @@
 //
 // By default, only the first wait of each line gets a fault, at each node and at each side of each meeting. With
 // DUNLIN_POINTS=all, every wait gets one.
+#include "../source_dir.hpp"
 #include "meetings.hpp"
 #include "places.hpp"
 #include <gtest/gtest.h>
