@@ -51,7 +51,7 @@ text      sequence_goes_behind_all_others         crdt_tests  sequence.*
 text      sequence_mixes_what_two_have_typed     crdt_tests  sequence.*
 text      sequence_delta_names_ids_from_another_base  crdt_tests  text.a_turn_whose*
 list      list_cursor_misses_its_first_entry     crdt_tests  list.a_cursor*
-list      list_ends_what_was_only_moved          crdt_tests  list_turn.erases_what*
+list      list_ends_what_was_only_moved          crdt_tests  list_turn.shows_a_moved*
 protocol  peers_believe_an_old_name              sim_tests   announce.*
 text      sequence_keeps_a_neighbour_that_is_not_there  fuzz_sequence  runs=30000
 text      sequence_leans_no_more_after_an_undo   crdt_tests  text.*
@@ -108,7 +108,7 @@ rights    rights_inherit_the_pocket              sim_tests   rights.*
 rights    rights_move_before_the_disk            sim_tests   rights.*
 rights    rights_trust_whoever_has_it            net_tests   witnesses.*
 rights    protocol_tells_one_run_of_a_node       net_tests   witnesses.*
-removal   removal_takes_late_entries             sim_tests   removal.takes_nothing*
+removal   removal_takes_late_entries             net_tests   bound.entries_of_a_removed*
 removal   removal_inherits_what_it_has_not_seen  lib_tests   removed_nodes.*
 removal   removal_waits_for_nobody               lib_tests   removals.*
 removal   removal_waits_for_nobody               sim_tests   removal.counts_what_a_member_had_heard
@@ -166,7 +166,7 @@ codec     state_in_the_order_of_slots            crdt_tests  check_type.*
 codec     codec_takes_a_longer_form              crdt_tests  codec.*
 codec     codec_believes_a_count                 crdt_tests  codec.*
 codec     codec_takes_a_key_twice                fuzz_state  runs=30000
-codec     codec_takes_dots_in_any_order          fuzz_state  runs=30000
+codec     codec_takes_dots_in_any_order          crdt_tests  dots.*
 codec     codec_takes_a_writer_twice             net_tests   entry.*
 codec     codec_ignores_a_tail                   net_tests   message.a_tail*
 codec     codec_takes_an_object_twice            lib_tests   hostile_entries.*
@@ -181,7 +181,7 @@ log       log_checkpoint_row_forgets_other_spaces         lib_tests   store_file
 log       log_checkpoint_row_rises_over_a_refused_write   lib_tests   store_file.raises_no_checkpoint_row*
 log       log_is_kept_for_nobody                 lib_tests   store_file.keeps_a_log_in_proportion*
 log       log_tells_durable_before_the_commit    sim_tests   recovery.says_saved_only*
-log       log_ids_start_again                    lib_tests   store_file.*
+log       log_ids_start_again                    lib_tests   store_damage.*reuse_ids
 log       log_takes_every_row_for_new            lib_tests   store.*apart
 checkpoint  checkpoint_upto_one_too_high         lib_tests   store_crash.no_power_cut*
 checkpoint  checkpoint_states_before_their_entries  sim_tests  *crash_points.*lose_nothing*
@@ -201,9 +201,9 @@ recovery  recovery_replays_what_the_row_holds    sim_tests   recovery.does_not_a
 recovery  recovery_takes_damage_for_absence      sim_tests   recovery.takes_a_damaged_row*
 recovery  recovery_forgets_cold_objects_of_the_tail  sim_tests  reopen.*
 recovery  recovery_forgets_states_that_failed    sim_tests   recovery.writes_again_the_states*
-recovery  recovery_writes_again_what_was_cut     sim_tests   quiet_space.has_nothing_twice*
-recovery  recovery_forgets_a_begun_join          sim_tests   join.that_was_cut_off*
-recovery  recovery_trusts_a_row_again            sim_tests   schema.*
+recovery  recovery_writes_again_what_was_cut     lib_tests   entry_log.*
+recovery  recovery_forgets_a_begun_join          sim_tests   join.*finished_alone
+recovery  recovery_trusts_a_row_again            lib_tests   taken_state.*
 recovery  recovery_lists_no_more                 sim_tests   recovery.lists_objects_again*
 recovery  recovery_believes_a_log_with_holes     sim_tests   holes.in_the_log_are*
 recovery  recovery_believes_a_file_that_is_shorter  sim_tests  holes.at_the_end*
@@ -213,7 +213,7 @@ recovery  recovery_writes_past_a_row_that_is_not_seen  lib_tests  heavy_store_ro
 recovery  recovery_finds_a_hole_again             sim_tests   holes.in_the_last_row*
 recovery  recovery_goes_on_without_names          sim_tests   holes.in_the_names*
 recovery  recovery_reads_a_file_it_gave_up        sim_tests   holes.at_the_end_of_the_file_are_not*
-recovery  recovery_brings_back_what_a_joined_state_removed  sim_tests  holes.that_a_joined*
+recovery  recovery_brings_back_what_a_joined_state_removed  sim_tests  holes.that_a_joined*same_run
 protocol  protocol_takes_in_when_full            net_tests   full.*
 protocol  protocol_splices_branches              net_tests   fork.*
 protocol  protocol_skips_dependencies            net_tests   all/gossip.*
@@ -224,10 +224,10 @@ protocol  protocol_takes_a_late_first_piece      sim_tests   heavy_exhaustive.*g
 protocol  protocol_takes_a_late_chunk            net_tests   all/gossip.*
 protocol  protocol_buffers_without_bound         net_tests   bound.*
 protocol  protocol_serves_held_entries           net_tests   all/gossip.*
-protocol  protocol_lets_wait_after_a_state       sim_tests   heavy_exhaustive.*
-state     state_tail_skips_by_the_last_piece     sim_tests   heavy_exhaustive.*
-state     state_removes_what_it_had_not_seen     sim_tests   heavy_exhaustive.*
-watch     watch_is_not_told_of_a_state           sim_tests   heavy_exhaustive.*
+protocol  protocol_lets_wait_after_a_state       sim_tests   heavy_exhaustive.*overtakes_another
+state     state_tail_skips_by_the_last_piece     sim_tests   heavy_exhaustive.*nodes_changes
+state     state_removes_what_it_had_not_seen     sim_tests   heavy_exhaustive.*nodes_changes
+watch     watch_is_not_told_of_a_state           sim_tests   heavy_exhaustive.*nodes_changes
 watch     watch_is_not_told_of_rows              sim_tests   newcomer.hears*
 protocol  protocol_advises_a_state_for_ever      net_tests   bound.*
 handshake handshake_accepts_no_more_after_an_error  points_tests  points.of_nodes_survive_an_operation_that_fails

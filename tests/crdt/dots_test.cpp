@@ -1,4 +1,5 @@
 #include <dunlin/crdt/causal/dots.hpp>
+#include <dunlin/crdt/type/ops_context.hpp>
 #include <dunlin/crdt/type/table.hpp>
 #include <gtest/gtest.h>
 #include <map>
@@ -145,5 +146,25 @@ TEST(table, short_and_long_keys_move_and_keep_their_marks) {
         EXPECT_EQ(other.view(), text);
         EXPECT_EQ(other.mark(), 3u);
     }
+}
+
+// A state has only one encoding. Otherwise equal states could have different digests.
+TEST(dots, of_a_state_are_read_only_in_ascending_order_of_their_writers) {
+    auto is_accepted = [](std::uint64_t first_writer, std::uint64_t second_writer) {
+        encoder out;
+        out.u(2);
+        for (auto writer : {first_writer, second_writer}) {
+            out.u(writer);
+            out.u(7);
+        }
+        decoder in(out.view());
+        std::uint32_t const slots[] = {5, 3};
+        state_reader reader{in, slots, 0};
+        reader.dots();
+        return in.finished();
+    };
+    EXPECT_TRUE(is_accepted(0, 1));
+    EXPECT_FALSE(is_accepted(1, 0));
+    EXPECT_FALSE(is_accepted(1, 1));
 }
 } // namespace dots_test

@@ -201,6 +201,26 @@ void change_some(plan& p, std::mt19937& c, unsigned times, bool erases) {
     }
 }
 
+TEST(list_turn, shows_a_moved_element_between_the_entries_of_a_large_erase) {
+    two t{"a", "b", "c", "d", "e", "f", "g", "h"};
+    for (unsigned k = 0; k < 8; ++k) {
+        replica other(writer(3 + k), types);
+        other.join(t.a.save());
+        auto e = other.turn([&] { other.get<plan>().words[k] = k ? "erased" : "moved"; });
+        t.a.absorb(*e);
+        t.b.absorb(*e);
+    }
+    t.x.words.move(0, 7);
+    t.x.words.erase(0, 7);
+    auto entries = t.a.seal_in_parts(10'000, 4);
+    EXPECT_GT(entries.size(), 1u);
+    for (auto& e : entries) {
+        ASSERT_EQ(t.b.absorb(e), absorbed::yes);
+        EXPECT_NE(all_of(t.y.words).find("moved"), std::string::npos);
+    }
+    EXPECT_EQ(all_of(t.y.words), "moved ");
+}
+
 TEST(list_turn, erases_what_many_writers_changed_in_entries_that_name_few_of_them) {
     constexpr std::size_t writers_wanted = 6;
     for (unsigned seed = 0; seed < 40; ++seed) {

@@ -100,6 +100,17 @@ TEST(entry_log, knows_the_row_of_every_position_until_it_is_forgotten) {
     EXPECT_EQ(log.row_of(4), 8u);
 }
 
+TEST(entry_log, does_not_save_entries_again_whose_rows_were_cut) {
+    entry_log log;
+    for (std::uint64_t k = 1; k <= 5; ++k) log.append(dot(1, k), 0, 0, "body");
+    for (std::uint64_t k = 1; k <= 3; ++k) log.saved(k, 10 + k);
+    log.rows_were_cut(14);
+    log.reopened({});
+    EXPECT_EQ(log.saved_position(), 4u);
+    log.reopened({{14, {{1, 4, 4}}}}); // the commit of entry 4 reported an error, but reached the disk
+    EXPECT_EQ(log.saved_position(), 5u);
+}
+
 TEST(entry_log, without_a_file_keeps_a_bounded_tail_and_raises_the_floor) {
     entry_log log;
     for (std::uint64_t k = 1; k <= 100; ++k) log.append(dot(1, k), 0, 0, std::string(1000, 'x'));

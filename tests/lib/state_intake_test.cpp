@@ -97,6 +97,19 @@ TEST_F(taken_state, is_joined_with_the_rows_of_the_space) {
     EXPECT_TRUE(file.keys(9).empty());
 }
 
+// The deltas for an unknown object are dropped. So its row lacks changes, even if it can be read again.
+TEST_F(taken_state, leaves_an_object_unknown_if_it_lacks_entries_that_the_object_had) {
+    has("a");
+    intake->first().row_written();
+    cold.set_unknown({&lamps, "a"}, ours.applied());
+    ASSERT_TRUE(take(heads_piece()));
+    ASSERT_TRUE(take(lamp_piece("a")));
+    intake->finish(true);
+    file.run();
+    EXPECT_EQ(finished, std::vector<bool>{true});
+    EXPECT_TRUE(cold.is_unknown({&lamps, "a"}));
+}
+
 TEST_F(taken_state, stays_where_it_is_in_a_new_space) {
     EXPECT_TRUE(intake->found({}, 0, true));
     ASSERT_TRUE(take(heads_piece()));

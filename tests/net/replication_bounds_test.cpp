@@ -66,6 +66,18 @@ TEST(fork, a_branch_is_never_spliced_onto_another) {
     EXPECT_GE(w.alarms, 1u);
 }
 
+TEST_F(bound, entries_of_a_removed_node_are_taken_only_up_to_its_limit) {
+    struct after_a_removal : toy {
+        using toy::toy;
+        std::uint64_t most_of(writer_id const&) const override { return 2; }
+    } here(writer_id{node_named(0), 1, 1}, &now);
+    toy removed(writer_id{node_named(2), 1, 1}, &now);
+    for (int k = 0; k < 3; ++k) removed.write("change");
+    here.machine.peer_up(1, node_named(1), true, now, here.out);
+    for (auto& s : removed.log) here.machine.receive(1, word::push{s}, now, here.out);
+    EXPECT_EQ(here.known_.of(removed.own).number, 2u);
+}
+
 TEST_F(bound, what_waits_is_bounded_in_number_and_bytes_and_is_dropped_in_the_end) {
     peer(1);
     for (std::uint64_t i = 0; i < 3000; ++i) hear(1, word::push{alone({node_named(1), 1, 1}, 2 + 2 * i, 10)});

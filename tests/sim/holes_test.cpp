@@ -263,7 +263,10 @@ TEST(holes, in_names_that_were_read_wrongly_move_no_file) {
 }
 
 // Log rows above the checkpoint row still contain data that a peer's state removed. A replay must not bring it back.
-TEST(holes, that_a_joined_state_left_are_not_filled_from_the_log) {
+namespace {
+/// Node 1 logs three objects. Then `go_away` keeps it from seeing that node 0 erases them, and `come_back` lets it
+/// learn this from a state.
+void expect_no_replay_after_a_join(void (*go_away)(cluster&), void (*come_back)(cluster&)) {
     cluster c(2, seed(43), [](std::size_t i, dunlin::options& o) {
         if (i == 0) o.log_budget(64 << 10);
     });
@@ -275,13 +278,13 @@ TEST(holes, that_a_joined_state_left_are_not_filled_from_the_log) {
     change(c, 0, "carol", [](player& p) { p.friends.insert("x"); }); // nothing of carol will remain, not even a row
     ASSERT_SETTLES(c);
     c.advance(2s);
-    c.crash(1);
+    go_away(c);
     fill_log(c, 0);
     erase(c, 0, "alice");
     erase(c, 0, "carol");
     change(c, 0, "bob", [](player& p) { p.friends.erase("x"); }, true);
     c.advance(10s);
-    c.restart(1);
+    come_back(c);
     ASSERT_SETTLES(c);
     for (int k = 0; k < 3; ++k) {
         c.crash(1);
@@ -291,6 +294,20 @@ TEST(holes, that_a_joined_state_left_are_not_filled_from_the_log) {
                 << key << ", restart " << k;
         ASSERT_SETTLES(c);
     }
+}
+} // namespace
+
+TEST(holes, that_a_joined_state_left_are_not_filled_from_the_log) {
+    expect_no_replay_after_a_join([](cluster& c) { c.crash(1); }, [](cluster& c) { c.restart(1); });
+}
+
+// A start makes a checkpoint. Without one, the old entries are still above the checkpoint row after the join.
+TEST(holes, that_a_joined_state_left_are_not_filled_from_rows_of_the_same_run) {
+    auto cut_off = [](cluster& c) {
+        c.partition({0}, {1});
+        c.advance(2min); // until the link times out
+    };
+    expect_no_replay_after_a_join(cut_off, [](cluster& c) { c.heal(); });
 }
 
 // The damaged file is older than the changes that the node has already sent. If the node continued from the file, it
