@@ -52,7 +52,8 @@ bool list_body::elements::flush_part_of_seen(delta_writer& f) {
     return false;
 }
 
-/// Writes a delta that removes the changes in `part` from the `erased` elements, for as many elements as fit.
+/// Writes one piece of an erase that names too many writers for one delta. `part` has some of the dots in `seen_`. The
+/// delta removes these dots from the `erased` elements. It lists as many elements as fit into the entry.
 void list_body::elements::write_ends(std::span<record* const> erased, removal const& part, delta_writer& f) {
     auto start = f.out.size();
     f.out.u8(0);

@@ -45,9 +45,12 @@ public:
     std::string bytes;
 };
 
-/// How well a type could read the bytes of a value. `exact`: without any difference. `whole`: all was read, and members
-/// that were not written have their initial value. `part`: the type lacks a part of the value, or would write it
-/// differently. `nearest`: the result is the nearest value that the type can hold. `none`: nothing could be read.
+/// How well stored bytes fit a C++ type, best first:
+///   exact     The type holds exactly the stored value.
+///   whole     Everything was read, but the type has more members. These have their initial values.
+///   part      The type lacks a part of the stored value, or would write it as other bytes.
+///   nearest   The result is the nearest value that the type can hold.
+///   none      Nothing could be read.
 enum class fit { exact, whole, part, nearest, none };
 
 /// Writes the bytes of a value so that cut_value finds their end.

@@ -233,7 +233,7 @@ private:
     }
 };
 
-/// Joins two states in a new replica. `mixed` is passed to the constructor of that replica.
+/// Joins two states in a new replica. It first adds `mixed` dummy writers, so that its slots differ from others.
 state join_states(state const& x, state const& y, std::vector<struct_ops const*> const& types, unsigned mixed = 3,
                   kind_registry const* kinds = nullptr);
 

@@ -76,8 +76,9 @@ row_sum sum_of_log(std::uint64_t row, std::int64_t at_ms, bytes_view heads, byte
 row_sum sum_of_part(std::uint64_t id, std::int64_t h, bytes_view bytes);
 row_sum sum_of_name(std::uint64_t k, bytes_view bytes);
 row_sum sum_of_meta(std::uint64_t k, bytes_view value);
-constexpr std::uint64_t meta_checkpoint = 1;   // the key `k` under which the table `meta` stores the checkpoint row
-constexpr std::uint32_t meta_writers_kept = 2; // `meta` key: how many writers the last name collection kept
+// Keys of the table `meta`, and what is stored under them:
+constexpr std::uint64_t meta_checkpoint = 1;   // the checkpoint row
+constexpr std::uint32_t meta_writers_kept = 2; // how many writers were left when the unused ones were last deleted
 row_sum sum_of_space(std::uint64_t n, std::uint64_t at, bytes_view vector, bytes_view heads);
 
 /// A copy of a damaged row, for the quarantine.

@@ -4,7 +4,7 @@
 // An entry that was only sent to a peer does not count. A peer confirms entries of this node as soon as they are on its
 // disk. About once a second it confirms all other entries, including those that it keeps only in memory.
 // State   It keeps one version vector for each node that was linked in this run, for at most `nodes_max` nodes.
-// Threads It is used on the executor of the space.
+// Threads Used only on the executor of the space.
 #pragma once
 #include "heads.hpp"
 #include <algorithm>

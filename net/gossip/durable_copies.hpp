@@ -3,7 +3,7 @@
 //
 // copies() and witnesses() count only some of the other nodes: the roster decides which. They never count this node.
 // State   It keeps one version vector for each node, even when the node is no longer linked.
-// Threads It is used on the executor of the space.
+// Threads Used only on the executor of the space.
 #pragma once
 #include "heads.hpp"
 #include <map>

@@ -24,7 +24,7 @@
 //         stamp ahead of our clock counts as the time at which it was received, so a wrong clock does not fill the
 //         table for ever. A link needs 50 bytes for each field that is due.
 // Cost    take() is O(log n).
-// Threads It is used on the executor of the space.
+// Threads Used only on the executor of the space.
 // Errors  It reports no errors. A value that does not fit is dropped.
 // Source  It combines conflation, round-robin sending, and flooding with a table in which the newest value wins.
 #pragma once

@@ -22,7 +22,7 @@
 //
 // State   It grows with the number of writers that were seen. A head has 56 bytes, plus 16 for each writer that it
 //         depends on, however high their slots are. So a small message cannot cause a large allocation.
-// Threads It is used on the executor of the space.
+// Threads Used only on the executor of the space.
 // Errors  check() returns a verdict. read() returns false for a malformed list.
 // Source  The hash chains are those of Secure Scuttlebutt.
 #pragma once

@@ -1,7 +1,7 @@
 // Reorder buffer: holds entries that arrived too early. They wait here until the entries that they follow arrive.
 //
 // Entries that do not fit are dropped. A pull brings them again.
-// Threads It is used on the executor of the space. It reads no clock: the caller passes in the current time.
+// Threads Used only on the executor of the space. It reads no clock: the caller passes in the current time.
 #pragma once
 #include "heads.hpp"
 #include <chrono>

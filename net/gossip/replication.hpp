@@ -25,7 +25,7 @@
 //
 // State   It keeps a few numbers for each writer and linked peer, and up to 1 MiB of waiting entries. Of a node that is
 //         not linked, it keeps only which entries that node has on disk, and which it has confirmed.
-// Threads It is used on the executor of the space. The caller passes in the current time and the random numbers.
+// Threads Used only on the executor of the space. The caller passes in the current time and the random numbers.
 // Errors  They are returned as events in `actions`.
 // Source  This is Scuttlebutt reconciliation (van Renesse 2008), with pushes and delta dependencies. `docs/wire.md`
 //         describes the messages.

@@ -22,7 +22,7 @@
 //
 // State   It tracks up to 64 strangers, and more if they call from hosts with known nodes. It remembers up to 1,024
 //         nodes that have completed a handshake.
-// Threads It is used on one executor. A pass must be destroyed before its limiter. The limiter reads no clock: the
+// Threads Used only on one executor. A pass must be destroyed before its limiter. The limiter reads no clock: the
 //         caller passes in the current time.
 #pragma once
 #include "../../crdt/causal/writer.hpp"

@@ -1,6 +1,6 @@
 // Local spaces: the open spaces of this node. The mesh calls each space through this class. The calls run on the
 // executor of that space, in the order in which the mesh has made them.
-// Threads It is used on the executor of the mesh.
+// Threads Used only on the executor of the mesh.
 #pragma once
 #include "mesh.hpp"
 #include <boost/asio/post.hpp>

@@ -99,7 +99,7 @@ public:
         } else {
             whom.failed(address, now(), world.chance,
                         failed == net_error::not_dunlin || failed == net_error::wrong_key);
-            // One of several addresses of a name may be this node, or unused. That is not reported as a fault.
+            // Report only if no address of the host name works, or if a known node was lost at this address.
             auto name = whom.name_of(address);
             if (own)
                 met_own(*own, address);

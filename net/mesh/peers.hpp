@@ -23,7 +23,7 @@
 // When two nodes dial each other at the same time, both keep the link that the node with the lower id has dialled. If a
 // second link comes long after the first, the other node has lost the first, so the newer link stays.
 // State   Each address takes about 200 bytes. The setting peers_bounds::addresses limits how many are learned.
-// Threads It is used on one executor. The caller passes in the current time and the source of random numbers.
+// Threads Used only on one executor. The caller passes in the current time and the source of random numbers.
 // Errors  It reports no errors. Input that cannot be accepted is ignored.
 #pragma once
 #include "../system/seams.hpp"

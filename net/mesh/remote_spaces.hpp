@@ -3,7 +3,7 @@
 //
 // The other node is "registered" once it was passed to mesh::register_nodes(), which lib/ does for the nodes in the
 // roster. Until then, it may use only spaces with space_access::everybody.
-// Threads It is used on the executor of the mesh.
+// Threads Used only on the executor of the mesh.
 #pragma once
 #include "local_spaces.hpp"
 #include <algorithm>

@@ -10,7 +10,7 @@
 // The node keeps the text while the tool gets it page by page, so all pages belong to one state. Nodes of older
 // releases know fewer questions. The first release uses another format (old_question), in which an error is an object
 // with the single field `error`.
-// Threads It is used on one executor.
+// Threads Used only on one executor.
 // Errors  Errors of the link are thrown. An error of the node is returned as an answer.
 #pragma once
 #include "../key.hpp"

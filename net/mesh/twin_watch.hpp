@@ -1,6 +1,6 @@
 // Twin watch: notices that two nodes use one identity, and reports where they run. twins.hpp explains how they are
 // detected. This class adds the addresses where nodes listen, and a timer that waits for the other end of a handshake.
-// Threads It is used on the executor of the mesh.
+// Threads Used only on the executor of the mesh.
 #pragma once
 #include "../system/seams.hpp"
 #include "../wire/message.hpp"

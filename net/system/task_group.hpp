@@ -3,7 +3,7 @@
 // cancel() asks the running coroutines to end at their next wait. If a coroutine throws, the exception comes out of the
 // executor's run(). Only operation_aborted is ignored.
 // State   Each coroutine needs one allocation.
-// Threads It is used on one executor.
+// Threads Used only on one executor.
 // Errors  It has no errors of its own.
 #pragma once
 #include "seams.hpp"
