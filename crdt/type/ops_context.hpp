@@ -65,7 +65,7 @@ struct delta_writer {
     std::size_t removed_before = 0; // dots that put_part_of() has written already; carried over to the next entry
     std::size_t tombstones = 0;     // how many tombstones the counters have made
 
-    // Without a constructor, g++ first clears the whole struct with `rep stos`. That costs about 15 ns in every turn.
+    // Without a constructor, g++ first clears the whole struct with `rep stos`. That slows down every turn.
     delta_writer(encoder& to, entry_writers& named, dot made_at, std::uint64_t made_stamp)
         : out(to), table(named), at(made_at), stamp(made_stamp) {}
 

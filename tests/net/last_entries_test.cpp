@@ -65,6 +65,19 @@ TEST_F(last_entries, are_sent_again_if_their_push_was_lost) {
     EXPECT_TRUE(has_sent_all());
 }
 
+// A congested link may drop the question, which is asked only once.
+TEST_F(last_entries, are_asked_about_when_a_congested_link_is_free_again) {
+    leaving.machine.congested(0, true, now, leaving.out);
+    leaving.write("last");
+    EXPECT_FALSE(has_sent_all());
+    EXPECT_TRUE(take_messages(leaving).empty());
+    leaving.machine.congested(0, false, now, leaving.out);
+    EXPECT_FALSE(has_sent_all());
+    exchange();
+    EXPECT_EQ(arrived(), 2u);
+    EXPECT_TRUE(has_sent_all());
+}
+
 // A peer also sends its heads without being asked. They must not be counted as the answer to a digest, or the `same`
 // that follows would seem to answer a later digest.
 TEST_F(last_entries, are_not_confirmed_by_the_answer_to_an_older_digest) {
