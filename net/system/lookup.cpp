@@ -133,7 +133,8 @@ private:
 std::shared_ptr<lookup> lookup::begin(asio::any_io_executor const& executor, std::string const& host, handler done) {
     auto one = std::make_shared<lookup>();
     auto work = asio::prefer(executor, asio::execution::outstanding_work.tracked);
-    one->waiting_.emplace(waiting{std::move(work), std::move(done)});
+    auto plain = asio::prefer(executor, asio::execution::outstanding_work.untracked);
+    one->waiting_.emplace(waiting{std::move(plain), std::move(work), std::move(done)});
     asio::use_service<lookups_of_context>(asio::query(executor, asio::execution::context)).add(one);
     searches::all().add(host, one);
     return one;
@@ -144,9 +145,11 @@ void lookup::answer(error_code error, addresses found) {
     std::lock_guard lock(mutex_);
     if (!waiting_) return;
     auto to = std::exchange(waiting_, std::nullopt);
-    asio::post(to->executor, [done = std::move(to->done), error, found = std::move(found)]() mutable {
+    // The work moves into the handler. If it ended on this thread, it could stop a context that was just restarted.
+    auto call = [work = std::move(to->work), done = std::move(to->done), error, found = std::move(found)]() mutable {
         std::move(done)(error, std::move(found));
-    });
+    };
+    asio::post(to->executor, std::move(call));
 }
 
 void lookup::drop() {

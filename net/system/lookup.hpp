@@ -36,7 +36,8 @@ public:
 
 private:
     struct waiting {
-        boost::asio::any_io_executor executor; // counts as outstanding work, so the context keeps running
+        boost::asio::any_io_executor executor;
+        boost::asio::any_io_executor work; // counts as outstanding work, so the context keeps running
         handler done;
     };
     std::mutex mutex_;

@@ -168,6 +168,20 @@ TEST_F(a_lookup, of_a_forked_process_waits_for_no_thread_of_its_parent) {
     io.run();
 }
 
+// If the thread of the lookup held work for longer, it could stop a context that the program has just restarted.
+TEST_F(a_lookup, leaves_no_work_behind_when_its_handler_has_run) {
+    for (int round = 0; round < 1000; ++round) {
+        io.restart();
+        {
+            asio::any_io_executor on = io.get_executor();
+            if (round % 2) on = asio::prefer(on, asio::execution::outstanding_work.tracked);
+            lookup::begin(on, "127.0.0.1", [](auto, auto const&) {});
+        }
+        ASSERT_EQ(io.run_one(), 1u) << "round " << round;
+        ASSERT_TRUE(io.stopped()) << "round " << round;
+    }
+}
+
 TEST_F(a_lookup, of_nothing_is_an_error) {
     begin("nobody");
     io.run();

@@ -243,7 +243,7 @@ public:
         if (!io_) io_ = std::make_unique<asio::io_context>();
         points.target = 0, points.target_line.clear();
         once();
-        if (!exchanged) failure = "no new meeting afterwards";
+        if (!exchanged && failure.empty()) failure = "no new meeting afterwards";
     }
 };
 
