@@ -205,7 +205,17 @@ public:
         count(x);
     }
     void drop(void* v, removal const& r) const override {
-        each_row_down(at(v), [&](dot_set& d) { d.drop(r); });
+        auto& x = at(v);
+        if (!x.rows_) return;
+        auto& t = x.rows_->elements;
+        if (covers_all(r, t))
+            x.rows_.reset(); // much faster than erasing each row from the index
+        else
+            for (auto p = t.size(); p--;) {
+                t[p].payload.drop(r);
+                if (t[p].payload.empty()) t.erase(p);
+            }
+        count(x);
     }
     void join(void* v, void const* other, join_context const& j) const override {
         auto& x = at(v);
@@ -301,14 +311,10 @@ private:
         f.put(r);
         return true;
     }
-    template <class F> static void each_row_down(body& x, F f) {
-        if (!x.rows_) return;
-        auto& t = x.rows_->elements;
-        for (auto p = t.size(); p--;) {
-            f(t[p].payload);
-            if (t[p].payload.empty()) t.erase(p);
-        }
-        count(x);
+    static bool covers_all(removal const& r, table<dot_set> const& t) {
+        bool all = true;
+        for (auto p = t.size(); all && p--;) t[p].payload.each([&](dot d) { all = all && r.covers(d); });
+        return all;
     }
 };
 
