@@ -13,7 +13,20 @@
 namespace dunlin {
 
 namespace {
-constexpr std::chrono::milliseconds roster_pause{50}, registration_pause{5}, sponsor_pause_max{300};
+/// How long changes of the roster are collected before it is read again. A linked peer that is not registered yet can
+/// use no other space, so then the pause is short. After this node's own change there is no pause, because that change
+/// has probably added the peer.
+std::chrono::milliseconds roster_pause(bool peer_waits, bool is_remote) {
+    return std::chrono::milliseconds(!peer_waits ? 50 : is_remote ? 5 : 0);
+}
+
+/// How long a node waits after a new link before it adds the peer to the roster. The pause grows with the number of
+/// links. So if a new node has reached several nodes, the one with the fewest links adds it first. A node whose roster
+/// is not up to date waits one step more, for the first messages of the peer.
+std::chrono::milliseconds sponsor_pause(std::size_t links, bool has_whole_roster) {
+    constexpr std::chrono::milliseconds step{5}, longest{300};
+    return std::min(step * int(has_whole_roster ? links - 1 : links), longest);
+}
 
 mesh_options options_of(node_body& node) {
     mesh_options o(*node.own());
@@ -65,9 +78,7 @@ node_links::node_links(node_body& node)
         if (!leaving_) node_.alarm(link_event(p, up));
         departures_->linked(p.node, up);
         tell_cluster();
-        // refresh_soon() adds the peer to the roster if it is new. The delay grows with our number of links. So in the
-        // rare case that a new node has reached several nodes, the node with the fewest links adds it first.
-        if (up) refresh_soon(std::min(registration_pause * int(linked_.size()), sponsor_pause_max));
+        if (up) refresh_soon(sponsor_pause(linked_.size(), whole_)); // adds the peer to the roster if it is new
     });
     mesh_.refuse([this](node_id const& n) { return departures_->is_removed(n); });
     mesh_.on_removed([this](node_id const& by) { node_.was_removed(by); });
@@ -90,8 +101,8 @@ void node_links::start() {
         open_ = true;
         for (auto& [name, s] : node_.spaces()) open_space(s);
     });
-    roster_space_->on_entry = while_alive(
-        std::weak_ptr(alive_), [this](bool) { refresh_soon(all_registered() ? roster_pause : registration_pause); });
+    auto changed = [this](bool is_remote) { refresh_soon(roster_pause(!all_registered(), is_remote)); };
+    roster_space_->on_entry = while_alive(std::weak_ptr(alive_), changed);
     refresh_soon(std::chrono::milliseconds(0));
 }
 

@@ -17,7 +17,7 @@ namespace dunlin {
 
 namespace {
 constexpr std::chrono::seconds silence_time{10}, full_disk_time{3}, sending_time{2};
-constexpr std::chrono::milliseconds sending_pause{5};
+constexpr std::chrono::milliseconds sending_pause{1};
 
 /// Returns a function that calls `then` when it has been called `others` + 1 times. The caller of after_all() makes the
 /// extra call.
