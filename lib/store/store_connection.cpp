@@ -39,7 +39,8 @@ int store_connection::prepare_all() {
         {name_put, "INSERT OR REPLACE INTO name VALUES(?,?,?)"},
         {name_erase, "DELETE FROM name WHERE k = ?"},
         {meta_put, "INSERT OR REPLACE INTO meta VALUES(?,?,?)"},
-        {pages, "SELECT page_count - freelist_count FROM pragma_page_count, pragma_freelist_count"},
+        {all_pages, "PRAGMA page_count"},
+        {free_pages, "PRAGMA freelist_count"},
         {quarantine_put, "INSERT INTO quarantine VALUES(?,?,?,?,?,?)"},
         {quarantine_erase, "DELETE FROM quarantine WHERE id = ?"},
     };

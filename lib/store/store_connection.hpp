@@ -87,7 +87,7 @@ struct store_connection : store_handle {
     store_statement list_all, list_type, next_type, count_type, list_due, object_at, object_ids;
     store_statement space_put, name_put, name_erase, meta_put;
     store_statement quarantine_put, quarantine_erase;
-    store_statement pages; // counts the database pages that are in use
+    store_statement all_pages, free_pages;
 
     int prepare_all();
     /// Runs a statement and ignores its rows. Returns SQLite's extended result code.

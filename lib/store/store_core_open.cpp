@@ -15,7 +15,7 @@ class store::core::naming_sink final : public passing_sink {
     }
 
 public:
-    store_names of_file;
+    store_names::numbers_in_file of_file;
     std::uint64_t writers_kept = 0;
     naming_sink(core& core, store_sink& to) : passing_sink(to), core_(core) {}
     void on_name(name_kind kind, std::uint32_t number, bytes_view bytes) override {
@@ -23,7 +23,7 @@ public:
             std::lock_guard lock(core_.mutex_);
             core_.names_.add(kind, number, bytes);
         }
-        of_file.add(kind, number, bytes);
+        of_file.insert({kind, number});
         to_.on_name(kind, number, bytes);
     }
     void on_damage(store_damage const& damage) override {

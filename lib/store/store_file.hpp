@@ -168,17 +168,17 @@ private:
         std::int64_t format = 1;
     };
 
-    struct file_id {
-        std::uint64_t device = 0, number = 0; // the device and the inode; 0: not known
-        bool operator==(file_id const&) const = default;
+    struct file_status {                     // what the last stat() has said about one of our files
+        std::uint64_t device = 0, inode = 0; // 0: not known
+        std::int64_t changed_ns = 0, size = 0;
     };
     enum class place { here, nowhere, elsewhere };
-    static place find_place(std::string const& path, file_id& known);
+    static place find_place(std::string const& path, file_status& known);
     void note_place();
     boost::system::error_code copy_to_name();
     boost::system::error_code connect_again();
     std::string name_; // absolute path of the file; empty: keep_place() checks nothing
-    file_id file_id_, wal_id_;
+    file_status file_status_, wal_status_;
     struct content { // describes the database file (not the WAL) after our last write to it
         std::int64_t changed_ns = 0, size = 0;
         std::uint64_t first_page = 0;

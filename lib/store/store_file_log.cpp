@@ -62,9 +62,9 @@ write_result store_file::apply(log_write const& w) {
 std::uint64_t store_file::log_bytes_kept() {
     auto budget = options_.log_budget_bytes;
     if (now_.log_bytes <= std::min<std::uint64_t>(log_bytes_least, budget)) return budget;
-    use q(connection_->pages);
-    if (step(q) != SQLITE_ROW) return budget;
-    auto used = std::uint64_t(q.integer(0)) * page_bytes;
+    use all(connection_->all_pages), unused(connection_->free_pages);
+    if (step(all) != SQLITE_ROW || step(unused) != SQLITE_ROW) return budget;
+    auto used = std::uint64_t(all.integer(0) - unused.integer(0)) * page_bytes;
     auto of_log = room_for_rows(std::max<std::uint64_t>(1, now_.next_row - now_.first_row), now_.log_bytes);
     return std::min(budget, std::max<std::uint64_t>(log_bytes_least, 2 * (used - std::min(used, of_log))));
 }

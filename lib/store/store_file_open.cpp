@@ -214,11 +214,10 @@ boost::system::error_code store_file::set_up() {
         run(schema);
         if (rc) c.run("ROLLBACK");
     }
-    std::int64_t ends = 0, columns = 0;
-    if (!rc) rc = checked(c.query("SELECT count(*) FROM pragma_table_info('object') WHERE name = 'ends'", ends));
-    if (!rc) rc = checked(c.query("SELECT count(*) FROM pragma_table_info('object')", columns));
-    if (!rc && !ends && columns != columns_without_deadlines) return store_errc::damaged_file;
-    if (!rc && !ends) {
+    if (!rc && store_statement().prepare(c.db, "SELECT ends FROM object") == SQLITE_ERROR) {
+        std::int64_t columns = 0;
+        rc = checked(c.query("SELECT count(*) FROM pragma_table_info('object')", columns));
+        if (!rc && columns != columns_without_deadlines) return store_errc::damaged_file;
         run(with_deadlines);
         if (rc) c.run("ROLLBACK");
     }

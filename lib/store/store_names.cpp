@@ -44,11 +44,11 @@ bytes_view store_names::name(name_kind kind, std::uint32_t number) const {
     return it == of(kind).names.end() ? bytes_view() : bytes_view(it->second.bytes);
 }
 
-std::vector<name_write> store_names::rows_missing_in(store_names const& file) const {
+std::vector<name_write> store_names::rows_missing_in(numbers_in_file const& file) const {
     std::vector<name_write> rows;
     for (auto kind : {name_kind::space, name_kind::type, name_kind::writer})
         for (auto& [number, one] : of(kind).names)
-            if (!one.is_erased && file.name(kind, number).empty()) rows.push_back({kind, number, one.bytes});
+            if (!one.is_erased && !file.contains({kind, number})) rows.push_back({kind, number, one.bytes});
     return rows;
 }
 

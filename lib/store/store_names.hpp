@@ -11,11 +11,14 @@
 #include "store_rows.hpp"
 #include <array>
 #include <boost/unordered/unordered_flat_map.hpp>
+#include <boost/unordered/unordered_flat_set.hpp>
 
 namespace dunlin {
 
 class store_names {
 public:
+    using numbers_in_file = boost::unordered_flat_set<std::pair<name_kind, std::uint32_t>>;
+
     static bool known_kind(name_kind kind) { return kind >= name_kind::space && kind <= name_kind::writer; }
 
     /// Adds a name that already has a number, as read from the file.
@@ -30,8 +33,8 @@ public:
     /// The greatest number so far.
     std::uint32_t last(name_kind kind) const { return of(kind).last; }
     std::size_t count(name_kind kind) const { return of(kind).names.size(); }
-    /// Returns a name_write for each name that this object has and `file` lacks. Erased names are left out.
-    std::vector<name_write> rows_missing_in(store_names const& file) const;
+    /// Returns a name_write for each name that this object has and the file lacks. Erased names are left out.
+    std::vector<name_write> rows_missing_in(numbers_in_file const& file) const;
 
     /// Marks the writer as used, because a row of the file refers to it.
     void keep_writer(std::uint32_t number);

@@ -34,30 +34,35 @@ void sync_folder_with(std::string const& path) {
     ::close(fd);
 }
 
+std::int64_t changed_ns(struct stat const& of) {
+    return std::int64_t(of.st_mtim.tv_sec) * 1'000'000'000 + of.st_mtim.tv_nsec;
+}
+
 store_errc place_error(int error) {
     return error == ENOSPC || error == EDQUOT ? store_errc::disk_full : store_errc::unwritable;
 }
 
 } // namespace
 
-store_file::place store_file::find_place(std::string const& path, file_id& known) {
+/// If the file is still at the path, this also brings `known` up to date.
+store_file::place store_file::find_place(std::string const& path, file_status& known) {
     struct stat found;
     if (::stat(path.c_str(), &found) != 0) {
-        bool gone = known.number && (errno == ENOENT || errno == ENOTDIR);
+        bool gone = known.inode && (errno == ENOENT || errno == ENOTDIR);
         return gone ? place::nowhere : place::here; // after other errors the file is probably still there
     }
-    file_id id{std::uint64_t(found.st_dev), std::uint64_t(found.st_ino)};
-    if (!known.number) known = id;
-    return id == known ? place::here : place::elsewhere;
+    if (known.inode && (known.device != found.st_dev || known.inode != found.st_ino)) return place::elsewhere;
+    known = {found.st_dev, found.st_ino, changed_ns(found), found.st_size};
+    return place::here;
 }
 
 /// Remembers the path and the inode of the open file. The path comes from SQLite and is absolute, so the program may
 /// change its working directory.
 void store_file::note_place() {
-    file_id_ = wal_id_ = {};
+    file_status_ = wal_status_ = {};
     auto name = options_.vfs.empty() ? sqlite3_db_filename(connection_->db, "main") : nullptr;
     name_ = name ? name : "";
-    if (!name_.empty()) find_place(name_, file_id_);
+    if (!name_.empty()) find_place(name_, file_status_);
     note_content();
 }
 
@@ -86,28 +91,24 @@ std::uint64_t store_file::first_page() const {
 void store_file::note_content() {
     struct stat now;
     if (name_.empty() || !connection_ || ::stat(name_.c_str(), &now) != 0) return;
-    content_ = {std::int64_t(now.st_mtim.tv_sec) * 1'000'000'000 + now.st_mtim.tv_nsec, std::int64_t(now.st_size),
-                first_page()};
+    content_ = {changed_ns(now), now.st_size, first_page()};
 }
 
 /// Returns true if another program has written to the file. A new modification time alone does not prove this, because
-/// a backup program may have set it.
+/// a backup program may have set it. Call find_place() for the file first.
 bool store_file::was_written_to() {
     auto before = content_;
-    struct stat now;
-    if (::stat(name_.c_str(), &now) != 0) return false;
-    auto changed_ns = std::int64_t(now.st_mtim.tv_sec) * 1'000'000'000 + now.st_mtim.tv_nsec;
-    if (changed_ns == before.changed_ns && now.st_size == before.size) return false;
+    if (file_status_.changed_ns == before.changed_ns && file_status_.size == before.size) return false;
     note_content();
     return content_.size != before.size || content_.first_page != before.first_page;
 }
 
 boost::system::error_code store_file::keep_place(bool& wrote_anew) {
     if (name_.empty() || !connection_ || broken_) return {};
-    auto file = find_place(name_, file_id_), wal = find_place(name_ + "-wal", wal_id_);
+    auto file = find_place(name_, file_status_), wal = find_place(name_ + "-wal", wal_status_);
     if (file == place::here && was_written_to()) file = place::elsewhere;
     if (file == place::here && wal == place::here) return {};
-    if (file == place::elsewhere && wal == place::here && wal_id_.number)
+    if (file == place::elsewhere && wal == place::here && wal_status_.inode)
         if (std::rename((name_ + "-wal").c_str(), (name_ + ".replaced-wal").c_str()))
             ::unlink((name_ + "-wal").c_str());
     if (file == place::elsewhere || wal == place::elsewhere) return broken_ = store_errc::replaced_file;
@@ -141,7 +142,7 @@ boost::system::error_code store_file::copy_to_name() {
         return (rc & 0xFF) == SQLITE_FULL ? store_errc::disk_full : store_errc::unwritable;
     }
     // Delete our old WAL, because SQLite would replay it over the new file.
-    if (wal_id_.number && find_place(name_ + "-wal", wal_id_) == place::here) ::unlink((name_ + "-wal").c_str());
+    if (wal_status_.inode && find_place(name_ + "-wal", wal_status_) == place::here) ::unlink((name_ + "-wal").c_str());
     // Not rename(), which would replace a file that somebody has put there meanwhile.
     bool there = ::link(fresh.c_str(), name_.c_str()) == 0;
     int error = errno;

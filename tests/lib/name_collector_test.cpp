@@ -90,6 +90,15 @@ TEST_F(unused_names, are_not_kept_by_the_log_for_ever) {
     EXPECT_EQ(seen.heads.size(), 1024u);
 }
 
+TEST(store_names, are_written_only_if_the_file_lacks_them) {
+    store_names names;
+    names.add(name_kind::writer, 1, "a writer");
+    names.add(name_kind::type, 1, "a type");
+    auto rows = names.rows_missing_in({{name_kind::writer, 1}});
+    ASSERT_EQ(rows.size(), 1u);
+    EXPECT_EQ(rows[0].bytes, "a type");
+}
+
 TEST(erased_name, is_written_again_when_it_is_used) {
     store_names names;
     names.add(name_kind::writer, 1, "a");
