@@ -58,8 +58,9 @@ public:
 
     counter& operator+=(std::int64_t n) {
         touch();
-        std::int64_t sum;
-        if (!wide_ && !__builtin_add_overflow(total_, n, &sum) && sum < near_max && sum > -near_max) [[likely]]
+        // Unless wide_ is set, total_ is within near_max of 0. So a sum that wraps around is outside this range.
+        auto sum = std::int64_t(std::uint64_t(total_) + std::uint64_t(n));
+        if (!wide_ && sum < near_max && sum > -near_max) [[likely]]
             total_ = sum;
         else
             add_wide(n);

@@ -93,7 +93,11 @@ public:
     void reset() { reset_of(value_); }
     bool empty() const { return holds_nothing(); }
     /// The join of all writes that this node has seen; L() if there are none. Valid until the next change.
-    L const& value() const { return shows_all() ? value_ : join_of_writes(); }
+    L const& value() const {
+        if (shows_all()) [[likely]]
+            return value_;
+        return join_of_writes();
+    }
     L const* operator->() const { return &value(); }
 
     static type_ops const& of() {

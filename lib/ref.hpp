@@ -30,7 +30,8 @@ public:
     /// creates the object again.
     T* operator->() const {
         assert(object_ && "this ref is empty: test it, if it comes from local()");
-        if (holds<expiry, T>() || object_->undeclared) object_->begin_anew();
+        if (holds<expiry, T>() || object_->undeclared) [[unlikely]]
+            object_->begin_anew();
         return static_cast<T*>(object_->value());
     }
     /// The same as operator->.

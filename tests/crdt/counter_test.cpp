@@ -211,6 +211,16 @@ TEST(counter, an_addition_beyond_64_bits_of_its_own_is_refused_and_changes_nothi
     EXPECT_EQ(n, most);
 }
 
+TEST(counter, with_a_small_total_does_not_wrap_around) {
+    dunlin::counter up, down;
+    up += 5;
+    down -= 5;
+    EXPECT_THROW(up += most, boost::system::system_error);
+    EXPECT_THROW(down += least, boost::system::system_error);
+    EXPECT_EQ(up, 5);
+    EXPECT_EQ(down, -5);
+}
+
 TEST(counter, the_total_saturates_the_same_everywhere_and_comes_back) {
     two t;
     t.a.turn([&] { t.na += most - 5; });
