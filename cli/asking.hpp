@@ -25,7 +25,8 @@ key_source key_of(std::vector<std::string>& words);
 /// Asks the node and returns its answer. Gives up after a minute, in case the node hangs. Throws system_error, whose
 /// message names the address or the key.
 dunlin::tool_reply ask(std::string const& address, key_source const& source, std::vector<std::string> words);
-/// Asks one question after the other, and waits at most a minute for each: see dunlin::ask_on.
+/// Asks the node a series of questions, beginning with `words`. `next` gets each answer and returns the next question,
+/// or an empty one to stop. Waits at most a minute for each answer.
 void ask_on(std::string const& address, key_source const& source, std::vector<std::string> words,
             std::function<std::vector<std::string>(dunlin::tool_reply const&)> next);
 

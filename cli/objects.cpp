@@ -64,7 +64,8 @@ int watch(object_name const& o, key_source const& key) {
     std::vector<std::string> question{"watch", o.type, o.key, ""};
     int status = 0;
     ask_on(o.address, key, question, [&](dunlin::tool_reply const& answer) {
-        if (!answer.failed && answer.text.empty()) return question; // nothing has changed
+        // An empty answer means that the object has not changed. Ask the same question again.
+        if (!answer.failed && answer.text.empty()) return question;
         status = print_new(answer, o, "watch");
         question.back() = dunlin::tool_objects::mark_of(answer.text);
         return status ? std::vector<std::string>() : question;

@@ -9,7 +9,8 @@ struct object_name {
 };
 
 int get(object_name const& o, key_source const& key);
-/// `changes`: PATH OPERATION [VALUE], and more of them after commas; or one word that is a list of operations in JSON.
+/// `changes` has the words PATH OPERATION [VALUE] for each change, with a comma between two changes. It may also be a
+/// single word that gives the operations as JSON.
 int set(object_name const& o, std::vector<std::string> const& changes, key_source const& key);
 int watch(object_name const& o, key_source const& key);
 

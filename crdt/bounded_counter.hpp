@@ -44,7 +44,7 @@ namespace dunlin {
 class bounded_counter : public field {
 public:
     struct gift {
-        std::uint32_t to; // slot of a writer; any run of that writer's node may use the gift
+        std::uint32_t to; // slot of the receiving writer; any run of its node may use the gift
         std::int64_t sum;
         bool operator==(gift const&) const = default;
     };
@@ -95,7 +95,7 @@ public:
 
     static type_ops const& of();
 
-    // ---- how rights move: for the space (lib/escrow/rights.hpp). Slots are those of its table of writers.
+    // ---- functions with which the space moves rights (lib/escrow/rights.hpp). They name writers by their slots.
     std::span<share const> shares() const {
         return body_ ? std::span<share const>(body_->shares) : std::span<share const>();
     }
@@ -123,13 +123,15 @@ public:
     void want(std::int64_t n);
     /// Withdraws all requests for rights (see want()) that were not fulfilled.
     void want_no_more();
-    /// True if the space was notified of a refusal, a deposit or a low pocket, and has not called take_missed() since.
+    /// True if the counter has notified the space since the last take_missed(). It notifies the space of a refused
+    /// spend, of a deposit, and when the pocket falls below the amount given to set_low().
     bool has_notified() const { return body_ && body_->notified; }
     /// Returns the greatest amount that try_spend has refused since the last call.
     std::int64_t take_missed();
-    /// The space is notified when less than n is available.
+    /// Makes try_spend notify the space once, when fewer than n rights are left in the pocket.
     void set_low(std::int64_t n) { low_ = n; }
-    /// True if a delta asks other nodes for rights. `parts` is its first number: one bit for each part that it has.
+    /// True if a delta asks other nodes for rights. `parts` is the first number of the delta. Its bits say which sums
+    /// the delta contains, and 8 stands for `wanted`.
     static bool says_wish(std::uint64_t parts) { return parts & 8; }
 
 private:

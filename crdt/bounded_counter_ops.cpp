@@ -9,7 +9,7 @@ namespace dunlin {
 
 class bounded_counter_ops final : public type_ops {
     using share = bounded_counter::share;
-    // Parts of a delta.
+    // The bits of `parts`, the first number of a delta. Each bit says that the delta contains that sum.
     static constexpr unsigned deposits = 1, spends = 2, pockets = 4, wants = 8, gifts = 16, all_parts = 31;
 
     static bounded_counter& at(void* v) { return *static_cast<bounded_counter*>(v); }
@@ -104,7 +104,8 @@ public:
         for (auto n = parts & gifts ? a.in.u() : 0; n; --n) {
             auto to = a.slots[a.in.u()];
             auto sum = std::int64_t(a.in.u());
-            // No writer gives to itself. But the entry's table of writers may list the author a second time.
+            // Ignore a gift from the author to itself. check() refuses the author's index 0, but a forged entry may
+            // list the author again under another index.
             if (to == a.at.slot()) continue;
             s.add_gift(to, sum - s.given_to(to));
         }

@@ -3,9 +3,9 @@
 //
 // Concurrent  additions add up. A reset or an erase cancels exactly the additions that it has seen; others still count.
 //
-// A counter has a slot for each writer. A slot has an epoch, the number of the writer's last entry, and the writer's
-// sum. It also has a base: the number and the sum that a reset has seen and cancelled. The value of the counter is the
-// total of (sum - base sum) over all slots.
+// A counter has a `counter::slot` for each writer. It holds the writer's sum, the number of the writer's last entry,
+// and an epoch: the number of the entry at which the sum last started from 0. It also has a base: the number and the
+// sum that a reset has seen and cancelled. The value of the counter is the total of (sum - base sum) over all slots.
 //
 // When two slots of a writer are joined, the one with the later epoch wins. Within an epoch, the later number decides
 // the sum, and the later base number decides the base. The slot's writer starts a new epoch only if the base number
@@ -58,7 +58,8 @@ public:
 
     counter& operator+=(std::int64_t n) {
         touch();
-        // Unless wide_ is set, total_ is within near_max of 0. So a sum that wraps around is outside this range.
+        // Unless wide_ is set, total_ is within near_max of 0. If the addition overflows, `sum` is therefore further
+        // than near_max from 0, and the check below calls add_wide().
         auto sum = std::int64_t(std::uint64_t(total_) + std::uint64_t(n));
         if (!wide_ && sum < near_max && sum > -near_max) [[likely]]
             total_ = sum;
@@ -105,9 +106,9 @@ private:
     };
 
     static constexpr std::uint32_t nobody = (1u << 19) - 1;
-    std::uint32_t many_ : 1 = 0;       // slots in body_, not inline
+    std::uint32_t many_ : 1 = 0;       // the slots are in body_, and one_ is not used
     std::uint32_t wide_ : 1 = 0;       // sums may overflow 64 bits, so additions use the 128-bit body_->pending
-    std::uint32_t erased_ : 1 = 0;     // reset in this turn
+    std::uint32_t erased_ : 1 = 0;     // the counter was reset in this turn
     std::uint32_t marked_ : 1 = 0;     // no slot was cancelled since the last tombstone_walk
     std::uint32_t self_ : 19 = nobody; // this node's writer, once known
     std::int64_t total_ = 0;           // the result of value(); saturated

@@ -41,7 +41,8 @@ public:
             c.settle_turn();
             return false;
         }
-        if (cancelled.size() > f.full_at_writers) { // the remaining slots go into the next entry
+        // The reset names too many writers for one entry. Write as many as fit; the next entry gets the rest.
+        if (cancelled.size() > f.full_at_writers) {
             cancelled.resize(f.full_at_writers);
             f.out.u(cancelled.size() * 4);
             put_bases(c, cancelled, f);
@@ -89,7 +90,7 @@ public:
         bool const had_many = c.many_;
         if (head & 1) {
             auto mine = before;
-            // The author's slot can already have this entry's number, or a later one, only if the slot was forged.
+            // If the author's slot already has this entry's number or a later one, the slot was forged. Replace it.
             bool lied = mine.at.number() >= a.at.number();
             if ((head & 2) || !mine.at || lied) mine = {a.at, a.at.number(), 0, 0, 0};
             mine.at = a.at;
@@ -132,7 +133,8 @@ public:
             w.found += remove_if(c, [&](auto& s) { return s.cancelled() && w.seen_by->has(s.at.slot()); });
     }
 
-    /// Adds up the closed runs of each node in order, as long as the sum stays far from the 64-bit limits. So the
+    /// Replaces the slots of each node's closed runs by one slot with their sum. Adds the runs from oldest to newest,
+    /// and stops at the first one that would bring the sum near the 64-bit limits. Because of this fixed order, the
     /// result is the same whether the runs are folded at once or in several steps.
     void fold(void* v, folded_runs const& d) const override {
         auto& c = at(v);
@@ -303,8 +305,9 @@ private:
         }
     }
     /// Applies a reset to one run that is not folded; `s` is the run's slot as the reset saw it. If the run has no slot
-    /// here, another reset has cancelled it and the tombstone was freed. A reset that saw the whole slot applies even
-    /// if the epochs differ, because a log that is replayed on an erased object may begin in the middle of an epoch.
+    /// here, another reset has cancelled it and the tombstone was freed, so nothing is left to do. If `s` and our slot
+    /// have the same entry number, `s` replaces ours even if the epochs differ. Our epoch can be wrong, because a log
+    /// that is replayed on an erased object may begin in the middle of an epoch.
     static void cancel_run(counter& c, counter::slot const& s) {
         auto here = c.find(s.at.slot());
         if (here.at) here.at == s.at ? c.put(s) : raise_in(c, s);

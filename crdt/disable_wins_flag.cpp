@@ -73,7 +73,9 @@ public:
         auto& x = at(v);
         auto head = a.in.u();
         auto r = a.pairs(head / 3);
-        if (head % 3) r.add(a.at); // removes the author's older dot, and this dot if a malicious delta repeats a key
+        // An enable or a disable replaces the author's older dot. If a malicious entry changes this flag twice, this
+        // also removes the dot of its first change, so that the dot is never in both sets.
+        if (head % 3) r.add(a.at);
         drop(v, r);
         if (head % 3) (head % 3 == 2 ? x.enables_ : x.disables_).put(a.at);
     }

@@ -28,7 +28,8 @@
 //         (lib/space/space_ephemerals.cpp).
 // Cost    A write is O(1). Each link sends the type, the key, about 40 bytes, and the value.
 // Errors  out_of_bound if the value exceeds 16 KiB, or if all map keys on the path to it together exceed 16 KiB.
-// Source  This is the awareness of y-protocols, in which the newest value wins, with hybrid stamps and conflation.
+// Source  The awareness protocol of Yjs (y-protocols), in which the newest value wins. Here it uses hybrid stamps, and
+//         a newer value replaces one that was not sent yet.
 #pragma once
 #include "bytes/value.hpp"
 #include "type/type_ops.hpp"
@@ -97,7 +98,8 @@ protected:
         change_to(value, T(), change::said);
         held_ = false;
     }
-    /// Called by an erase. Records a change even if there is no value, so that an undo restores that state.
+    /// Removes the value; an erase calls this. It records a change even if there is no value, so that a rollback leaves
+    /// the ephemeral empty again.
     template <class T> void drop(T& value) {
         change_to(value, T(), held_ ? change::dropped : change_);
         held_ = false;
@@ -153,7 +155,8 @@ public:
     void make(void* v) const override { access_.make(v); }
     void destroy(void* v) const override { access_.destroy(v); }
     void attach(void* v, header& h, unsigned member) const override { at(v).attach(h, member); }
-    bool live(void const* v) const override { return !at(v).empty(); } // decides which keys a map of ephemerals has
+    /// A map of ephemerals uses this to decide which keys it has: those whose ephemeral has a value.
+    bool live(void const* v) const override { return !at(v).empty(); }
     bool vacant(void const*) const override { return true; }
     bool flush(void* v, delta_writer& f) const override;
     std::size_t weigh(void const*) const override { return 0; }

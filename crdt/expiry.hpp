@@ -16,8 +16,8 @@
 // Nothing is sent at the deadline. Each node stops showing the struct by its own clock. About a minute later, the node
 // that set the deadline erases the struct by an ordinary erase (lib/expiry/expiry_sweeper.hpp). It waits because clocks
 // may differ by that much. A write after the deadline begins with an empty struct that has no deadline. A struct that
-// holds only a deadline does not exist. In a detached struct, the time is always 0. An expired element of a list is
-// still shown, unchanged, until it is erased (list.hpp).
+// holds only a deadline does not exist. In a struct that belongs to no space, the time is always 0. An expired element
+// of a list is still shown, unchanged, until it is erased (list.hpp).
 // State, size and errors are those of a register (register.hpp).
 // Cost    Setting the deadline sends 1 + 7 bytes. Every entry that changes the struct has 12 bytes more.
 // Source  The deadline is a lattice: it is the greatest of the writes that have not been replaced (register.hpp).
@@ -33,8 +33,8 @@ class expiry : public register_body {
     std::int64_t value_ = 0; // the deadline, in milliseconds since 1970
 
     std::int64_t now_ms() const { return is_attached() ? head().up->now_ms(head()) : 0; }
-    /// Removes the deadline, but leaves value_ unchanged. A rollback may need the old value, and no undo log holds it
-    /// if the program does not declare this field.
+    /// Removes the deadline, but leaves value_ unchanged, because a rollback may need it. If the program does not
+    /// declare this field, no undo log has a copy of the old value.
     void reset();
 
 public:

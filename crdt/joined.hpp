@@ -53,9 +53,10 @@ template <class L> class joined : public register_body {
     static_assert(value<L>, "a lattice has bytes: it is described (BOOST_DESCRIBE_STRUCT) and holds values, or it has "
                             "`void encode(dunlin::encoder&) const` and `void decode(dunlin::decoder&)`");
     friend class register_body;
-    L value_{}; // the value of the shown write; after a change in this turn, the whole joined value
+    /// The value of one write; join_of_writes() adds the others. After a change in this turn, it is the join of all.
+    L value_{};
 
-    /// The join of concurrent writes. It is not inlined, so that value() stays small enough to be.
+    /// Returns the join of concurrent writes. It is not inlined, so that value() stays small and can be inlined.
     [[gnu::noinline]] L const& join_of_writes() const {
         return together(value_, [](L& all, bytes_view b) {
             L one{};

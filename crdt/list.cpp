@@ -138,7 +138,8 @@ public:
     void attach(void* v, header& h, unsigned member) const override { at(v).attach(h, member); }
     bool live(void const* v) const override { return in(v) && in(v)->order.size() != 0; }
     bool vacant(void const* v) const override { return !in(v) || in(v)->is_vacant(); }
-    /// True if the elements can expire. They are shown until they are erased, so a list need not override `shows`.
+    /// True if the elements can expire. A list shows expired elements until they are erased. So, unlike a map, it does
+    /// not override type_ops::shows(), which would hide them.
     bool may_end() const override { return child_ && child_->may_end(); }
     void end(void* v, expiry_walk& e) const override {
         if (in(v) && may_end() && at(v).is_attached()) at(v).elements_->end(e);
@@ -177,7 +178,8 @@ public:
         at(v).settle();
     }
     void erase(void* v) const override { at(v).clear(); }
-    void collect(void const*, removal&) const override {} // the list's own delta names the erased elements
+    // Adds no dots to the removal, because the list's own delta names the erased elements.
+    void collect(void const*, removal&) const override {}
 
     void check(delta_validator& c) const override { elements::check_delta(c, kind_, child_); }
     void join_delta(void* v, delta_reader& a) const override {
@@ -186,7 +188,8 @@ public:
     }
     void drop(void*, removal const&) const override {}
     void join(void* v, void const* other, join_context const& j) const override {
-        // An empty other side has nothing to add. It frees erased elements only after all nodes have erased them.
+        // If the other state has no elements, there is nothing to add. There is nothing to erase either: a node frees
+        // an erased element only after all nodes, including this one, have erased it.
         if (!other || !in(other)) return;
         make_in(v).join(*in(other), j);
         free_if_vacant(v);

@@ -92,7 +92,7 @@ public:
     /// that place is no longer known.
     std::optional<std::size_t> position(list_cursor const& c) const;
 
-    /// Records which elements a user has seen, in 12 bytes for each run of elements that were inserted together.
+    /// Records which elements a user has seen, in 12 bytes for each group of elements that were inserted together.
     using version = sequence::version;
     /// At position `at`, `erased` elements were replaced by `inserted` others.
     using edit = sequence::edit;
@@ -251,7 +251,7 @@ public:
         });
     }
     void push_back(argument x) { insert(this->size(), x); }
-    /// Inserts all values as one run: concurrent inserts cannot come between them.
+    /// Inserts all values together, so that concurrent inserts cannot come between them.
     template <std::ranges::input_range Range> void insert_all(std::size_t at, Range const& many) {
         std::vector<std::string> bytes;
         for (auto const& x : many) with_bytes(x, [&](bytes_view b) { bytes.emplace_back(b); });

@@ -35,7 +35,8 @@ struct list_body::elements::id_writer {
 /// writers, this function first sends a part of it in a separate delta, which lists only the erased elements that lose
 /// those dots. Returns false, and writes nothing, if `seen_` is small enough.
 bool list_body::elements::flush_part_of_seen(delta_writer& f) {
-    auto const most = std::max<std::size_t>(f.full_at_writers / 2, 1); // the other half is for the ids of elements
+    // An entry may name only so many writers. `seen_` may use half of them; the ids of the elements need the rest.
+    auto const most = std::max<std::size_t>(f.full_at_writers / 2, 1);
     for (; seen_.size() > most; seen_.drop_first(most)) {
         removal part;
         std::for_each_n(seen_.begin(), most, [&](dot d) { part.add(d); });
@@ -79,7 +80,9 @@ bool list_body::elements::flush(delta_writer& f) {
         f.out.u(seen_.size());
         f.put(seen_);
     }
-    auto above = std::exchange(f.erased, false); // the list's delta itself names everything that it removes
+    // f.erased tells a field that an erase of its container already names the removed dots. A list always names what it
+    // removes in its own delta, so the flag is cleared while the list is written.
+    auto above = std::exchange(f.erased, false);
     if (order.has_changed() && order.is_undone()) order.rollback();
     bool edits = order.flush(f);
     if (next_entry && (order.own_first_entry() || !f.more)) *std::exchange(next_entry, {}) = order.own_first_entry();
@@ -128,7 +131,7 @@ bool list_body::elements::write_change(step& s, id_writer& ids, delta_writer& f)
         r.moved_at = s.moved_at.next(f.stamp);
         ids.put(r.place);
         ids.put(r.moved_at);
-        // A move also sends the value, because a node that has erased the element has freed its value.
+        // A move also sends the value: it brings the element back on a node that has erased it and freed the value.
         if (kind) how |= record::set;
     }
     if (how & record::set) {
@@ -153,8 +156,8 @@ bool list_body::elements::write_change(step& s, id_writer& ids, delta_writer& f)
     return true;
 }
 
-/// Ends the turn. When other nodes learn that the first unit of an element is erased, they drop data of that element.
-/// This function drops the same data on this node.
+/// Ends the turn. A node that receives the erase of an element's first unit removes the dots in `seen_` from the
+/// element's `lives` (drop_seen). This function does the same here, and deletes records that no other node has.
 void list_body::elements::end_turn() {
     for (auto& s : steps) {
         auto& r = *s.of;
@@ -257,7 +260,8 @@ void list_body::elements::join_delta(delta_reader& a) {
         auto unit = ids.unit();
         unsigned how = a.in.u8();
         bool is_known = unit && !moved_.contains(key(*unit)) && (how != record::ended || records_.contains(key(*unit)));
-        record unused(*this, sequence::edge); // takes the changes of an element that no node can refer to any more
+        // If no node can refer to the element any more, its change is read into this dummy record and discarded.
+        record unused(*this, sequence::edge);
         auto& r = is_known ? record_of(*unit) : unused;
         join_change(ids, r, how, seen);
         if (is_known) changed.push_back(&r);
@@ -268,9 +272,9 @@ void list_body::elements::join_delta(delta_reader& a) {
     if (head & 2) show_early(a.at.slot());
 }
 
-/// Handles a range of erased units. Each element whose first unit is in the range loses the changes in `seen`. Other
-/// elements may have been moved to units in the range without the author's knowledge. The records of both groups are
-/// added to `changed`.
+/// Updates the records after a delta has erased a range of units. If an element's first unit is in the range, removes
+/// the dots in `seen` from its `lives`, and adds its record to `changed`. Also adds the records of elements that were
+/// moved to a unit in the range, so that the caller shows them again if they are still alive.
 void list_body::elements::drop_seen(sequence::range const& erased, removal const& seen, std::vector<record*>& changed) {
     auto drop = [&](record& r) {
         r.lives.drop(seen);
@@ -310,7 +314,8 @@ void list_body::elements::join_change(id_reader& ids, record& r, unsigned how, r
     if (how & record::changed) child->join_delta(r.make_child(), a);
 }
 
-/// Of two places, the later version wins. If the versions are equal, the place that comes first in the list wins.
+/// Joins a move to `unit` with the element's current place. The move with the later version wins. If the versions are
+/// equal, the place that comes first in the list wins.
 void list_body::elements::raise_place(record& r, unit_id unit, list_version at) {
     bool is_free = !records_.contains(key(unit)) && !moved_.contains(key(unit)) && !has_value(unit);
     if (!is_free || !order.is_there(unit) || at == list_version()) return; // only a malicious delta names such a place

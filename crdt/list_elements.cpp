@@ -31,7 +31,8 @@ bool list_body::record::is_blank() const {
 
 void list_body::record::touched(header&) {
     of.list->touch_sequence();
-    bool is_there = of.order.is_shown(place); // a change does not bring an erased element back
+    // If the program changes the field of an erased element, the element stays erased.
+    bool is_there = of.order.is_shown(place);
     of.note(*this, changed | (is_there ? 0 : unsigned(ended)));
 }
 
@@ -88,7 +89,8 @@ list_body::record& list_body::elements::reach(unit_id shown, bool* is_new) {
     if (auto r = find(shown)) return *r;
     bool made = false;
     auto& r = record_of(shown, &made);
-    if (order.is_new(shown)) note(r, 0, true); // a rollback has to find the record
+    // If this turn has inserted the element, add its record to `steps`, so that a rollback deletes the record too.
+    if (order.is_new(shown)) note(r, 0, true);
     if (is_new) *is_new = made;
     return r;
 }
@@ -178,7 +180,7 @@ void list_body::elements::end(expiry_walk& e) {
     if (goes_at_ms) {
         try {
             list->head().up->changes_sequence(list->head());
-        } catch (boost::system::system_error const&) { // a node of the cluster would refuse the erase: try again later
+        } catch (boost::system::system_error const&) { // a member has an older release and would refuse the erase
             e.goes_at_ms = [&](std::int64_t deadline, deadline_setters const& set_by, bool by_lease) {
                 return std::max(goes_at_ms(deadline, set_by, by_lease), e.now_ms + pause_ms);
             };
@@ -188,15 +190,16 @@ void list_body::elements::end(expiry_walk& e) {
     all.reserve(records_.size());
     for (auto& [unit, r] : records_) all.push_back(r.get());
     for (std::size_t k = 0; k < all.size(); ++k) {
-        if (k + 16 < all.size()) __builtin_prefetch(all[k + 16]); // the records are scattered in memory
+        // The records are scattered in memory, so load the next ones into the cache early.
+        if (k + 16 < all.size()) __builtin_prefetch(all[k + 16]);
         if (k + 8 < all.size()) __builtin_prefetch(all[k + 8]->child);
         if (all[k]->child && !all[k]->lives.empty()) end(*all[k], e);
     }
     e.goes_at_ms = goes_at_ms;
 }
 
-/// An expired element keeps its position until this function erases it. That never happens in a turn that has changed
-/// the element.
+/// Erases the element if it has expired and its erase is due. Until then, the element keeps its position. An element
+/// that the current turn has changed is not erased.
 void list_body::elements::end(record& r, expiry_walk& e) {
     ++e.looked;
     e.set_by.clear();
@@ -267,7 +270,7 @@ std::size_t list_body::elements::weigh() const {
 std::size_t list_body::elements::heap_bytes() const {
     auto bytes = sizeof *this + order.heap_bytes() + steps.capacity() * sizeof(step) +
                  (records_.bucket_count() + moved_.bucket_count()) * 17 + early_.size() * 200;
-    // Only the first records are measured, because each one costs a cache miss.
+    // Measures at most 512 records and uses their average for the rest, because each one costs a cache miss.
     std::size_t measured = 0, below = 0;
     for (auto& [unit, r] : records_) {
         below += r->value.capacity() + r->lives.heap_bytes() +

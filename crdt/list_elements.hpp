@@ -35,7 +35,8 @@ struct list_version {
 };
 
 struct list_body::record final : owner {
-    /// What this turn has done with the element. fresh: the element was inserted in this turn.
+    /// What this turn has done with the element. `ended` means erased, `fresh` means inserted in this turn, and `noted`
+    /// means that elements::steps has a copy of the record.
     enum mark : unsigned { moved = 1, set = 2, changed = 4, ended = 8, fresh = 16, noted = 32 };
 
     elements& of;
@@ -124,8 +125,8 @@ public:
     void fold(folded_runs const& d);
     void sweep(tombstone_walk& w);
     void forget(version_vector const& stable, version_vector const& settled);
-    /// Erases each expired element once the time that `e.goes_at_ms` returns for it has come. In elements that have not
-    /// expired, looks for nested ones that have.
+    /// Erases the expired elements that are due; `e.goes_at_ms` says when an element is due. Also searches the other
+    /// elements for nested maps and lists with expired elements.
     void end(expiry_walk& e);
 
     // ---- ephemerals in the elements (list_ephemerals.cpp)

@@ -37,7 +37,8 @@ std::size_t list_body::record::path_bytes(header&) {
     return name_bytes + (h ? h->up->path_bytes(*h) : 0);
 }
 
-/// Other nodes may send any path, so this accepts only names that an element can have.
+/// Returns the type of the ephemeral at the path `below`, or null. The path comes from another node, so this checks
+/// that it begins with a valid name of an element.
 ephemeral_ops const* list_body::elements::ephemeral_at(decoder& below, unsigned depth, type_ops const& child) {
     take_writer(below);
     auto number = below.u64();

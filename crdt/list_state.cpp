@@ -20,7 +20,8 @@ list_version take_version(decoder& in) {
 }
 } // namespace
 
-/// The records that hold more than their units do. For digests, only the records of elements that are not erased.
+/// Returns the records that go into a state, sorted by the names of their elements. Leaves out blank records, which add
+/// nothing to their units. For a digest, also leaves out the records of erased elements.
 std::vector<list_body::record const*> list_body::elements::sorted(state_writer const& s) const {
     std::vector<std::tuple<std::uint32_t, std::uint64_t, std::uint32_t, record const*>> all;
     for (auto& [unit, r] : records_) {
@@ -123,7 +124,8 @@ void list_body::elements::decode(state_reader& l) {
             place(r, *unit);
         }
         decode_content(r, how & record::changed, l);
-        // A blank record is malformed, except in a copy for the program: such a copy skips undeclared fields.
+        // encode() never writes a blank record, so refuse one. The exception is a copy in memory (is_copy): it skips
+        // undeclared fields, which can leave a record blank.
         bool says_something = !r.is_blank() || l.is_copy;
         if (!says_something || !order.is_there(r.place) || order.is_shown(r.place) == r.lives.empty()) l.in.fail();
     }
@@ -145,8 +147,9 @@ void list_body::elements::join(elements const& other, join_context const& j) {
     show_early();
 }
 
-/// A state has no record for an element that was emptied and then erased. So if the other side has no record for an
-/// element, all changes of the element that the other side has seen are removed.
+/// Joins our records for which the other state has no record, or only a blank one. A state omits the record of an
+/// element that was emptied and then erased. So this removes all changes of such an element that the other side has
+/// seen.
 void list_body::elements::join_missing_records(elements const& other, join_context const& j) {
     for (auto& [unit, r] : records_) {
         auto [first, n] = order.name(r->element);
@@ -154,9 +157,11 @@ void list_body::elements::join_missing_records(elements const& other, join_conte
         auto theirs = element ? other.records_.find(key(*element)) : other.records_.end();
         if (r->is_blank() || (theirs != other.records_.end() && !theirs->second->is_blank())) continue;
         r->lives.join(nullptr, j.mine, j.theirs);
-        // The other side can still show the element if a crash interrupted an erase that needed several entries.
+        // The other side may still show the element, if a crash interrupted an erase that needed several entries. Then
+        // the call below is skipped.
         bool stays = element && other.order.is_shown(*element);
-        // This must precede the join of the child: that may make the record blank, and blank ones are not hidden.
+        // Hide the element before joining its child. That join may make the record blank, and show_or_hide() ignores
+        // blank records.
         if (!stays && order.is_there(r->place)) show_or_hide(*r);
         if (r->child) child->join(r->child_value(), nullptr, j);
     }

@@ -48,7 +48,8 @@ std::size_t map_body::live_count() const {
     return n;
 }
 
-/// Throws if a text or a list in the element cannot be changed now. Then nothing of the element is erased.
+/// Throws if the element contains a text or a list, and a member with an older release would refuse its erase. Callers
+/// check this first, so that the element is never erased in part.
 void map_body::check_erase(std::uint32_t at) {
     if (is_attached() && rows_->child.holds_sequence(rows_->value(at))) head().up->changes_sequence(head());
 }

@@ -50,7 +50,8 @@ protected:
     void check_erase(std::uint32_t at);
     void const* look(bytes_view key) const;
     std::uint32_t row_count() const;
-    /// shown(): the child at a position if it is live and has not expired, else null. held(): also if it has expired.
+    /// shown() returns the child at a position if it is live and has not expired, else null. held() does the same, but
+    /// also returns a child that has expired.
     void const* shown(std::uint32_t at) const;
     void const* held(std::uint32_t at) const;
     void const* child_at(std::uint32_t at) const;
@@ -267,8 +268,8 @@ public:
     iterator begin() const { return {*this, 0}; }
     iterator end() const { return {*this, row_count()}; }
 
-    /// Encodes k as a bound of a range of keys. For 0.0, returns the bytes of -0.0: older releases may have stored that
-    /// key, and it sorts before 0.0.
+    /// Encodes k as a bound of a range of keys. Older releases may have stored the key 0.0 as -0.0, which sorts just
+    /// before it. So for 0.0 this returns the bytes of -0.0, and both keys fall on the same side of the bound.
     static std::string bound(argument k) {
         if constexpr (std::floating_point<K>)
             if (k == 0) {

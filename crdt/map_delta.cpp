@@ -33,7 +33,8 @@ bool map_ops::flush(void* v, delta_writer& f) const {
     f.erased = below;
     f.more = done < r.changes.size();
     drop_positions(r.changes, done);
-    // If another entry follows, it needs the same positions. So the empty rows are not deleted yet.
+    // If the changes continue in another entry, do not delete the empty rows yet. Deleting moves other rows, and the
+    // positions in `r.changes` would become wrong.
     if (f.more) {
         r.changes.insert(r.changes.end(), vacant.begin(), vacant.end());
         f.out.patch(start, written * 2 + !gone.empty());

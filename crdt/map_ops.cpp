@@ -6,7 +6,8 @@
 
 namespace dunlin {
 
-/// Returns false if the entry that erases this child would be too large, or if some node could not read that entry.
+/// Returns false if the erase of this child would name too many writers for one entry, or if a member with an older
+/// release would refuse it.
 bool map_ops::may_erase(body& x, std::uint32_t at) const {
     if (has_too_many_writers(child_, x.rows_->value(at))) return false;
     try {

@@ -3,7 +3,7 @@
 //
 // Each row has one of three marks:
 //   hidden    nothing in the child is live: it has only a tombstone, or was created but not written
-//   counted   the child was live when it was last settled, and is counted in size_
+//   counted   the child is live and unchanged in this turn, and is counted in map_body::size_
 //   changed   changed in this turn: the child itself says whether it is live
 //
 // Private to map_ops.hpp. A child follows its header in one block of memory: [header][value].
@@ -134,8 +134,8 @@ public:
         return root;
     }
     void touched(header& h) override { change(h.place); }
-    /// If an element had expired and was emptied, old values go into its own undo log. So the emptying and later writes
-    /// are undone together.
+    /// Returns the undo log for a child. A child that this turn has emptied because it had expired has its own log in
+    /// `past_`. So the emptying and later writes are undone together.
     undo_log* undo(header& h) override {
         auto it = past_.empty() ? past_.end() : past_.find(&h);
         return it != past_.end() ? &it->second.log : of->undo();
@@ -169,7 +169,8 @@ public:
         table_[at].key.mark(changed);
         changes.push_back(at);
     }
-    /// After a child was changed and settled: marks it as counted or hidden. Returns true if it can be deleted.
+    /// Marks a child as `counted` or `hidden`. Call it when the child has no unsealed changes. Returns true if it can
+    /// be deleted.
     bool resettle(std::uint32_t at) {
         auto& key = table_[at].key;
         of->size_ -= key.mark() == counted;

@@ -64,7 +64,7 @@ public:
         return n;
     }
 
-    // Only accept() writes.
+    // These functions of the map are deleted, so that only accept() adds or erases a slice.
     void operator[](std::int64_t) = delete;
     void erase(std::int64_t) = delete;
 

@@ -73,7 +73,7 @@ public:
     /// Removes the name, whichever node announced it. Returns true if it was shown.
     bool leave(argument name) { return names::erase(name); }
 
-    // Only announce() writes.
+    // These functions of the map are deleted: use announce() and leave() instead.
     void operator[](argument) = delete;
     void erase(argument) = delete;
 };

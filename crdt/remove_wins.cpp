@@ -47,7 +47,8 @@ void remove_wins_body::reset() {
     touch();
     auto fresh = std::make_unique<rows>();
     fresh->forgotten = true;
-    // After a second reset in one turn, the changes between the two have no dots and are dropped.
+    // `before` keeps the rows from before the first reset of this turn. A second reset can drop the current rows,
+    // because their changes were never sealed and have no dots.
     fresh->before = rows_->forgotten ? std::move(rows_->before) : std::move(rows_);
     rows_ = std::move(fresh);
     size_ = 0;
@@ -184,8 +185,8 @@ public:
             auto element = cut_value(a.in, element_);
             auto what = a.in.u();
             auto gone = a.pairs(what / 2);
-            // This removes the author's older dot. If a malicious delta repeats an element, it also removes this
-            // entry's dot.
+            // The change replaces the author's older dot. If a malicious delta names an element twice, this also
+            // removes the dot of its first change, so that the dot is never both an insert and an erase.
             gone.add(a.at);
             auto& d = x.rows_->elements[x.rows_->elements.insert(element).first].payload;
             x.size_ -= d.in();

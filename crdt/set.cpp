@@ -52,7 +52,8 @@ void set_body::clear_all() {
     touch();
     auto fresh = std::make_unique<rows>();
     fresh->cleared = true;
-    // After a second clear in one turn, the elements inserted between the two have no dots and are dropped.
+    // `before` keeps the rows from before the first clear of this turn. A second clear can drop the current rows,
+    // because their inserts were never sealed and have no dots.
     fresh->before = rows_->cleared ? std::move(rows_->before) : std::move(rows_);
     rows_ = std::move(fresh);
     size_ = 0;
@@ -122,8 +123,8 @@ public:
         f.more = done < r.changed.size();
         drop_positions(r.changed, done);
         if (f.more) {
-            // Another entry follows and needs the same positions, so removed rows are not deleted yet. Clearing their
-            // dots makes sure that they are not written again.
+            // The changes continue in another entry. Deleting rows now would make the positions in `r.changed` wrong.
+            // So only clear the dots of the removed rows, which keeps them from being written again.
             for (auto p : sweep) {
                 r.elements[p].payload.clear();
                 r.changed.push_back(p);

@@ -1,4 +1,4 @@
-// What most units of a service are: two objects and the methods that change them.
+// A typical source file of a service, for measuring compile time: two structs and the methods that change them.
 #include <dunlin/crdt/counter.hpp>
 #include <dunlin/crdt/latest.hpp>
 #include <dunlin/crdt/map.hpp>

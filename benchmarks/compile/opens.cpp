@@ -1,4 +1,5 @@
-// The unit that owns the node: it opens both objects, changes them together, waits and watches.
+// A source file that uses the node, for measuring compile time. It opens two objects, changes them together, waits
+// until the change is saved and copied, and watches one of them.
 #include <boost/asio/awaitable.hpp>
 #include <dunlin/dunlin.hpp>
 

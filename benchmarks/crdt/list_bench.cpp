@@ -36,7 +36,7 @@ template <class F> void change(benchmark::State& state, F f) {
     state.counters["memory"] = double(s.bytes()) / double(s->stops.size());
 }
 
-/// Target: 1.2 us.
+/// One insert, including its delta, should take at most 1.2 us.
 void list_insert_into_a_million(benchmark::State& state) {
     change(state, [](auto& l, auto& next) { l.insert(next() % (l.size() + 1), "a stop"); });
 }

@@ -1,7 +1,8 @@
 // Peers: dunlin's side of `./run bench peers`. benchmarks/peers/measure.mjs measures other libraries in the same way.
 //
 // A benchmark fails if its final text differs from the recorded one. Without the folder of recorded sessions
-// (DUNLIN_CONFORMANCE), the text benchmarks are skipped. Benchmarks and counters are named after their result rows.
+// (DUNLIN_CONFORMANCE), the text benchmarks are skipped. Each benchmark and each counter has the name of its row in the
+// table of results.
 #include "../../tests/crdt/sequence_rig.hpp"
 #include "../../tests/heap_bytes.hpp"
 #include "bench_space.hpp"
@@ -196,7 +197,7 @@ void peers_concurrent(benchmark::State& state) {
 }
 BENCHMARK(peers_concurrent)->Unit(benchmark::kMillisecond);
 
-/// Heap bytes of a note that was loaded, and then edited or left idle.
+/// Returns the heap bytes of one note that was loaded from `saved`. With `is_edited`, one character is appended first.
 double memory_of_a_note(std::string const& saved, bool is_edited) {
     constexpr std::size_t count = 20;
     std::deque<peers_replica> all;

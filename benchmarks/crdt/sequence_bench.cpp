@@ -20,7 +20,7 @@ trace const* session(benchmark::State& state, char const* name) {
 }
 constexpr auto paper = "sequential-automerge-paper.json.gz";
 
-/// Target: 6 ms.
+/// Makes all edits of a recorded session in one turn. This should take at most 6 ms.
 void sequence_local_in_one_turn(benchmark::State& state, char const* name) {
     auto t = session(state, name);
     if (!t) return;
@@ -34,7 +34,8 @@ void sequence_local_in_one_turn(benchmark::State& state, char const* name) {
 BENCHMARK_CAPTURE(sequence_local_in_one_turn, paper, paper)->Unit(benchmark::kMillisecond);
 BENCHMARK_CAPTURE(sequence_local_in_one_turn, blog, "sequential-seph-blog1.json.gz")->Unit(benchmark::kMillisecond);
 
-/// Targets: 25 ms including the field that wraps the sequence, and 12 bytes per delta.
+/// Makes one delta for each edit of a recorded session. The target for a delta is 12 bytes. The target for the session
+/// is 25 ms, which must also cover the work of the `text` field (see text_bench.cpp).
 void sequence_local_turn_by_turn(benchmark::State& state, char const* name) {
     auto t = session(state, name);
     if (!t) return;
@@ -65,7 +66,7 @@ std::vector<message> turns(trace const& t) {
     return all;
 }
 
-/// Each delta is checked and joined. Target: 25 ms.
+/// A second replica checks and joins each delta of a recorded session. This should take at most 25 ms.
 void sequence_remote_delta_by_delta(benchmark::State& state, char const* name) {
     auto t = session(state, name);
     if (!t) return;
@@ -138,7 +139,7 @@ BENCHMARK_CAPTURE(sequence_late, one_appends, 1, side::back)->Apply(late_sizes);
 BENCHMARK_CAPTURE(sequence_late, many_append, 500, side::back)->Apply(late_sizes);
 BENCHMARK_CAPTURE(sequence_late, many_prepend, 500, side::front)->Apply(late_sizes);
 
-/// Makes all changes of the session at the replica. With `collects`, frees the markers of erased text every 1,000
+/// Makes all changes of the session at the replica. If `collects` is true, frees the markers of erased text every 1,000
 /// entries and at the end, as if every node had all changes.
 void play(replica<>& r, trace const& t, bool collects) {
     dunlin::version_vector all;
@@ -188,7 +189,7 @@ void sequence_load(benchmark::State& state, bool collected) {
 BENCHMARK_CAPTURE(sequence_load, everything, false)->Unit(benchmark::kMillisecond);
 BENCHMARK_CAPTURE(sequence_load, collected, true)->Unit(benchmark::kMillisecond);
 
-/// Target: 1.2 us.
+/// One insert at a random place, including its delta, should take at most 1.2 us.
 void sequence_insert_into_a_million(benchmark::State& state) {
     replica<seq::cells> r(1);
     bench::sequence next;

@@ -26,7 +26,7 @@ template <class F> void type(sequence_rig::trace const& t, bench::space<paper>& 
     }
 }
 
-/// Target: 25 ms.
+/// Plays the session with one delta per keystroke. This should take at most 25 ms.
 void text_turn_by_turn(benchmark::State& state) {
     auto t = session(state);
     if (!t) return;
@@ -40,7 +40,7 @@ void text_turn_by_turn(benchmark::State& state) {
 }
 BENCHMARK(text_turn_by_turn)->Unit(benchmark::kMillisecond);
 
-/// Each delta is checked and joined. Target: 25 ms.
+/// A second replica checks and joins each delta of the session. This should take at most 25 ms.
 void text_delta_by_delta(benchmark::State& state) {
     auto t = session(state);
     if (!t) return;

@@ -1,8 +1,8 @@
 // Bench node: helpers for benchmarks of whole nodes: a folder, a way to run a coroutine, and latency samples.
 //
 // Each change gives one latency sample. Latencies are reported as p50, p99 and max, never as a mean. Benchmarks of
-// durability also report `sync_p50_us` as their lower bound. It is the time of a plain write and fdatasync of 4 KiB, in
-// the same folder and the same run.
+// durability also report `sync_p50_us` as their lower bound. It is the time of a plain write and fdatasync of 4 KiB,
+// measured in the same folder by the same benchmark.
 #pragma once
 #include "../common.hpp"
 #include <algorithm>
@@ -113,7 +113,7 @@ inline double bare_sync_us(folder const& in, int count = 300) {
 /// Writes a new cluster key to a file, and returns its path.
 std::string make_key(folder const& in);
 
-/// A size in /proc/self/status, such as VmRSS.
+/// Reads a size such as VmRSS from /proc/self/status, and returns it in MiB.
 double mib_of(std::string const& what);
 
 } // namespace bench

@@ -27,7 +27,7 @@ double size_per_payload(folder const& f, std::uint64_t count) {
 }
 
 struct write_figures {
-    double largest_size = 0; // per payload
+    double largest_size = 0; // the greatest result of size_per_payload() during the writes
     double resident = 0;     // the share of the objects that is in memory at the end
     std::uint64_t refused = 0;
 };
@@ -40,7 +40,7 @@ write_figures write_parcels(folder const& f, std::uint64_t count) {
         for (std::uint64_t k = 0; k < count; ++k) {
             auto key = key_of(k);
             dunlin::ref<parcel> p = co_await node.open<parcel>(key);
-            // Evictions and checkpoints also fill the write queue, so a change may be refused.
+            // Evictions and checkpoints also fill the write queue. If the node refuses the change, wait and retry.
             for (bool written = false; !written;) {
                 try {
                     p->text = text_of(k);

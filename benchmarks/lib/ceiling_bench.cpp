@@ -84,7 +84,8 @@ struct child {
     }
 };
 
-/// The greatest entry number that this node has of any writer. That writer is the giver.
+/// Returns how many entries of the giver this node has. The giver makes more entries than any other writer, so this is
+/// the greatest entry number that the node knows.
 std::uint64_t heard(dunlin::node& node) {
     std::uint64_t n = 0;
     auto& known = node.space("main").body()->known();

@@ -17,7 +17,8 @@ void cold_object_opened(benchmark::State& state) {
         asio::io_context io;
         dunlin::node node{io.get_executor(), dunlin::options().data(f.file("a.db")).memory(1 << 20)};
         run(io, [&]() -> asio::awaitable<void> {
-            // The latest changes are still only in the log at the end. So the last 10,000 all go to one object.
+            // When the node stops, its latest changes are only in the log. The last 10,000 changes all go to one
+            // object, so that all other objects can be read from their rows alone.
             for (int k = 0; k < count + 10'000; ++k) {
                 auto key = name(std::uint64_t(k < count ? k : 0));
                 dunlin::ref<player> p = co_await node.open<player>(key);
@@ -55,7 +56,8 @@ DUNLIN_OBJECT(thing, what, n)
 
 std::string key_of(std::uint64_t k) { return "thing" + std::to_string(k); }
 
-/// A space without a file, which changes things. It keeps the entries that it pushes to its only peer.
+/// A space without a file, which changes objects of the type `thing`. It keeps the entries that it pushes to its only
+/// peer.
 class thing_author {
     asio::io_context io_;
     dunlin::machine_clock clock_;
@@ -179,7 +181,7 @@ struct left_file : folder {
     }
 };
 
-/// Measures node.start() on such a file, and then the first open() of an object.
+/// Measures node.start() on a `left_file`, and then the first open() of an object.
 void start_of_a_node(benchmark::State& state) {
     left_file f(std::uint64_t(state.range(0)));
     samples first;
@@ -187,7 +189,8 @@ void start_of_a_node(benchmark::State& state) {
         asio::io_context io;
         dunlin::node node{io.get_executor(), dunlin::options().data(f.file("a.db"))};
         run(io, [&]() -> asio::awaitable<void> {
-            node.space("main").body()->type_of(dunlin::struct_of<thing>()); // the file has no schema
+            // The file has no schema, so the space must learn the type before it starts.
+            node.space("main").body()->type_of(dunlin::struct_of<thing>());
             auto begun = steady::now();
             co_await node.start();
             state.SetIterationTime(us_since(begun) / 1e6);
@@ -211,7 +214,8 @@ void first_list_after_a_start(benchmark::State& state) {
         dunlin::node node{io.get_executor(), dunlin::options().data(f.file("a.db"))};
         run(io, [&]() -> asio::awaitable<void> {
             auto main = node.space("main").body();
-            auto& type = main->type_of(dunlin::struct_of<thing>()); // before it starts: the file has no schema
+            // The file has no schema, so the space must learn the type before it starts.
+            auto& type = main->type_of(dunlin::struct_of<thing>());
             co_await node.start();
             std::int64_t after = -1;
             for (int page = 0; page < 10; ++page) {

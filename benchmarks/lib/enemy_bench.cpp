@@ -144,7 +144,8 @@ void attacked(benchmark::State& state, attack what) {
     two_honest two;
     samples calm, under;
     attacker::told told;
-    auto const begins = std::chrono::milliseconds(what == attack::slow ? 2500 : 300); // time to reach full load
+    // The attacker needs this long to reach its full load.
+    auto const begins = std::chrono::milliseconds(what == attack::slow ? 2500 : 300);
     double most_open = 0, bytes_a_socket = 0, seconds = 0;
     run(two.io, [&]() -> asio::awaitable<void> {
         co_await two.meet();

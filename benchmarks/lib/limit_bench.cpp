@@ -52,7 +52,7 @@ void reaching_the_limit(benchmark::State& state) {
         folder f;
         asio::io_context io{1};
         dunlin::node node{io.get_executor(), dunlin::options().data(f.file("a.db")).memory(memory)};
-        double longest_pause_ms = 0; // between two changes by any coroutine
+        double longest_pause_ms = 0; // the longest time in which no coroutine made a change
         std::uint64_t refused = 0, next = 0, writers = 64, most = 0;
         steady::time_point written = steady::now();
         auto write = [&]() -> asio::awaitable<void> {

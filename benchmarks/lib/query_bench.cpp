@@ -122,7 +122,8 @@ void query_of_cold_objects(benchmark::State& state) {
             a.seal();
             begun = steady::now();
             bool there = false;
-            while (!there) { // the time includes the loopback link
+            // The measured time includes sending the change from a to b over the loopback link.
+            while (!there) {
                 auto rows = co_await top.read();
                 there = rows[0].key == one.key() && rows[0].value == one->score;
                 if (!there) co_await asio::post(io, asio::use_awaitable);

@@ -111,7 +111,7 @@ void visible_at_a_peer(benchmark::State& state) {
     run(n.io, [&]() -> asio::awaitable<void> {
         co_await n.meet();
         auto const rounds = std::int64_t(state.max_iterations);
-        std::int64_t seen = 0; // posted by b; a reads it after the bell has rung
+        std::int64_t seen = 0; // the last score that node b has seen; b posts it to a's executor
         steady::time_point seen_at;
         bell shown(n.io.get_executor());
         asio::co_spawn(

@@ -228,7 +228,8 @@ void list_page_of_256(benchmark::State& state) {
 }
 BENCHMARK(list_page_of_256)->Unit(benchmark::kMicrosecond);
 
-/// Measures the cost of writing one state. It writes the same objects as checkpoint_under_savers, but without savers.
+/// Measures the cost of writing the state of one object. It writes the same objects as checkpoint_under_savers below,
+/// but nobody writes entries meanwhile.
 void rewrite_states(benchmark::State& state) {
     store_file file;
     if (file.open(big().with)) return state.SkipWithError("open");
@@ -249,7 +250,8 @@ void rewrite_states(benchmark::State& state) {
 }
 BENCHMARK(rewrite_states)->Arg(40)->Arg(300)->Arg(5000)->Unit(benchmark::kMicrosecond)->UseRealTime();
 
-/// Writes the states of 100,000 out of a million objects, sorted by hash, 40 per commit. 64 savers write meanwhile.
+/// Writes the states of 100,000 out of a million objects, sorted by hash, 40 per commit. Meanwhile, 64 savers each
+/// write an entry, wait until it is saved, and repeat.
 void checkpoint_under_savers(benchmark::State& state) {
     bridge b(&big().with);
     savers all{b};
@@ -266,7 +268,8 @@ void checkpoint_under_savers(benchmark::State& state) {
                 auto done = last ? std::function<void(write_result const&)>([&](auto&) { chunk(); }) : nullptr;
                 b.it->write(state_write{names[next], bytes}, std::move(done));
             }
-            if (next == names.size()) all.wanted = all.number; // the savers stop with the checkpoint
+            // When the last state is queued, the savers stop writing entries.
+            if (next == names.size()) all.wanted = all.number;
         };
         all.wanted = ~std::uint64_t(0);
         for (std::size_t n = 0; n < 64; ++n) all.save(n);

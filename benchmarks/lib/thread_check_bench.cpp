@@ -1,5 +1,5 @@
-// Measures the check that detects two threads using a node at once. A call into a node enters the check once. Only the
-// first change of a turn uses the check.
+// Measures the check that detects two threads using a node at once. Each call into a node runs this check once. Of the
+// changes to fields, only the first in each turn runs it.
 #include "bench_node.hpp"
 #include <dunlin/lib/call/thread_check.hpp>
 

@@ -110,8 +110,8 @@ void remote_delta_through_a_space(benchmark::State& state) {
 }
 BENCHMARK(remote_delta_through_a_space)->Arg(100)->Arg(1)->UseManualTime();
 
-/// Measures bytes, not time: one bag[k] += 1 in an entry of a hundred, and a single score += 1 on a link and in the log
-/// of the file.
+/// Measures bytes, not time. `of_100` is the size of one bag[k] += 1 in an entry with a hundred of them. The counters
+/// `lone...` are sizes of an entry with a single score += 1: on a link, in the log of the file, and its body alone.
 void bytes_of_a_delta(benchmark::State& state) {
     two_spaces<dunlin::word::push> s(16 << 20);
     auto p = s.object<player>(s.from, "alice");

@@ -1,5 +1,5 @@
-// Measures a request of examples/web_service.hpp without HTTP. The request extends the session and is counted. It is
-// measured while a second node is linked, and after that node has stopped.
+// Measures a request of examples/web_service.hpp without HTTP. The service extends the session and counts the request.
+// The time is measured while a second node is linked, and after that node has stopped.
 #include "../../examples/web_service.hpp"
 #include "bench_node.hpp"
 
@@ -15,7 +15,8 @@ asio::awaitable<double> time_one(dunlin::node& node, dunlin::gateway_request con
 }
 
 void web_service_request(benchmark::State& state) {
-    constexpr int users = 1000; // so that each user stays below the rate limit
+    // The requests are spread over many users, so that each user stays below the rate limit.
+    constexpr int users = 1000;
     folder f;
     asio::io_context io{1};
     auto key = make_key(f);

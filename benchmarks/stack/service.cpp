@@ -1,4 +1,5 @@
-// The service of app.py, built with dunlin. The gateway answers the requests, and objects hold the data.
+// The same web service as app.py in this folder, built with dunlin. The gateway answers the requests, and objects hold
+// the data.
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
 #include <dunlin/dunlin.hpp>
@@ -16,7 +17,8 @@ struct cart {
 DUNLIN_OBJECT_AS("cart", cart, items)
 
 boost::asio::awaitable<void> serve(dunlin::node& node, dunlin::gateway& web) {
-    co_await node.open<tally>("0"); // the node knows a type only after its first use
+    // The node knows a type only after its first use. So open one object of each type before the gateway starts.
+    co_await node.open<tally>("0");
     co_await node.open<cart>("0");
     web.page("/constant", [](dunlin::gateway_page& p) { p.type = "application/json", p.body = R"({"n":1})"; });
     web.start();

@@ -33,7 +33,7 @@ namespace dunlin {
 
 using bytes_view = std::string_view;
 
-constexpr std::size_t value_bytes_max = std::size_t(1) << 20; // of a string, an element or a key
+constexpr std::size_t value_bytes_max = std::size_t(1) << 20; // limit for a string, an element or a key
 
 class encoder {
     std::string out_;
@@ -64,7 +64,7 @@ public:
     }
     void raw(bytes_view b) { out_.append(b); }
 
-    /// Writes u(n) where one byte was reserved at `at`.
+    /// Replaces the one byte that was reserved at offset `at` by u(n). If u(n) is longer, the later bytes move.
     void patch(std::size_t at, std::uint64_t n) {
         if (n < 0xF8) [[likely]]
             return void(out_[at] = char(n));

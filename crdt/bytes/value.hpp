@@ -40,7 +40,8 @@
 
 namespace dunlin {
 
-class raw_value { // the value of a field that this program does not declare: only the bytes are known
+/// The value of a field that this program does not declare. Only its bytes are known.
+class raw_value {
 public:
     std::string bytes;
 };
@@ -60,7 +61,8 @@ bytes_view cut_value(decoder& in, char kind);
 /// True if the bytes are canonical for the kind.
 bool check_value(char kind, bytes_view value, unsigned depth = 0);
 void value_to_json(char kind, bytes_view value, boost::json::value& out, unsigned depth = 0);
-std::string value_to_key(char kind, bytes_view value); // name in a JSON object: strings as they are, numbers in digits
+/// Returns a map key as a name for a JSON object. Strings stay as they are, and numbers are written in digits.
+std::string value_to_key(char kind, bytes_view value);
 /// Makes a name valid for JSON, which needs UTF-8. Returns the name itself, or "$bytes:" and the name in base64.
 /// Different names stay different.
 std::string json_name(bytes_view name);
@@ -73,7 +75,8 @@ double bits_double(std::uint64_t bits);
 /// Parses a decimal number and returns the nearest double.
 double number_of(char const* first, char const* last);
 
-/// Used for a type that cannot be a value. All members are declared, so that checked_value reports the only error.
+/// The fallback for a type that cannot be a value. It declares all members of a codec, so that the user sees only one
+/// compiler error: the static_assert in checked_value.
 template <class T> struct value_codec {
     static constexpr char kind = 0;
     using view = T;
@@ -89,7 +92,8 @@ concept value =
         { value_codec<T>::get(b, y) } -> std::same_as<fit>;
     };
 
-/// Every type that holds a T uses this check. The compiler names T in the line above the message.
+/// Stops the compilation if T cannot be a value. Every field type that holds a T uses this check. The message cannot
+/// name T, but the compiler prints T in the line above it.
 template <class T> struct checked_value {
     using type = T;
     static constexpr bool is_value = value<T>;
@@ -250,8 +254,8 @@ struct value_codec<T> {
     }
 };
 
-/// If decode accepts bytes that encode would write differently, the bytes are kept as they came. So nodes do not
-/// differ, even if encode is not canonical, or decode accepts too much.
+/// If T::decode accepts bytes that T::encode would write differently, `get` returns fit::part, and the field keeps the
+/// original bytes. So all nodes hold the same bytes, even if encode is not canonical, or decode accepts too much.
 template <has_own_bytes T> struct value_codec<T> {
     static constexpr char kind = 'y';
     using view = T;
@@ -275,9 +279,9 @@ private:
     }
 };
 
-/// True if a value with these bytes is within the bounds.
+/// True if a value with these bytes has at most 1 MiB and is nested at most 32 levels deep.
 bool value_fits(char kind, bytes_view bytes);
-/// True if x is within the bounds. Structs, alternatives, lists and types with their own bytes are encoded for this.
+/// The same check for a C++ value. It has to encode structs, alternatives, lists and types with their own bytes.
 template <value T> bool value_fits(T const& x) {
     constexpr char kind = value_codec<T>::kind;
     if constexpr (kind == 'v' || kind == 'a' || (kind == 'y' && !is_raw_bytes<T>)) {

@@ -53,7 +53,8 @@ struct value_codec<std::vector<T>> {
             return fit::none;
         }
         if (worst != fit::exact) return std::min(worst, fit::nearest);
-        encoder again; // if encoding gives other bytes, fit::part makes the caller keep the original ones
+        // Encode the list again. If that gives other bytes, return fit::part, so that the caller keeps the original.
+        encoder again;
         put(again, x);
         return again.view() == b ? fit::exact : fit::part;
     }

@@ -13,7 +13,8 @@ namespace dunlin {
 
 /// For each member of a struct: its name, and its encoded bytes (name, kind and value).
 using named_bytes = std::vector<std::pair<bytes_view, std::string>>;
-void put_members(encoder& out, named_bytes& members); // sorts them
+/// Sorts the members by name, and writes their number and their bytes.
+void put_members(encoder& out, named_bytes& members);
 
 /// A described struct of values (BOOST_DESCRIBE_STRUCT). Members are identified by name, so new ones can be added.
 template <class T>

@@ -5,7 +5,8 @@
 //
 // Each new stamp is greater than all earlier ones of this clock, and near the wall clock. A remote stamp moves the
 // clock to at most `ahead_max` beyond our own wall clock. So one machine whose clock runs ahead cannot pull all others
-// along. Even then, a write wins over a value that it has seen: latest uses the stamp of that value plus one.
+// along. A write still wins over a value from such a machine if it has seen that value: `latest` gives the write at
+// least the stamp of the value plus one.
 // Source: Kulkarni et al. 2014, Logical Physical Clocks.
 #pragma once
 #include <algorithm>

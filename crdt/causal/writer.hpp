@@ -4,8 +4,8 @@
 // of the run, and 4 for a nonce.
 //
 // A slot is the number of a writer in one space of one process. It is never sent or stored. While a process runs, its
-// table of slots only grows, up to 2^19 writers. When it is full, `intern` returns `none`, and whatever names the new
-// writer is refused. Entries of other nodes are refused a little earlier (foreign_max).
+// table of slots only grows, up to 2^19 writers. When it is full, `intern` returns `none`, and the space refuses all
+// data that names a new writer. For entries of other nodes, the limit is a little lower (foreign_max).
 // Source  Treating each run of a node as a writer of its own is similar to Riak's actor epochs.
 #pragma once
 #include <array>
@@ -47,8 +47,8 @@ class writers {
 public:
     static constexpr std::uint32_t none = ~std::uint32_t(0);
     static constexpr std::size_t writers_max = 1u << 19;
-    /// Writers that other nodes name are accepted up to this number. The remaining slots are for our own runs, so that
-    /// no member can stop us from writing.
+    /// The table accepts new writers from other nodes only until it has this size. The remaining slots are for our own
+    /// runs, so that no member can stop us from writing.
     static constexpr std::size_t foreign_max = writers_max - (1u << 12);
 
     /// The writer's slot, a new one if it has none. `none` when the table is full.

@@ -11,7 +11,8 @@ namespace dunlin {
 std::string number_text(double d) {
     if (std::isnan(d)) return "NaN";
     if (std::isinf(d)) return d < 0 ? "-Infinity" : "Infinity";
-    if (d == 0) return std::signbit(d) ? "-0.0" : "0"; // many readers take -0 for the integer 0
+    // Negative zero is written as -0.0, because many JSON parsers would read -0 as the integer 0.
+    if (d == 0) return std::signbit(d) ? "-0.0" : "0";
     auto size = std::fabs(d);
     bool plain = size >= 1e-6 && size < 1e21;
     char digits[40]; // at most "-0.000001" and 16 digits more

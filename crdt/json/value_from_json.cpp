@@ -153,11 +153,13 @@ class reader {
         return out.take();
     }
 
-    /// Chooses the kind of a value if no sample value gives it: the first possible kind that the type can hold.
+    /// Chooses the kind of a value when there is no sample value to take it from. Returns the first kind that fits the
+    /// JSON and that the program's type can hold, or 0 if it finds none.
     char kind_of(boost::json::value const& from, test const& holds, holds_value const& as) {
         if (!holds) return only_kind(from);
         for (char kind : kinds_like(from)) {
-            // For these kinds, an empty value is tried. That tests only the kind, and not the members.
+            // For a struct, an alternative or a list, test whether the type can hold an empty one. This tests only the
+            // kind; the caller checks the content later.
             if (kind == 'v' || kind == 'a') {
                 if (as(kind, bytes_view("\0", 1))) return kind;
             } else if (kind == 'y' && from.is_array()) {
@@ -212,8 +214,8 @@ class reader {
                      ", as no program has told it: ask a node whose program declares it");
     }
 
-    /// Returns the kind of the elements if the type is a list, otherwise 0. A type that accepts lists of several kinds
-    /// holds plain bytes, so the result is 0 too.
+    /// Finds the kind of a list's elements, by testing which empty list the program's type can hold. Returns 0 if it
+    /// holds none. Also returns 0 if it holds several: such a type is not a list, but takes any bytes.
     char only_element(test const& holds) {
         char found = 0;
         for (char kind : all_kinds) {
@@ -232,7 +234,7 @@ class reader {
         if (!kind && !holds && !all->empty()) kind = only_kind(all->front());
         if (!kind && holds) kind = only_element(holds);
         if (!kind) return unclear(from, holds, "the elements");
-        // Simple elements are tested only as a whole list, not one by one, because there may be many.
+        // For numbers, bools and strings, `holds` tests only the finished list. Testing each element would be slow.
         bool simple = bytes_view("iubds").find(kind) != bytes_view::npos;
         test fits;
         if (holds && !simple) fits = [&](bytes_view value) { return passes(holds, list_of(kind, value)); };

@@ -1,6 +1,6 @@
 // Ancestors: finds an ancestor in the tree of insertions (integrate.hpp) in O(log n) steps, however deep the tree is.
 //
-// The tree is deep where people take turns at the end of a chat, or always insert at the front. So an insertion gets a
+// The tree is deep where people alternately append to a chat, or always insert at the front. So an insertion gets a
 // jump to one of its ancestors, 1, 3, 7, 15, ... levels up. Jumps are made when a long climb first needs them.
 // An insertion is named by its first unit.
 #pragma once
@@ -18,12 +18,14 @@ class ancestors {
 
     jump jump_of(unit_id x) const { return x == edge ? jump() : jumps_.at(x); }
 
-    /// Gives a jump to x and to its ancestors. If the parent's jump and the jump after it have equal length, the new
-    /// jump goes to the end of both. Otherwise it goes to the parent.
+    /// Adds a jump for x, and for each ancestor that has none. If the parent's jump is as long as the jump that starts
+    /// where it lands, the new jump goes to where that second jump lands. Otherwise it goes to the parent.
     void add(std::vector<author> const& authors, unit_id x) {
         std::vector<unit_id> path;
         for (; x != edge && jumps_.try_emplace(x).second; x = parent(authors, x)) path.push_back(x);
-        if (jump_of(x).levels == 0) x = edge; // a damaged state may have a cycle
+        // A jump of 0 levels means that the loop above has come back to its own path. Only a damaged state has such a
+        // cycle. Break it by using `edge` as the parent.
+        if (jump_of(x).levels == 0) x = edge;
         for (; !path.empty(); path.pop_back()) {
             auto first = jump_of(x), second = jump_of(first.to);
             jumps_[path.back()] = first.levels == second.levels ? jump{second.to, 2 * first.levels + 1} : jump{x, 1};

@@ -34,7 +34,7 @@ struct batch {
     std::uint64_t number;   // the number of the batch's first entry
     std::uint32_t n, units; // the number of its first unit; how many units each entry has inserted
 
-    /// The entry number that follows the entries of this batch that inserted the units below `end`.
+    /// Returns the number of the entry that inserts unit `end`, assuming that the batch continues that far.
     std::uint64_t behind(std::uint32_t end) const { return number + (end - n) / units; }
 };
 
@@ -50,7 +50,7 @@ struct erasure {
 };
 struct eraser {
     std::uint32_t slot;
-    /// The erases of this writer that all nodes have (`obsolete`), and the others. Both are sorted by entry number.
+    /// `obsolete` has this writer's erases that are stable, and `fresh` the others. Both are sorted by entry number.
     std::vector<erasure> obsolete{}, fresh{};
 };
 
@@ -59,7 +59,7 @@ public:
     dot first;                       // the author's first entry; empty until its first turn is sealed
     std::uint32_t end = 0;           // the number of its next unit
     std::uint32_t common = 0;        // every node has the units below this number
-    std::uint32_t covered = 0;       // a received delta has said that its sender knew the units below this; not stored
+    std::uint32_t covered = 0;       // the sender of some delta knew the units below this number; not stored
     mutable std::uint32_t index = 0; // the author's index in the delta or state that is being written
     std::vector<insertion> insertions;
     std::vector<batch> batches;
@@ -78,8 +78,8 @@ public:
         auto i = find(n);
         return i ? *i : insertion{n, edge, edge, false};
     }
-    /// Unit n as an insertion of its own, with the neighbours that it had when it was typed. `self` is this author's
-    /// index.
+    /// Returns an insertion that describes only unit n, with the neighbours that the unit had when it was typed. `self`
+    /// is this author's index.
     insertion alone(std::uint32_t self, std::uint32_t n) const {
         auto i = find(n);
         if (!i) return {n, edge, edge, false};

@@ -90,7 +90,8 @@ public:
     /// The name of a unit on all nodes: its author's first entry in this sequence, and n. The dot is empty until the
     /// author's first turn is sealed.
     std::pair<dot, std::uint32_t> name(unit_id x) const { return {authors_[x.author].first, x.n}; }
-    /// The dot of the first entry in which this run has inserted units (its name as an author). Empty if there is none.
+    /// The first entry in which this node's current writer has inserted units. Empty if there is none. This dot is the
+    /// writer's name as an author.
     dot own_first_entry() const { return me_ == none ? dot() : authors_[me_].first; }
     std::optional<unit_id> find(dot author, std::uint32_t n) const;
     version seen() const;
@@ -176,7 +177,7 @@ public:
 private:
     static constexpr std::uint32_t none = ~std::uint32_t(0);
 
-    /// Obsolete markers that stand side by side.
+    /// A group of adjacent markers that are all obsolete.
     struct obsolete_run {
         unit_id right = edge;         // the first unit behind them
         std::vector<unit_id> markers; // for each author, the marker with the greatest n
@@ -226,7 +227,7 @@ private:
         range what{edge, 0};
         unit_id left = edge, right = edge;
         bool under_right = false;
-        std::vector<unit_id> covered{}; // for each id: the sender knew this unit and its author's earlier units
+        std::vector<unit_id> covered{}; // the sender knew these units, and all earlier units of their authors
         piece const* content = nullptr;
         std::uint32_t pieces = 0;
     };
@@ -256,8 +257,9 @@ private:
         if (!shortcuts_) shortcuts_ = std::make_unique<shortcuts>();
         return *shortcuts_;
     }
-    /// Drops the cached runs of obsolete markers if `at` is such a marker. Called when the unit is shown again, or a
-    /// unit is inserted behind it. A node with an old copy of a file can do that even to an obsolete marker.
+    /// Call this before the unit at `at` is shown again, or a unit is inserted behind it. If it is an obsolete marker,
+    /// the cached groups in shortcuts::runs become wrong, so this clears them. Normally no node refers to an obsolete
+    /// marker, but a node that started from an old copy of its file can.
     void touch(place const& at) {
         if (shortcuts_ && at.span().state() == state::obsolete) shortcuts_->runs.clear();
     }

@@ -17,7 +17,8 @@
 // is obsolete when all these erases are stable.
 //
 // A node that still has obsolete markers between the neighbours L and R may get a unit from a node that has freed them.
-// R is then the first unit behind L that the author must have known: a stable unit, or a unit that the delta covers.
+// The receiver then takes as R the first unit behind L that the author must have known. That is a stable unit, or one
+// that the delta declares as known (op::covered).
 #pragma once
 #include "body.hpp"
 #include "cell.hpp"
@@ -166,8 +167,8 @@ void body<C>::mark_obsolete(eraser& e, std::uint64_t up_to, std::vector<std::uin
     e.fresh.erase(e.fresh.begin(), at);
 }
 
-/// The units that are still named as neighbours, sorted. They are named by insertions that are not stable, or that the
-/// next delta of their author may continue.
+/// Returns the sorted ids of the units whose markers must stay, because an insertion still has them as neighbours. Such
+/// an insertion is not stable yet, or its author's next delta may continue it.
 template <class C> std::vector<std::uint64_t> body<C>::named_units() const {
     std::vector<std::uint64_t> all;
     auto add = [&](unit_id x) { all.push_back(std::uint64_t(x.author) << 32 | x.n); };

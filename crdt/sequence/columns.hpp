@@ -68,8 +68,8 @@ public:
         auto place = at - all_->begin();
         return folded(place - std::exchange(next_, place + 1)) << 1;
     }
-    /// The result of `find`, the inverse of `name`: a unit, and the insertion that begins with it (or null). `find`
-    /// returns nothing if `name` cannot produce the given number, or if that insertion was found before.
+    /// A unit, and the insertion that begins with it (or null). find() below decodes a result of name() to this. It
+    /// returns nothing if name() cannot produce the given number, or if it has returned that insertion before.
     struct found {
         std::uint32_t n;
         dunlin::sequence::insertion const* insertion;

@@ -145,8 +145,9 @@ template <class C> void body<C>::sort_erased() {
     std::sort(t.holes.begin(), t.holes.end(), [](range const& a, range const& b) { return a.first.n < b.first.n; });
 }
 
-/// Merges the ranges in `gone` after the whole sequence was erased. The units between two ranges of an author are gone
-/// too, so one range may include them. Long gaps are not bridged, because a receiver looks at each id in a range.
+/// Merges the ranges in `gone` after the whole sequence was erased. The units between two ranges of an author are
+/// erased too, so one range may include them. Ranges that are far apart stay separate, because a receiver looks up each
+/// id in a range.
 template <class C> void body<C>::join_gone() {
     constexpr std::uint32_t gap_max = 1024;
     auto& all = turn_->gone;
@@ -164,7 +165,8 @@ template <class C> void body<C>::join_gone() {
 }
 
 template <class C> bool body<C>::is_undone() const {
-    // After a part of the turn was sent, keep_rest has emptied `removed`. Such a turn never counts as undone.
+    // If an entry already holds a part of this turn, the turn cannot be undone. keep_rest() has then emptied `removed`,
+    // so the next line returns false.
     if (!turn_ || turn_->begin == none || turn_->removed.empty()) return false;
     if (turn_->has_given_ids) return false;
     auto left = authors_[me_].end - turn_->begin;
@@ -209,7 +211,9 @@ template <class C> std::uint32_t body<C>::write_inserted(delta_writer& w, dot at
         }
         auto skipped = follows ? nullptr : t.skipped_by(n);
         w.tag(is_hole ? op::inserts_erased : op::inserts, end - n,
-              follows ? how_follows : skipped ? how_skips : from.under_right * how_under);
+              follows   ? how_follows
+              : skipped ? how_skips
+                        : from.under_right * how_under);
         if (!follows) {
             w.id(from.left);
             w.id(skipped ? skipped->right : from.right);
@@ -243,7 +247,7 @@ template <class C> bool body<C>::flush(dunlin::delta_writer& f) {
         w.id(r.first);
         note_erased(f.at.slot(), {f.at.number(), r.first, r.units, 0});
     }
-    // At least one new unit is written even if the delta is full, because the ids above are encoded relative to it.
+    // Write at least one new unit even if the delta is full: the erased ids above are encoded relative to its number.
     auto next = t.begin == none ? none : write_inserted(w, f.at);
     w.finish(t.begin);
     if (t.begin != none) authors_[me_].add_batch(f.at.number(), t.begin, next - t.begin);

@@ -112,7 +112,8 @@ template <class C> void body<C>::join_delta(dunlin::delta_reader& a) {
         }
         void next(std::uint32_t n) {
             auto& end = of.authors_[me].end;
-            if (n >= end) begin = end = n; // if units below n are missing here, all nodes have freed them
+            // n may be beyond the author's last known unit. The units in between were erased and freed, so skip them.
+            if (n >= end) begin = end = n;
         }
         void apply(op& o) {
             if (o.kind != op::erases && begin == none) return;

@@ -98,7 +98,7 @@ template <class C> class body<C>::gap {
         }
         return of_.use_shortcuts().above.highest(of_.authors_, u, [this](unit_id y) { return has(y); });
     }
-    /// True if u stands before x. Only for a unit u in the gap whose insertion begins left of the gap.
+    /// True if u belongs before the new unit x. u must be in the gap, and its insertion must begin left of the gap.
     bool is_rest_before(unit_id u) const {
         auto first = of_.authors_[u.author].remembered(u.n).n;
         bool is_on_left = x_.left.author == u.author && x_.left.n >= first && x_.left.n < u.n;
@@ -131,7 +131,8 @@ body<C>::place_of(std::uint32_t author, insertion& x, std::vector<unit_id> const
 
     auto const right = find_right(after, x, covered);
     if (after == right) return from;
-    // Usually no unit in the gap has the same parent as x. To detect this, check the unit next to that parent.
+    // The gap has the units between the two neighbours of x. Usually none of them has the same parent as x, and x goes
+    // directly beside its parent. The first and the last unit of the gap are enough to detect this case.
     auto const end = right ? right : tree_.end();
     auto first = after.span().at(after.offset), last = tree::unit_before(end);
     if (authors_[first.author].alone(first.author, first.n).left != x.left) return from;
@@ -162,7 +163,8 @@ template <class C> void body<C>::integrate(op const& o, writers const* table) {
         if (tree_.extend(tree::anywhere, id, o.content, o.pieces, size)) return void(me.end = id.n + o.what.units);
     }
     if (follows) x = {id.n, {id.author, id.n - 1}, me.insertions.back().right, false};
-    for (auto one : {&x.left, &x.right}) // only a malicious delta names a unit that is not there yet
+    // Replace a neighbour that does not exist yet by `edge`. Only a malicious delta names such a unit.
+    for (auto one : {&x.left, &x.right})
         if (*one != edge && one->n >= authors_[one->author].end) *one = edge;
     if (x.right == edge) x.under_right = false;
     auto to = place_of(id.author, x, o.covered, table);

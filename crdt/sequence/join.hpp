@@ -20,7 +20,7 @@ template <class C> class body<C>::joiner {
         std::uint32_t next; // the author's first unit that is not integrated yet
         bool is_open = false;
     };
-    std::vector<progress> authors_; // by their number in from_
+    std::vector<progress> authors_; // indexed like from_.authors_
 
     bool is_there(unit_id x) const { return x == edge || x.n < authors_[x.author].next; }
     unit_id here(unit_id x) const { return x == edge ? edge : unit_id{authors_[x.author].here, x.n}; }

@@ -138,7 +138,7 @@ template <class C> void tree<C>::drop_leaf(leaf& l) {
     rest();
     (l.previous ? l.previous->next : first_) = l.next;
     (l.next ? l.next->previous : last_) = l.previous;
-    // The first rest() has moved the cursor to the first leaf, which may be the removed one. So it is called again.
+    // rest() moves the cursor to the first leaf. If that was `l`, this second call moves it to the new first leaf.
     rest();
     remove_child(l.parent, l.slot);
     leaves_[l.number] = nullptr;

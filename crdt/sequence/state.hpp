@@ -24,7 +24,7 @@
 // state of an empty sequence is still written in that form, as four zeros.
 //
 // A state for digests has only the shown units (ops_context.hpp):
-//   digest     := bytes content | {writer, u number, u n, u units} for each run of ids
+//   digest     := bytes content | {writer, u number, u n, u units} for each range of consecutive ids
 #pragma once
 #include "body.hpp"
 #include "columns.hpp"
@@ -79,7 +79,9 @@ public:
 private:
     std::vector<author> const& authors_;
     std::vector<std::vector<neighbours>> results_; // the guessed neighbours, by author and insertion
-    std::vector<piece_of> lefts_, rights_;         // stacks: possible left neighbours; pieces that lack a right one
+    /// Two stacks. lefts_ has the pieces that may be the left neighbour of a later piece. rights_ has the pieces whose
+    /// right neighbour is not found yet.
+    std::vector<piece_of> lefts_, rights_;
 
     neighbours& result_of(piece_of const& p) {
         return results_[p.first.author][std::size_t(p.begins - authors_[p.first.author].insertions.data())];

@@ -111,7 +111,8 @@ template <class C> void tree<C>::rewrite(leaf& l, place const& from, std::uint32
     auto spans = l.spans.data();
     auto first = from.index, behind = first + 1;
     bool at_end = from.offset && from.offset + units == spans[first].length;
-    if (at_end && middle.length && behind < l.spans.size() && middle.continues(spans[behind])) { // backspace
+    // Fast path for backspace: the units at the end of this span become the start of the next span.
+    if (at_end && middle.length && behind < l.spans.size() && middle.continues(spans[behind])) {
         spans[first].length -= units;
         spans[behind].n -= units;
         spans[behind].length += units;

@@ -8,7 +8,8 @@
 // much the counts of that leaf have changed. The nodes above are updated only when the cursor leaves the leaf. So
 // typing costs a few comparisons and one small memmove.
 //
-// Leaves grow first and are split afterwards. So when a leaf is split, all counts above it are right.
+// An insert first adds to the leaf, even beyond its limit, and splits the leaf afterwards. So a split only divides
+// content that is already counted, and the totals above the leaf stay right.
 // Cost    Every operation is O(log n), or O(1) at the place of the previous operation.
 // Size    A span takes 12 bytes plus its content, both with a third of spare capacity. A leaf takes 90 bytes.
 #pragma once
@@ -33,7 +34,7 @@ public:
     struct node {
         inner* parent = nullptr;
         std::uint32_t slot = 0; // index among the children of the parent
-        bool is_young = false;  // `first_old` may skip this node: it has found no unit below it that is old
+        bool is_young = false;  // first_old() has found no old unit below this node, and skips it until age() is called
     };
     struct leaf : node {
         leaf* previous = nullptr;

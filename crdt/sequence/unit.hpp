@@ -3,7 +3,8 @@
 // A unit is one code point of a text, or one element of a list. Its id (unit_id) never changes. The id is a pair
 // (author, n), and names the n-th unit that this author has inserted.
 //
-// A span describes adjacent units whose ids follow each other, and which are all in the same state. It takes 12 bytes.
+// A span describes adjacent units whose ids follow each other, and which are all shown, all erased or all obsolete. It
+// takes 12 bytes.
 //
 // The content of a leaf consists of pieces: bytes of UTF-8 for code_points, one cell per element for lists (cell.hpp).
 // Only units that are shown have content.
@@ -101,7 +102,8 @@ struct code_points {
     using piece = char;
     static constexpr std::uint32_t leaf_pieces = 4096;
 
-    [[gnu::always_inline]] static extent measure(char const* from, std::uint32_t bytes) { // mostly a typed letter
+    /// The content is usually one typed letter, so that case is inlined.
+    [[gnu::always_inline]] static extent measure(char const* from, std::uint32_t bytes) {
         if (bytes == 1) return {1, 0, 0};
         return measure_all(from, bytes);
     }

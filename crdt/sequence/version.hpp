@@ -2,7 +2,7 @@
 //
 // A version lists the units in their order. The order of two units never changes. So the units that two versions share
 // have the same order in both. All other units were erased or inserted.
-// Size    It takes 12 bytes for each run of units that were inserted together.
+// Size    It takes 12 bytes for each `version::run`, a group of units that were inserted together.
 // Cost    edits_to is O(r log r) for r runs between the first and the last difference, plus O(1) for each other run.
 #pragma once
 #include "../causal/dot.hpp"
