@@ -20,7 +20,7 @@ public:
 /// forked process, which does not have its threads.
 unsigned forks();
 
-/// True if the calling code is not running on this executor. False also if the executor's type cannot tell that.
+/// True if the calling code is not running on `executor`. For a type of executor that cannot be asked, returns false.
 bool runs_elsewhere(any_io_executor const& executor);
 
 } // namespace dunlin

@@ -18,7 +18,7 @@ class remote_spaces {
     bool registered_; // if false, only spaces with space_access::everybody are told about this link
     std::set<std::string, std::less<>> names_;
     std::vector<std::string> wait_for_idle_; // names of the waiting spaces, in the order in which they asked
-    bool one_goes_on_ = false;               // idle() of a waiting space was called, and went_on() not yet
+    bool one_goes_on_ = false;               // true from a call of a waiting space's idle() until went_on()
 
 public:
     remote_spaces(local_spaces& local, peer_number peer, node_id const& node, bool registered)
@@ -50,7 +50,8 @@ public:
         for (auto& name : names_)
             if (may_use(name)) link_down(name);
     }
-    /// Tells the spaces whether the link is congested. The calls are posted, because a space may be inside send().
+    /// Tells the local spaces whether the link is congested. The calls are posted, because a space may be inside send()
+    /// right now and must not be re-entered.
     void congested(bool is) {
         for (auto& name : names_)
             if (may_use(name)) local_.call(name, [p = peer_, is](space_side& x) { x.congested(p, is); }, true);
@@ -62,8 +63,9 @@ public:
             wait_for_idle_.push_back(name);
     }
     bool one_may_go_on() const { return !one_goes_on_ && !wait_for_idle_.empty(); }
-    /// Call it when the link is idle. It calls idle() of the next waiting space, and then `done`, on that space's
-    /// executor. No other space is called until went_on(). So even many busy spaces do not fill the link's queue.
+    /// Call this when the link is idle. It lets the next waiting space send: on that space's executor, it calls idle()
+    /// of the space and then `done`. The other spaces keep waiting until the mesh calls went_on(). So only one space
+    /// sends at a time, and even many busy spaces do not fill the link's queue.
     template <class F> void let_one_go_on(F const& done) {
         while (one_may_go_on()) {
             auto name = std::move(wait_for_idle_.front());

@@ -7,9 +7,9 @@
 //   answer 5242880\n{"name":...
 //   error 26\nthere is no such type
 //
-// The node keeps the text while the tool gets it page by page, so all pages belong to one state. Nodes of older
-// releases know fewer questions. The first release uses another format (old_question), in which an error is an object
-// with the single field `error`.
+// The node keeps the text while the tool gets it page by page, so the pages fit together even if the data changes.
+// Nodes of older releases know fewer questions. The first release uses another format (old_question in tool.cpp), in
+// which an error is an object with the single field `error`.
 // Threads Used only on one executor.
 // Errors  Errors of the link are thrown. An error of the node is returned as an answer.
 #pragma once

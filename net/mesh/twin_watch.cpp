@@ -4,7 +4,8 @@
 namespace dunlin {
 namespace {
 
-/// Where a node listens, from its hello and from the address at which it was reached.
+/// Returns the address at which a node listens, as its hello gives it. If the hello has no address, or a wildcard host
+/// such as 0.0.0.0, the host is taken from `reached_at`.
 std::string place_of(hello const& h, std::string const& reached_at) {
     auto listens = h.addresses.empty() ? std::string() : h.addresses.front();
     std::string host(host_of(reached_at));
@@ -19,8 +20,8 @@ void twin_watch::met_own(met_itself const& e, std::string const& reached_at, hel
     hello other;
     if (!other.read(e.hello)) return;
     auto at = place_of(other, reached_at);
-    // Without a cluster key, the handshake has no hash. But then both ends are on this machine, so a twin sends a hello
-    // that differs from ours.
+    // Without a cluster key, the handshake has no hash, so we compare the hellos. Both ends are then on this machine,
+    // so a twin's hello differs from ours. An equal hello means that this node has dialled itself.
     if (e.hash.empty()) return other == own ? void() : on_own_twin_(at);
     twins_.met_own(e.hash, at, clock_.steady_now());
     wait_for_other_end();

@@ -23,11 +23,11 @@ public:
         : clock_(clock), other_end_(clock.make_timer(std::move(executor))), on_own_twin_(std::move(on_own_twin)) {}
     void stop() { other_end_->cancel(); }
 
-    /// A handshake has ended because the other node has our identity. `own` is our hello.
+    /// Call this when a handshake has failed because the other end has our identity. `own` is our hello.
     void met_own(met_itself const& e, std::string const& reached_at, hello const& own);
-    /// Reports that another node has connected to us. If a second node uses the same identity, returns the address of
-    /// that second node, and then the address of this one. Do not call it for links that we have dialled. A node may
-    /// have several addresses, so the dialled address does not show where the node runs.
+    /// Call this when `node` has connected to us. If `node` has a twin, returns the twin's address and the address of
+    /// `node`, in this order. Do not call it for links that we have dialled: a node may have several addresses, so the
+    /// dialled address does not show where the node runs.
     std::optional<std::pair<std::string, std::string>> came(node_id const& node, hello const& remote,
                                                             std::string const& reached_at);
 };

@@ -3,7 +3,7 @@
 //
 // Twins are detected in two independent ways.
 //
-// 1. A third node sees the same identity connect from two addresses in turn: from a, from b, from a, from b. A node
+// 1. A third node sees the same identity connect from two addresses alternately: from a, b, a and b again. A node
 //    that has only moved does not come back to its old address. came() checks this.
 //
 // 2. A twin finds its own identity at the other end of a handshake. That also happens when a node has dialled itself.
@@ -46,12 +46,14 @@ class twins {
         std::string address;
         std::chrono::nanoseconds at{};
     };
-    // Where each node connects from. The bool is true for IPv6: a node may use IPv4 and IPv6 in turn and be no twin.
+    // The addresses from which each node connects. The bool in the key is true for IPv6. IPv4 and IPv6 are tracked
+    // separately, because one node may alternate between them and must not be mistaken for twins.
     std::map<std::pair<node_id, bool>, place> places_;
     std::map<std::string, end> ends_; // handshakes of which only one end was reported, by their hash
 
 public:
-    /// Reports that a node has connected from `from`. If it connects from two addresses in turn, returns the other one.
+    /// Notes that node `n` has connected from `from`. If `n` keeps alternating between `from` and one other address, it
+    /// has a twin, and that other address is returned.
     std::optional<std::string> came(node_id const& n, std::string const& from, std::chrono::nanoseconds now) {
         std::pair which(n, from.starts_with('['));
         if (!places_.contains(which) && places_.size() >= nodes_most)
@@ -71,8 +73,8 @@ public:
     void met_own(std::string const& hash, std::string const& address, std::chrono::nanoseconds now) {
         if (!ends_.erase(hash) && ends_.size() < ends_most) ends_[hash] = {address, now};
     }
-    /// Returns the address of a twin, if met_own() has reported only one end of a handshake within look_after(). The
-    /// other end was then in another node.
+    /// Looks for a handshake of which met_own() got one end, but not the other end within the time look_after(). That
+    /// other end was in a twin. Returns the twin's address, and forgets the handshake.
     std::optional<std::string> other_end(std::chrono::nanoseconds now) {
         for (auto it = ends_.begin(); it != ends_.end(); ++it)
             if (now - it->second.at >= both_ends) {

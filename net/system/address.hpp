@@ -18,8 +18,8 @@ std::string address_text(std::string_view host, std::uint16_t port);
 std::string_view host_of(std::string_view address);
 /// Whether the host means "all addresses of this machine", like 0.0.0.0. Other machines cannot connect to it.
 bool is_everywhere(std::string_view address);
-/// Where to connect to a node that listens at `address`. If its host means "all addresses of this machine", this is the
-/// host of `reached_at`, where the node was reached. Throws like parse_address().
+/// Returns the address to dial for a node that listens at `address`. A wildcard host such as 0.0.0.0 is replaced by the
+/// host of `reached_at`, the address at which the node was reached. Throws like parse_address().
 std::string reachable_address(std::string const& address, std::string_view reached_at);
 /// Whether the host is a name that must be looked up, and not an IP address.
 bool is_name(std::string_view address);

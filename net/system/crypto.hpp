@@ -77,7 +77,8 @@ octets<32> sha256(bytes_view bytes);
 /// The hash of `first` followed by `second`. It does not copy them into one buffer.
 octets<32> sha256(bytes_view first, bytes_view second);
 octets<32> hmac_sha256(bytes_view key, bytes_view bytes);
-/// Extract and expand; `out` has at most 255 * 32 bytes. The HKDF of Noise is this with an empty `info`.
+/// Runs both steps of HKDF (extract and expand) to fill `out`, which may have at most 255 * 32 bytes. With an empty
+/// `info`, this is the HKDF that Noise uses.
 void hkdf_sha256(bytes_view salt, bytes_view input, bytes_view info, std::span<std::uint8_t> out);
 /// The secret for (context, id). Neither the master nor the other secrets can be computed from it.
 secret32 derive(secret32 const& master, char const (&context)[9], std::uint64_t id);
@@ -95,14 +96,15 @@ struct key_pair {
 };
 key_pair make_key_pair(secret32 const& secret_key);
 key_pair make_key_pair(chance& source);
-/// Empty if the result is all zero, as for a public key that is a point of low order.
+/// Computes the shared secret. Returns nothing if it is all zero, which happens for a public key of low order.
 std::optional<secret32> x25519(secret32 const& secret_key, octets<32> const& public_key);
 
 secret32 make_secret(chance& source);
 /// Random bytes from the operating system. Only machine_chance calls this: all other code is given a `chance`.
 void fill_random(std::span<std::uint8_t> bytes);
 
-// RFC 4648 section 5, without padding. Decoding is strict: exactly out.size() bytes, unused bits zero.
+// Base64url (RFC 4648, section 5) without padding. from_base64url() returns false unless the text holds exactly
+// out.size() bytes and its unused bits are zero.
 std::string to_base64url(bytes_view bytes);
 [[nodiscard]] bool from_base64url(bytes_view text, std::span<std::uint8_t> out);
 

@@ -47,7 +47,7 @@ public:
 };
 asio::execution_context::id lookups_of_context::id;
 
-/// Asks the resolver of the system, for the host only.
+/// Asks the system's resolver for the IP addresses of `host`. Returns an empty list if that fails.
 lookup::addresses find_addresses(std::string const& host) {
     addrinfo hints{};
     hints.ai_socktype = SOCK_STREAM;
@@ -74,8 +74,8 @@ class searches {
     unsigned const forks_ = forks(); // differs from forks() in a child process that inherited this object
 
 public:
-    /// Never destroyed: its threads may go on while the program ends. A forked process does not have these threads, so
-    /// it makes a new object.
+    /// Returns the one `searches` object of this process. It is never destroyed, because its threads may still run
+    /// while the program exits. A forked process does not have these threads, so it gets a new object.
     static searches& all() {
         static std::atomic<searches*> now = new searches;
         if (now.load()->forks_ != forks()) now = new searches;
@@ -107,7 +107,7 @@ private:
         pthread_sigmask(SIG_SETMASK, &before, nullptr);
     }
 
-    /// No thread runs, and none can be started: all lookups fail.
+    /// Fails all queued lookups. It is called when no thread is running and none can be started.
     void answer_line() {
         for (auto& host : std::exchange(line_, {}))
             for (auto& one : take(host)) one->answer(asio::error::try_again, {});
@@ -145,7 +145,8 @@ void lookup::answer(error_code error, addresses found) {
     std::lock_guard lock(mutex_);
     if (!waiting_) return;
     auto to = std::exchange(waiting_, std::nullopt);
-    // The work moves into the handler. If it ended on this thread, it could stop a context that was just restarted.
+    // `work` keeps the io_context running. It is moved into the handler, so that it is released on the executor. If a
+    // lookup thread released it, that could stop a context that was just restarted.
     auto call = [work = std::move(to->work), done = std::move(to->done), error, found = std::move(found)]() mutable {
         std::move(done)(error, std::move(found));
     };

@@ -28,8 +28,8 @@ public:
     /// Calls `done` with the addresses, or with an error if there are none.
     static std::shared_ptr<lookup> begin(boost::asio::any_io_executor const& executor, std::string const& host,
                                          handler done);
-    /// Calls the handler, unless it was called or dropped before. A running thread goes on: the system's resolver
-    /// cannot be interrupted.
+    /// Posts the handler with this result, unless it was called or dropped before. If a thread is still looking up the
+    /// name, that thread keeps running, because the system's resolver cannot be interrupted.
     void answer(error_code error, addresses found);
     /// Destroys the handler without calling it, because its io_context is being destroyed.
     void drop();

@@ -33,11 +33,12 @@ namespace dunlin {
 using boost::asio::any_io_executor;
 using boost::asio::awaitable;
 
-/// One alarm at a time. It calls its handler on the executor it was made for, and never after cancel() or destruction.
+/// A timer holds at most one pending handler. It calls the handler on the executor that was given to make_timer(), and
+/// never after cancel() or destruction.
 class timer {
 public:
     virtual ~timer() = default;
-    /// Replaces an earlier alarm that was not due yet.
+    /// Calls `handler` after `delay`. An earlier handler that is still pending is dropped.
     virtual void expires_after(std::chrono::nanoseconds delay, std::function<void()> handler) = 0;
     virtual void cancel() = 0;
 };
@@ -78,8 +79,8 @@ public:
     /// Ends writing, while reading goes on. The other side reads all that was written, and then gets end of file.
     /// Returns false if this stream does not support that.
     virtual bool end_writing() { return false; }
-    /// Closes at once; waiting reads and writes end with an error. Idempotent. If bytes that came in were not read yet,
-    /// TCP may lose bytes that were written and have not arrived.
+    /// Closes the stream at once; waiting reads and writes end with an error. Calling it again does nothing. If there
+    /// is unread input, TCP may discard output that has not reached the other side yet.
     virtual void close() = 0;
     virtual std::string remote_address() const = 0;
 };

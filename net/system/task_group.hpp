@@ -57,7 +57,7 @@ public:
 
     std::size_t running() const { return inside_->running.size(); }
 
-    /// `kept` lives as long as the coroutine.
+    /// Starts the coroutine `work`, and keeps the object `kept` alive until the coroutine has ended.
     void spawn(awaitable<void> work, std::shared_ptr<void const> kept = {}) {
         place here(executor_, inside_);
         auto slot = here.slot();
@@ -74,7 +74,8 @@ public:
     }
 
     void cancel() {
-        // A coroutine that ends at once removes itself from the list during this loop.
+        // A cancelled coroutine may end at once and remove itself from `running`. So iterate over a copy, and check
+        // that each signal is still in the list before using it.
         std::vector<stop_signal*> all;
         for (auto& s : inside_->running) all.push_back(&s);
         for (auto s : all)

@@ -38,7 +38,7 @@ template <class value, std::uint32_t size_max> class receiver_dictionary {
     std::vector<value> values_; // by number
 
 public:
-    /// The number must be the next free number, or a used number that now gets a new value. Otherwise returns false.
+    /// Gives `number` the value `v`. Returns false unless the number is in use or is the next free one.
     [[nodiscard]] bool define(std::uint64_t number, value v) {
         if (number > values_.size() || number >= size_max) return false;
         if (number == values_.size()) values_.emplace_back();

@@ -130,12 +130,13 @@ struct series {
 
     bool operator==(series const&) const = default;
     std::uint64_t last() const { return first + count - 1; }
-    /// Appends the next entry. The caller ensures that its number and stamp follow.
+    /// Appends the body of the writer's next entry. The caller must ensure that it directly follows the last entry
+    /// here, because its number and stamp are computed from that entry.
     void add(bytes_view body);
     std::size_t size() const { return bodies.size() + 64; }
 
     void write(encoder& out) const;
-    /// Writes everything except the writer, because each link has its own numbers for writers.
+    /// Like write(), but leaves out the writer id. A message names the writer by a short number instead.
     void write_after_writer(encoder& out) const;
     /// Reads a series, and checks its bounds and every body and stamp. Bytes after the series stay in the decoder.
     [[nodiscard]] bool read(decoder& in);
@@ -144,7 +145,7 @@ struct series {
     [[nodiscard]] bool check(entry_body& scratch) const;
 };
 
-/// Walks a checked series.
+/// Iterates over the entries of a series that has passed series::read() or series::check().
 class series_cursor {
     decoder in_;
     std::uint32_t left_;
@@ -165,7 +166,8 @@ public:
     series remainder(std::uint64_t prior) const;
 };
 
-/// The part of a checked series that is above `number`. If there is none, its count is 0.
+/// Returns the entries of `s` whose numbers are greater than `number`. If there are none, the result has the count 0.
+/// `s` must have passed read() or check().
 series above(series const& s, std::uint64_t number);
 
 void write_writer(encoder& out, writer_id const& w);

@@ -69,8 +69,8 @@ struct known_peer {
 };
 
 /// A value that is sent outside of the entries (ephemeral_table.hpp). `field` is a hash of the field's name and kind; 0
-/// means that the whole object was erased, and then `held` is false. For a value in a map or a list, `below` is the
-/// rest of the path.
+/// means that the whole object was erased, and then `held` is false. If the field is a map or a list, `below` is the
+/// path from the field to the value.
 struct ephemeral_value {
     std::string type, key;
     std::uint32_t field = 0;
@@ -142,7 +142,7 @@ struct claim {
 };
 struct heads {
     bool complete = false; // the sender has no entries of writers that are not listed
-    bool reply = false;    // the sender asks for the heads that it lacks
+    bool reply = false;    // the sender asks the receiver to answer with its own heads
     bool synced = false;
     std::vector<claim> list;
     id_vector durable;
@@ -206,10 +206,12 @@ struct ephemerals {
     bool operator==(ephemerals const&) const = default;
 };
 
-/// Says how many closings the sender knows (closed_runs.hpp). Once there is a closing, this is the first message about
-/// a space, and the other node answers it. A node that does not answer cannot take part in the space any more.
+/// Says how many closings the sender knows (closed_runs.hpp). Once a space has had a closing, this is the first message
+/// that a node sends about that space, and the other node answers it. A node that does not answer cannot take part in
+/// the space any more.
 struct closed {
-    std::uint64_t closing = 0, mark = 0, origin = 0; // number and mark of the latest closing; mark of the first closing
+    // `closing` is the number of closings, `mark` is a hash of all of them, and `origin` is a hash of the first one.
+    std::uint64_t closing = 0, mark = 0, origin = 0;
     // True if the receiver's copy of the space is too old to be joined: it comes from an old file that missed closings.
     bool outdated = false;
     bool operator==(closed const&) const = default;
@@ -219,7 +221,7 @@ struct progress {
     bool reply = false; // the sender asks for the receiver's progress
     writer_id writer;
     std::uint64_t last = 0;    // the last entry that this run has made
-    std::uint64_t closing = 0; // how many closings the sender knows; `saved` leaves out their runs
+    std::uint64_t closing = 0; // how many closings the sender knows; `saved` omits the runs that they closed
     id_vector saved;           // the entries on the sender's disk; all its entries if it has no file
     bool operator==(progress const&) const = default;
 };

@@ -120,7 +120,8 @@ struct message_reader::fields {
         if (ms > 3'600'000) in.fail();
         w.retry_after = std::chrono::milliseconds(in.ok() ? ms : 0);
     }
-    /// A type is named once in a message. After that, the number k stands for the k-th type that was named, from 1.
+    /// Each value begins with a number k for its object type. 0 means that the type's name follows. Any other k stands
+    /// for the k-th type name in this message.
     void get(word::ephemerals& w) {
         if ((w.has_links = flag_of(in))) {
             auto n = in.count(16);

@@ -5,7 +5,7 @@
 //   update, merge   Replication by joins. A merge transfers the whole state of the space, chunk by chunk.
 //   r, ins, del     Sequences. This program skips them.
 //
-// The data lists the two replicas of a pull or a merge as [from, to], regardless of what the README says. Only this
+// The data lists the two replicas of a pull or a merge as [from, to], whatever the data's README says. Only this
 // order agrees with `delivered` and with the expected values.
 // At the end of each history, both entries (in any order) and joins of states must give the value `converged`.
 #include "replica.hpp"
@@ -141,9 +141,9 @@ public:
             alike(*find(json::value(std::string(name))).r, should, std::string(name) + ", at the end");
         converge(member(h, "converged"));
     }
-    /// Returns the keys of counters for which dunlin and riak_dt differ. One replica removed the key after it had seen
-    /// some additions of another replica, which concurrently added more. riak_dt then keeps all additions of that
-    /// replica. dunlin removes exactly those that the remover had seen.
+    /// Returns the keys of counters for which dunlin and riak_dt differ. They differ if replica A removes the key after
+    /// it has seen some additions of replica B, while B concurrently adds more. riak_dt then keeps all additions of B.
+    /// dunlin removes exactly those that A had seen.
     keys went_on_while_removed() const {
         keys found;
         auto is = [](operation const& o, std::string_view what, json::array const& removal) {

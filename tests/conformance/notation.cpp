@@ -95,7 +95,8 @@ void operate_on_scores(subject& x, std::string_view op) {
     bool fresh = cut_prefix(op, "ZADD ");
     if (!fresh && !cut_prefix(op, "ZINCRBY ")) throw not_notation();
     auto a = arguments_in(op, 2);
-    if (fresh && scores.contains(std::string(a[1]))) throw not_notation(); // that would assign, not add
+    // ZADD on an existing member replaces its score. The counter that stands for a score here can only add.
+    if (fresh && scores.contains(std::string(a[1]))) throw not_notation();
     scores[std::string(a[1])] += tenths(a[0]);
 }
 

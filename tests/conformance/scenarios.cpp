@@ -93,7 +93,8 @@ std::map<std::string, act> other_acts() {
                  if (n == 3) backup = s.at("N").give();
              }
              s.merge("B", "N");
-             s.at("restored").join(backup); // a new run is a new writer
+             // N restarts from its backup. Each start makes a new writer, so the restarted N is a new replica here.
+             s.at("restored").join(backup);
              s.in("restored", [](subject& x) { x.elements.insert("new"); });
              s.merge("B", "restored"), s.merge("restored", "B");
              must(s.at("B")->elements.size() == 6 && s.at("restored")->elements.size() == 6, "a write was swallowed");
@@ -141,7 +142,7 @@ std::map<std::string, act> map_acts() {
              return s.value([](replica& r) { return json::value{{"k", std::int64_t(r->keys.counters["k"])}}; });
          }},
         {"A: k -> {a}, sync, A: remove k then put k -> {b} || B: add c to k / sync",
-         [k](stage& s) { // a known anomaly: the concurrent insert survives (see docs/types.md)
+         [k](stage& s) { // B's "c" survives, although A replaces the whole set (docs/types.md)
              s.in("A", [&](subject& x) { k(x)->insert("a"); }), s.sync();
              s.in("A", [&](subject& x) { x.keys.sets.erase("k"), k(x)->insert("b"); });
              s.in("B", [&](subject& x) { k(x)->insert("c"); }), s.sync();
@@ -156,7 +157,8 @@ std::map<std::string, act> map_acts() {
              replica fresh(90), group(91);
              fresh.join(s.at("B")), fresh.join(s.at("A"));
              for (auto n : {0u, 2u}) must(group.absorb(s.said(n)), "an entry of a group is not taken");
-             group.join(s.at("A")); // a group, then the state
+             // This replica has absorbed both entries of A, and now joins A's state too.
+             group.join(s.at("A"));
              s.sync();
              must(s.at("A").save() == fresh.save(), "deltas give another result than states");
              must(s.at("A").save() == group.save(), "deltas and a state give another result than states");

@@ -31,7 +31,8 @@ public:
 
     /// Delivers every entry to every replica, and then checks that all replicas are equal, byte for byte.
     void sync() {
-        at("A"), at("B"), at("C"); // creates them if needed; C may be a replica that only receives
+        // Creates the replicas A, B and C if they do not exist yet. So even replicas that never act are compared.
+        at("A"), at("B"), at("C");
         for (std::size_t round = 0; round < log_.size() + 1; ++round)
             for (auto& [name, r] : all_)
                 for (auto& e : log_) (void)r->absorb(e);
@@ -40,7 +41,8 @@ public:
             if (!(r->save() == first)) throw differs("not the same on every replica");
         synced = true;
     }
-    /// After a sync, checks that f is equal for all replicas and returns it. Else returns f of the one that acted last.
+    /// Reads a value with f(replica). Directly after sync(), all replicas must give the same value. At other times,
+    /// only the replica that acted last is read.
     template <class F> json::value value(F f) {
         if (!synced) return f(at(actor));
         auto first = f(*all_.begin()->second);

@@ -84,7 +84,8 @@ awaitable<void> read_all(node& n, std::vector<std::string> const& all, std::vect
 std::vector<std::string> through_files(std::vector<std::string> const& all) {
     std::vector<std::string> failed(all.size());
     dunlin::sim::cluster c(2, 1, [](std::size_t, dunlin::options& o) {
-        o.memory(256 << 10).sync_deadline(std::chrono::milliseconds(1)); // an isolated node does not wait for peers
+        // The short deadline keeps a node from waiting for its peer while the two are cut off from each other.
+        o.memory(256 << 10).sync_deadline(std::chrono::milliseconds(1));
     });
     c.run(0, [&](node& n) { return write_all(n, all, failed); });
     bool settled = c.settle(std::chrono::minutes(5));

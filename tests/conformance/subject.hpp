@@ -16,7 +16,8 @@ namespace conformance {
 
 namespace json = boost::json;
 
-/// A map of keys "name:type" to children; nested N deep.
+/// Stands for a map in a history, whose values can have different types. It has one dunlin::map for each type, with
+/// keys of the form "name:type". N is the number of levels of maps that can be nested below it.
 template <unsigned N> struct tree {
     dunlin::map<std::string, dunlin::counter> counters;
     dunlin::map<std::string, dunlin::set<std::string>> sets;

@@ -1,4 +1,4 @@
-// What a stranger's project does with dunlin::gateway, which brings libraries of its own: it opens a port.
+// A minimal outside project that uses dunlin::gateway, which needs additional libraries. It only opens a port.
 #include <boost/asio/io_context.hpp>
 #include <dunlin/dunlin.hpp>
 #include <dunlin/lib/gateway/gateway.hpp>

@@ -1,4 +1,4 @@
-// What a stranger's project does with dunlin: one header, one object, one node, and the program ends.
+// A minimal outside project that uses dunlin. It starts one node, changes and saves one object, and exits.
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
 #include <dunlin/dunlin.hpp>

@@ -22,7 +22,7 @@ void fail(std::filesystem::path const& folder, fault const& f, std::uint64_t n, 
     c.until("it says so: " + what, [&] { return c.said(1).find(f.says) != std::string::npos; });
     auto attempted = c.notes().attempted();
     c.until("it goes on: " + what, [&] { return c.notes().attempted() > attempted + 50; });
-    if (!f.ever) { // the node reopens its file by itself
+    if (!f.ever) { // the fault was temporary, so the node must reopen its file by itself and save again
         auto before = c.confirmed(1);
         c.until("it saves again: " + what, [&] { return c.confirmed(1) > before + 20; });
         auto all = c.report(1);
@@ -44,7 +44,8 @@ void fail_calls(std::filesystem::path const& folder, long count, std::uint64_t s
                          {"write", "short", "the file: "},         {"sync", "EIO", "unknown_outcome"},
                          {"sync", "EIO", "unknown_outcome", true}, {"sync", "ENOSPC", "unknown_outcome"}};
     std::mt19937_64 chance(seed);
-    for (long k = 0; k < count; ++k) // the first calls succeed, or else the node could not start
+    // The fault strikes at the 40th call or later, because the node could not start if its first calls failed.
+    for (long k = 0; k < count; ++k)
         fail(folder / std::to_string(k), all[std::size_t(k) % std::size(all)], 40 + chance() % 200, library);
     std::cout
         << "faults: " << count

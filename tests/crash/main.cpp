@@ -40,10 +40,12 @@ int main(int argc, char** argv) {
         std::fputs(usage, what == "--help" ? stdout : stderr);
         return what == "--help" ? 0 : 2;
     }
-    ::signal(SIGPIPE, SIG_IGN); // a child that has ended is detected in other ways
+    // Writing to a child that has ended must not kill the test. The test notices the missing answer instead.
+    ::signal(SIGPIPE, SIG_IGN);
     crash::scratch folder;
     try {
-        std::cout << "seed " << seed << std::endl; // it fixes when and which nodes are killed, not what they do
+        // The seed decides which nodes are killed and when. It does not make the work of the nodes repeatable.
+        std::cout << "seed " << seed << std::endl;
         auto wants = [&](char const* what) { return only.empty() || only == what; };
         if (wants("rounds"))
             crash::kill_at_random(folder.path / "rounds", rounds, std::size_t(nodes), std::uint64_t(seed));

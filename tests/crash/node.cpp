@@ -67,7 +67,7 @@ class service {
                 --waiting_;
                 if (!ec) note('c', n);
             });
-        } catch (boost::system::system_error const& e) { // the node is overloaded, or the box is in a closed file
+        } catch (boost::system::system_error const& e) { // the node is overloaded, or cannot load a box from its file
             std::cerr << "not made: " << e.what() << std::endl;
         }
         co_return made;

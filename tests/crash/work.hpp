@@ -17,7 +17,7 @@
 namespace crash {
 
 struct tally {
-    dunlin::map<std::string, dunlin::counter> made; // by run
+    dunlin::map<std::string, dunlin::counter> made; // for each run, the number of changes that it has made
 };
 DUNLIN_OBJECT(tally, made)
 
@@ -35,11 +35,11 @@ inline std::string box_of(std::string const& run, long n) {
 }
 inline std::string mark_of(std::string const& run, long n) { return run + ":" + std::to_string(n); }
 
-/// All that a node holds.
+/// The data of one node: its digest, the counter of each run, and the marks in all boxes.
 struct holding {
     std::string digest;
     std::map<std::string, long> made;
-    std::set<std::string> marks; // "MARK in BOX"
+    std::set<std::string> marks; // each has the form "MARK in BOX"
 
     bool operator==(holding const&) const = default;
 };

@@ -123,7 +123,7 @@ inline void change_backpack(replica& r, notes& note, chance& c) {
     switch (which) {
     case 4:
         void(x.bag.find(k));
-        return void(bool(x.items[k].exists())); // reading creates no element
+        return void(bool(x.items[k].exists())); // only reads, so there is no operation to note
     case 5:
     case 6:
         x.bag.erase(k);

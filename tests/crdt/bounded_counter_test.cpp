@@ -337,7 +337,8 @@ TEST(bounded_counter, is_small) {
     EXPECT_LE(t.a.heap_bytes(), 290u);
 }
 
-// The compiler uses `holds` to refuse a bounded counter in a map element, or in an object that has an expiry.
+// dunlin::holds<F, T>() tells whether T contains a field of type F. dunlin uses it to refuse, at compile time, a
+// bounded counter in a map element or in an object that has an expiry. The structs below test it.
 struct with_one {
     dunlin::bounded_counter balance;
 };

@@ -82,7 +82,7 @@ struct replaced : number<replaced> {
 struct mean : number<mean> { // the mean of two numbers; 0 counts as no number
     static std::uint32_t of(std::uint32_t a, std::uint32_t b) { return !a || !b ? a + b : (a + b) / 2; }
 };
-struct least : number<least> { // join takes the minimum, so the default value 0 is not the bottom
+struct least : number<least> { // wrong: with min as the join, the default value 0 is not the bottom
     static std::uint32_t of(std::uint32_t a, std::uint32_t b) { return std::min(a, b); }
 };
 struct rock : number<rock> { // rock, paper, scissors: idempotent and commutative, but not associative

@@ -145,7 +145,8 @@ TEST(counter, two_resets_and_additions_after_them_count_once) {
     EXPECT_EQ(t.nb, 5);
 }
 
-// Adding 1 then 2 gives the same slot as adding 2 then 1. But a reset between the additions cancels different amounts.
+// Adding 1 and then 2 gives the same sum as adding 2 and then 1. But a reset that has seen only the first addition must
+// cancel 1 in one case and 2 in the other.
 TEST(counter, equal_sums_by_another_way_are_told_apart) {
     for (std::int64_t first : {1, 2}) {
         two t;
@@ -158,8 +159,8 @@ TEST(counter, equal_sums_by_another_way_are_told_apart) {
     }
 }
 
-// The reset cancels +1. After +2 and -2, the sum equals the base again. Still, the slot is not fully cancelled, so no
-// new epoch may begin.
+// b's reset cancels a's +1. After +2 and -2, a's sum is 1 again, the same as the cancelled sum. But the reset has not
+// seen these two additions, so a must not begin a new epoch (crdt/counter.hpp). Otherwise c's reset would be lost.
 TEST(counter, a_reset_is_not_lost_where_sums_happen_to_be_equal) {
     two t;
     replica c(writer(3), types);
@@ -242,7 +243,8 @@ TEST(counter, the_total_saturates_the_same_everywhere_and_comes_back) {
 
 TEST(counter, is_small) {
     two t;
-    auto start = [&](entry const& e) { return e.bytes() - 6; }; // without the struct's count, id and length
+    // The size of the counter's delta, without the 6 bytes that the struct adds.
+    auto start = [&](entry const& e) { return e.bytes() - 6; };
     EXPECT_LE(start(*t.a.turn([&] { ++t.na; })), 2u);
     EXPECT_LE(start(*t.a.turn([&] {
                   for (int n = 0; n < 1000; ++n) ++t.na;

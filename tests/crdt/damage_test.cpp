@@ -1,4 +1,5 @@
-// Damaged deltas and states. If check or decode accepts the bytes, they can also be joined, stored and read again.
+// Tests with damaged deltas and states. If check() or decode() accepts the damaged bytes, a replica must be able to
+// join them, store the result and read it again.
 #include "backpack.hpp"
 #include <array>
 #include <gtest/gtest.h>

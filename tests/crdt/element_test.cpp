@@ -74,7 +74,7 @@ TEST(element, every_type_of_field_takes_a_dot) {
     EXPECT_FALSE(done["a"].accept("id"));
     by_name<dunlin::expiry> online;
     online["a"].keep(10s);
-    EXPECT_EQ(online["a"].left(), 10625ms); // keep() adds a sixteenth
+    EXPECT_EQ(online["a"].left(), 10625ms); // keep() adds a sixteenth of the 10 s
     by_name<dunlin::ephemeral<point>> cursors;
     cursors["a"].set({1, 2});
     EXPECT_EQ(cursors["a"].value().y, 2);

@@ -72,7 +72,8 @@ struct everything {
 };
 DUNLIN_OBJECT(everything, hits, open, allowed, title, small, large, ratio, paint, raw, list, place, places, perhaps,
               either, address, most, least, page, tags, banned, seen, votes, rows, bag, nested, ends, who, cursor, deep)
-struct guarded { // an object with a bounded counter cannot have an expiry
+// The bounded counter needs a struct of its own: `everything` has an expiry, and one object cannot have both.
+struct guarded {
     dunlin::bounded_counter seats;
 };
 DUNLIN_OBJECT(guarded, seats)

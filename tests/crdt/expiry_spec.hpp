@@ -27,11 +27,12 @@ inline std::vector<dunlin::struct_ops const*> const types = {&dunlin::struct_of<
 inline auto& hotel_wall = rig::object::wall_ms;
 constexpr std::int64_t none = dunlin::never_ms;
 
-// Specification: the deadline is the latest of the written deadlines that no other write has replaced. A change of the
-// content also writes the deadline that it has seen again.
+// Specification: the deadline is the latest of the written deadlines that no other write has replaced. Every change of
+// an element's content also counts as a new write of the element's current deadline.
 
 inline std::int64_t deadline(spec::history const& h, spec::moment const& seen, spec::path const& at) {
-    std::int64_t latest = -1; // -1: no deadline was written. A written `none` is later than all others
+    // -1 means that no deadline was written. `none` (never) cannot mean that, because it would win every max() below.
+    std::int64_t latest = -1;
     for (auto o : spec::siblings(h, seen, at)) latest = std::max(latest, h.all[o].amount);
     return latest < 0 ? none : latest;
 }
@@ -44,7 +45,8 @@ inline bool has_content(spec::history const& h, spec::moment const& seen, spec::
 struct teller {
     notes& note;
     spec::path at; // the path of the element
-    /// True if this turn has already changed the element. Then the element does not start anew in this turn.
+    /// True if this turn has already changed the element. A write to an expired element normally empties it first, but
+    /// not if the same turn has changed it before.
     bool goes_on() const {
         for (auto& o : note.history.all)
             if (o.turn == note.turn && spec::begins(o.at, at)) return true;
@@ -98,7 +100,7 @@ inline void act(replica& r, notes& note, chance& c) {
     }
     case 7:
         if (say.goes_on() && !x.in.contains(key))
-            return; // this turn started the element anew and left it empty, which counts as no change
+            return; // this turn has changed the element but left it empty, which counts as no change
         x.in[key]->expires.never();
         return say.is_over() ? void() : say.ends_at(none); // never() on an expired element writes nothing
     case 8:

@@ -136,7 +136,8 @@ TEST(expiry, a_new_life_has_nothing_of_the_old_one) {
     EXPECT_EQ(x->tags.size(), 1u);
 }
 
-/// A walk visits all elements. It reports each expiry once, erases due elements, and says when to walk again.
+/// An expiry_walk visits all elements that have deadlines. It reports each expiry once, erases the elements that are
+/// due (here 2 s after their deadline), and says when the next walk is needed.
 TEST(expiry, a_walk_takes_away_what_is_to_go_and_says_when_to_come_again) {
     pair t;
     t.a.turn([&] {
@@ -271,7 +272,7 @@ TEST(expiry, never_is_later_than_all) {
         t.of_a.expires(10s);
     }));
     auto never = *t.a.turn([&] { t.of_a.expires.never(); });
-    auto more = *t.b.turn([&] { t.of_b.visits += 1; }); // writes the old deadline again
+    auto more = *t.b.turn([&] { t.of_b.visits += 1; }); // like every change, this also rewrites the deadline
     t.a_hears(more);
     t.b_hears(never);
     EXPECT_FALSE(t.of_a.expires.is_set());

@@ -209,7 +209,8 @@ TEST(folded_runs, a_counter_of_ten_thousand_runs_is_small) {
     EXPECT_EQ(here.heap_bytes(), 0u);
 }
 
-// The reset names the old run, because b has not folded it yet. The receiver has folded it, and has only the sum.
+// b has not folded the old run yet, so its reset names that run. a has folded the run and keeps only a sum for it. The
+// reset must still cancel that sum.
 TEST(folded_runs, a_reset_on_its_way_cancels_the_sum) {
     replica a(run_of(0, 2), shops), b(run_of(1, 1), shops), old(run_of(0, 1), shops);
     auto seven = *old.turn([&] { old.get<shop>().sold += 7; });
@@ -221,7 +222,8 @@ TEST(folded_runs, a_reset_on_its_way_cancels_the_sum) {
     a.absorb(reset);
     EXPECT_EQ(a.get<shop>().sold, 0);
     EXPECT_FALSE(a.live());
-    a.fold({}); // frees the tombstone, as before each join
+    // Folding again frees the tombstone that the reset has left. A replica also does this before each join.
+    a.fold({});
     b.fold({run_of(0, 1)});
     EXPECT_EQ(a.save(), b.save());
 }

@@ -45,8 +45,8 @@ void act(replica& r, notes& note, chance& c) {
     if (is_new) note({spec::operation::write, {}, 0, n});
 }
 
-/// Specification: a join that adds a name also writes all names that its author had seen. The value is the union of the
-/// writes that were not erased.
+/// Specification: a call of join() that adds a name writes that name, and also all names that its replica showed then.
+/// The value is the union of the writes that were not erased.
 std::set<std::string> said(spec::history const& h, spec::moment const& seen) {
     std::set<std::string> all;
     for (auto o : spec::standing(h, seen)) {

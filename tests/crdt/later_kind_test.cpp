@@ -108,7 +108,9 @@ TEST(later_kind, is_a_name_and_a_kind_or_a_new_letter_of_a_value) {
         EXPECT_FALSE(s.kind(bad)) << bad;
 }
 
-// A (text) and L (list) are exceptions. They require that no node of the cluster is too old for them (roster.hpp).
+// A kind that is added after the first release must not get a capital letter, because older nodes would refuse it. The
+// kinds 'A' (text) and 'L' (list) are exceptions, so they can be used only if no node of the cluster is too old for
+// them.
 TEST(later_kind, has_no_capital_letter) {
     dunlin::kind_registry s;
     std::string letters;
@@ -168,7 +170,8 @@ TEST(later_kind, has_the_same_bytes_in_a_program_without_it) {
             ASSERT_EQ(old.save(), b.save());
             ASSERT_EQ(a.get<later::order>().lines.text(), b.get<later::order>().lines.text());
             auto all = a.json(), kept = old.json();
-            for (auto& [name, shown] : kept.as_object()) { // empty undeclared fields are not shown
+            // Compare only the fields that `old` shows. Its JSON omits undeclared fields that are empty.
+            for (auto& [name, shown] : kept.as_object()) {
                 if (name == "items") continue;
                 ASSERT_EQ(shown, all.at(name));
             }

@@ -132,8 +132,8 @@ TEST(latest, a_stamp_at_the_end_of_time_freezes_nothing) {
     EXPECT_EQ(t.a.save(), t.b.save());
 }
 
-// The eraser has seen only the winning write. c receives both writes and then the erase. b has the winner, and receives
-// the erase and then the loser. Both must show the loser.
+// Of two concurrent writes, `eraser` sees only the winner and erases it. c receives both writes and then the erase. b
+// receives the erase before the loser. In the end, both b and c must show the loser.
 TEST(latest, a_loser_is_kept_until_a_write_replaces_it) {
     trio t;
     auto loser = t.write(t.a, 1, "loser"), winner = t.write(t.b, 2, "winner");
@@ -227,7 +227,8 @@ TEST(latest, holds_every_kind_of_value_through_entries_and_states) {
 
 enum class color : std::uint8_t { red = 1, green = 2 };
 enum class level { low = -5, high = 1000 };
-enum unsaid { some }; // refused: its underlying type depends on its enumerators
+// dunlin refuses an enum without a fixed underlying type as a value, because that type depends on the enumerators.
+enum unsaid { some };
 static_assert(dunlin::value<color> && dunlin::value<level> && !dunlin::value<unsaid>);
 struct circle {
     double radius = 0;
@@ -286,8 +287,9 @@ TEST(latest, holds_enums_optionals_and_variants_through_entries_and_states) {
               R"({"c":2,"l":-5,"o":null,"f":{"name":null,"radius":1.5},"v":true,"colors":[2],"by_level":{"1000":6}})");
 }
 
-// A later version has a variant alternative and an enum number that `rich` lacks. `rich` reads the alternative as T()
-// and the number as the nearest one. It passes the exact bytes on.
+// `rich` in a later program, with one more alternative in the variant `f` and a wider number in `c`. The old program
+// reads that alternative as a default-constructed variant, and a large number as the nearest one that fits. But it
+// keeps the exact bytes and passes them on.
 struct rich_of_tomorrow {
     dunlin::latest<std::variant<std::monostate, point, circle, std::string, std::vector<std::uint8_t>, std::int64_t>> f;
     dunlin::latest<std::uint64_t> c;

@@ -95,7 +95,7 @@ void fill(node& a) {
 TEST(list_ephemeral, is_sent_under_a_name_that_all_nodes_know) {
     node a(1);
     fill(a);
-    a->stops[1].waiting = 5; // in the turn that inserts it
+    a->stops[1].waiting = 5; // set in the same turn that inserts the element
     auto first = a.of.seal(1);
     ASSERT_EQ(first.ephemerals.size(), 1u);
     EXPECT_EQ(first.ephemerals[0].below, path(1, 1, waiting()));
@@ -238,7 +238,8 @@ TEST(list_ephemeral, wrong_paths_of_others_do_no_harm) {
     fill(a);
     a->stops[0].waiting = 5;
     a.of.seal(1);
-    a->stops.move(0, 2); // the move inserts a unit that is not an element; its path is path(1, 3)
+    // A move inserts a unit for the new position. That unit gets the next id, so path(1, 3) names no element.
+    a->stops.move(0, 2);
     a.of.seal(2);
     auto before = a.json();
     auto names = [](char const* name, char const* kind, std::string const& bytes) {

@@ -16,13 +16,14 @@ struct operation {
     enum kind_of { insert, move, set, add, erase };
     kind_of kind;
     std::size_t list;
-    std::vector<std::size_t> elements{}; // exactly one, but an erase can have any number
+    std::vector<std::size_t> elements{}; // the affected element; an erase can affect any number
     std::string value{};
     std::int64_t amount = 0;
     unsigned turn = 0;
     std::uint64_t clock = 0;
     dunlin::writer_id author{};
-    std::optional<std::size_t> left{}, right{}, end{}; // of its unit, as in plain::unit (sequence_plain.hpp)
+    // The neighbours of the unit that an insert or a move creates, as in plain::unit (sequence_plain.hpp).
+    std::optional<std::size_t> left{}, right{}, end{};
     moment past{};
 
     bool is_of(std::size_t e) const { return std::find(elements.begin(), elements.end(), e) != elements.end(); }
@@ -36,7 +37,8 @@ struct version {
 struct history {
     std::vector<operation> all;
 
-    /// True if the turn of `of` erased all elements that it inserted, and moved or erased no others. It sends nothing.
+    /// True if the turn that made the operation `of` erased all elements that it inserted, and moved or erased no
+    /// others. Such a turn sends none of its units to other replicas.
     bool sends_nothing(operation const& of) const {
         auto is_same = [&](operation const& o) {
             return o.turn == of.turn && o.author == of.author && o.list == of.list;

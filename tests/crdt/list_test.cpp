@@ -208,7 +208,7 @@ TEST(list, keeps_one_copy_when_two_move_an_element) {
                 p.tasks.move(0, to);
             };
         };
-        t.b.clock = 5; // the later one wins
+        t.b.clock = 5; // b's move gets the later stamp, so it wins
         t.at_once(move(1), move(3), by_states);
         EXPECT_EQ(all_of(t.y.words), "b c d a ");
         EXPECT_EQ(t.titles(), "b c d a ");

@@ -66,7 +66,8 @@ TEST(list_turn, leaves_nothing_when_every_node_knows_of_the_erase) {
     two t{"a", "b", "c"};
     t.at_once([](plan& p) { p.words.move(0, 2); }, [](plan& p) { p.words.move(0, 1); }, false);
     t.b.absorb(*t.a.turn([&] { t.x.words.push_back("d"); }));
-    // The node whose move has lost erases the unused place with its next change.
+    // Each of the two moves inserted a unit for its target position. The node whose move lost erases its unit with its
+    // next change. So both nodes make one more change.
     t.a.absorb(*t.b.turn([&] { t.y.words.push_back("e"); }));
     t.b.absorb(*t.a.turn([&] {
         t.x.words.clear();

@@ -211,7 +211,8 @@ TEST(map, is_small) {
     EXPECT_LE(t.a.heap_bytes() / t.x.bag.size(), 190u);
     EXPECT_LE(t.a.save().objects[0].size() / t.x.bag.size(), 14u);
     t.b.join(t.a.save());
-    t.y.deep["a"]; // `deep` holds no counters, so the size of a clear depends only on the number of writers
+    // `deep` holds no counters. So the delta of the clear() below grows with the writers, not with the elements.
+    t.y.deep["a"];
     t.b.turn([&] {
         for (int n = 0; n < 1000; ++n) t.y.deep["a"][std::to_string(n)]->insert("x");
     });

@@ -92,7 +92,8 @@ TEST(maximum, what_is_not_a_number_is_neither) {
     EXPECT_EQ(m.value(), 1);
 }
 
-// A hostile peer could send NaN. No later value could ever replace it.
+// A hostile peer could send NaN, which no later value could exceed. So a maximum (kind Xd) and a minimum (Nd) refuse
+// such a delta. A `latest` (Rd) accepts it.
 TEST(maximum, of_what_is_not_a_number_is_refused_from_outside_too) {
     for (auto kind : {"Xd", "Nd", "Rd"}) {
         dunlin::kind_registry kind_registry;

@@ -9,7 +9,7 @@
 
 namespace more_values_test {
 using namespace dunlin;
-using time_point = std::chrono::sys_time<std::chrono::nanoseconds>; // of the system's clock
+using time_point = std::chrono::sys_time<std::chrono::nanoseconds>; // a time of the system clock
 
 template <class T> std::string bytes_of(T const& x) {
     encoder out;

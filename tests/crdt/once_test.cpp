@@ -5,7 +5,8 @@ namespace once_test {
 using namespace rig;
 
 struct desk {
-    dunlin::once<std::string, std::chrono::milliseconds, 80> done; // slices of 10 ms
+    // `once` keeps each id for at least 80 ms. It groups the ids in slices of an eighth of that time, here 10 ms.
+    dunlin::once<std::string, std::chrono::milliseconds, 80> done;
     dunlin::map<std::string, dunlin::once<std::int64_t, std::chrono::milliseconds, 80>> by_shop;
 };
 DUNLIN_OBJECT(desk, done, by_shop)

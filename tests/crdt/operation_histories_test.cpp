@@ -15,7 +15,7 @@ std::string operation_text(std::string const& name, std::string const& path, std
     return R"({"op":")" + name + R"(","path":"/)" + path + R"(","value":)" + value + "}";
 }
 
-/// `which` is from 0 to 10.
+/// Returns one change of a counter, flag or register, as a call and as an operation. `which` (0 to 10) selects it.
 both_ways change_of_a_value(unsigned which, int n, std::string key, bool on) {
     auto number = std::to_string(n), text = '"' + key + '"', yes = std::string(on ? "true" : "false");
     switch (which) {
@@ -44,7 +44,7 @@ both_ways change_of_a_value(unsigned which, int n, std::string key, bool on) {
     }
 }
 
-/// `which` is from 11 to 23.
+/// Returns one change of a set or map, as a call and as an operation. `which` (11 to 23) selects it.
 both_ways change_of_a_set_or_map(unsigned which, int n, std::string key, bool on) {
     auto number = std::to_string(n), text = '"' + key + '"', yes = std::string(on ? "true" : "false");
     switch (which) {

@@ -7,7 +7,8 @@ using namespace by_name;
 
 struct example {
     char const *field, *operation, *result;
-    bool only_declared = false; // true if the type of the value cannot be derived from the JSON
+    // True if the operation works only on a declared field, because the JSON alone does not give the value's type.
+    bool only_declared = false;
 };
 
 std::vector<example> const examples = {

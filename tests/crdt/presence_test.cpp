@@ -26,7 +26,8 @@ void act(replica& r, notes& note, chance& c) {
         lease_of[writer(1 + draw(c, 4))] = draw(c, 2) ? 1 : dunlin::never_ms;
         return;
     default: {
-        // If all nodes that announced the name are gone, announce() first erases the announcements that it has seen.
+        // If all nodes that announced the name are gone, announce() first erases their announcements. The test need not
+        // note that erase, because the write that it notes replaces these announcements anyway.
         auto value = pick(c, "x", "y", "z");
         x.who.announce(name, value);
         return note({spec::operation::write, {name}, author, value});

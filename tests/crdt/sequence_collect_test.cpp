@@ -150,7 +150,7 @@ TEST(sequence_collect, nodes_end_like_one_that_never_collects) {
         kept += all.beside(0).units.size();
         collected += units(all[0]);
     }
-    EXPECT_LT(collected * 2, kept); // otherwise too little was freed to test anything
+    EXPECT_LT(collected * 2, kept); // more than half of the units must have been freed, or the test proves little
 }
 
 } // namespace sequence_collect_test

@@ -9,7 +9,7 @@ using namespace sequence_rig;
 constexpr std::uint32_t crowd = 40'000; // a linear scan of these units would take this many steps
 constexpr std::size_t steps_max = 500;
 
-/// The mean number of steps for a delta.
+/// Gives all messages to `r`, and returns the mean number of steps that it needed for one.
 std::size_t steps_to_take(replica<>& r, std::vector<message> const& all) {
     auto before = r.body.units().steps();
     for (auto& m : all) EXPECT_TRUE(r.take(m));
@@ -34,7 +34,8 @@ TEST(sequence_cost, hundreds_of_members_return_to_one_place) {
     }
 }
 
-// For each late insertion, the climb up the tree ends at a different depth. There the order of the authors decides.
+// Each member leaves at a different point of the chat. So each late insertion hangs at a different depth in the tree of
+// insertions (crdt/sequence/integrate.hpp). The writer ids decide whether it goes before or behind the later chat.
 TEST(sequence_cost, members_that_left_one_by_one_return) {
     busy_chat chat;
     std::vector<message> late;
@@ -72,7 +73,8 @@ TEST(sequence_cost, typing_before_many_obsolete_markers) {
     EXPECT_TRUE(chat.b.text() == "|" + std::string(1000, 'x') + std::string(crowd, 'b'));
 }
 
-// A freshly loaded replica has no shortcuts. So it gives the expected result for a replica that has them.
+// A freshly loaded replica has no cached shortcuts. So the next two tests use it as the reference: a replica that has
+// shortcuts must give the same result.
 TEST(sequence_shortcuts, markers_are_found_where_an_earlier_search_found_nothing) {
     for (bool is_stable : {false, true}) {
         busy_chat chat;

@@ -18,8 +18,8 @@ inline dunlin::version_vector all_entries(replica<> const& r) {
     return all;
 }
 
-/// Two members take turns in a chat, after one call of collect(). So each unit is a separate span, and a child of the
-/// unit before it.
+/// A chat in which a and b alternately write one unit, after one call of collect(). So each unit is a separate span. In
+/// the tree of insertions, each unit is a child of the one written before it, which makes the tree very deep.
 struct busy_chat {
     replica<> a{500}, b{502};
     message start = write_at(a, side::back, "|");
@@ -34,7 +34,8 @@ struct busy_chat {
             a.take(write_at(b, where, "."));
         }
     }
-    /// Returns the deltas of members that have seen only the start. The ids of the first 250 sort before a and b.
+    /// Creates `members` new replicas that have seen only the message `start`. Each writes `each` units, and their
+    /// deltas are returned. The writer ids of the first 250 replicas sort before those of a and b.
     std::vector<message> written_apart(std::uint32_t members, std::uint32_t each, side where) const {
         std::vector<message> all;
         for (std::uint32_t k = 0; k < members; ++k) {

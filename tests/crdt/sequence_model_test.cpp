@@ -1,7 +1,7 @@
 // A model of freeing markers. It shows that each part of the rule in crdt/sequence/collect.hpp is needed.
 //
 // The model is a plain list of units with one character each. Nodes make random edits, exchange their version vectors
-// at random times, and free markers. Each node has a reference node that keeps all markers. A run fails if their texts
+// at random times, and free markers. Each node has a reference node that keeps all markers. A seed fails if their texts
 // differ, or if a change names a freed unit. The full rule never fails. Each weaker rule sometimes fails.
 #include <algorithm>
 #include <gtest/gtest.h>
@@ -17,7 +17,7 @@ enum class rule {
     removes_when_stable, // does not wait until every node knows that an erase is stable
     ignores_neighbours,  // frees markers that an unstable unit still names as its neighbour
     names_obsolete,      // new units name an obsolete marker as their right neighbour
-    trusts_delta,        // uses the delta's right neighbour, not the first unit that its author knew
+    trusts_delta,        // takes the right neighbour from the delta, instead of finding the next unit its author knew
 };
 
 using vector = std::vector<unsigned>; // a version vector: the number of changes of each node
@@ -131,7 +131,7 @@ public:
         c.stable = stable_;
         c.id = {self_, has[self_] + 1};
         std::size_t at = 0;
-        // A weaker rule may have lost units: then at() throws.
+        // With a weaker rule, this node may have lost units. Then at() throws, and run() counts that as a failure.
         for (auto left = position + erases; left; ++at) left -= units_.at(at).erased.empty();
         if (erases) {
             c.erased = units_[at - 1].id;

@@ -9,8 +9,10 @@ struct plain {
     using id = std::pair<std::uint32_t, std::uint32_t>;
     struct unit {
         id name;
-        std::optional<id> left, right; // the unit it was inserted behind; its parent, if that is not `left`
-        std::optional<id> end;         // the next unit at the time of the insertion
+        // `left` is the unit behind which this unit was inserted. `right` is set only if this unit's parent in the
+        // Fugue tree is its right neighbour. Otherwise the parent is `left`.
+        std::optional<id> left, right;
+        std::optional<id> end; // the next unit at the time of the insertion
         char32_t what;
         bool erased = false;
     };

@@ -145,8 +145,8 @@ TEST(sequence_recorded, sessions_of_several_people_end_as_they_did) {
     EXPECT_GT(sessions, 0u);
 }
 
-/// Each person also receives changes indirectly, through other people. Each types a capital letter at the front, and
-/// then the same small letter behind it. These pairs must stay together.
+/// In each step, one person receives all that another person has seen. The first person then types a capital letter at
+/// the front, and the same letter in lower case behind it. No other text may end up inside such a pair.
 TEST(sequence_recorded, a_session_of_hundreds_of_people_keeps_what_each_has_typed_together) {
     chance c(1);
     trace t;
@@ -184,7 +184,9 @@ TEST(sequence_recorded, graphs_of_concurrent_changes_end_as_recorded) {
             std::set<std::size_t> before; // the ancestors of this transaction, and the transaction itself
         };
         std::vector<made> all;
-        std::map<std::uint64_t, std::size_t> by_last; // the last number of a span -> transaction
+        // The data numbers all edits, and names a parent transaction by the number of its last edit. This map gives the
+        // index in `all` for such a number.
+        std::map<std::uint64_t, std::size_t> by_last;
         for (auto& t : h.at("txns").as_array()) {
             replica<> r(std::uint32_t(t.at("agent").as_string()[0]));
             made now;

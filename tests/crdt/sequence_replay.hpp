@@ -27,7 +27,7 @@ class replay {
     }
 
 public:
-    std::deque<replica<>> agents; // their writer ids ascend
+    std::deque<replica<>> agents; // one replica for each person, in ascending order of writer ids
     std::size_t refused = 0;      // the number of refused deltas
 
     explicit replay(trace const& t) : trace_(t), has_(t.agents, std::vector<bool>(t.all.size())) {

@@ -121,7 +121,8 @@ struct cluster {
         for (auto n = 1 + draw(c, 4); n; --n) {
             auto size = r.body.size();
             if (size == 0 || draw(c, 10) < 6) {
-                auto at = draw(c, 3) ? std::min(size, 3u) : draw(c, size + 1); // often the same place
+                // Most insertions go to position 3, so that concurrent ones collide.
+                auto at = draw(c, 3) ? std::min(size, 3u) : draw(c, size + 1);
                 auto text = some_text(c, 4, ascii);
                 r.insert(at, utf8(text));
                 plains[k].insert(at, text, done);
@@ -206,7 +207,8 @@ TEST(sequence, replicas_agree_with_a_second_implementation) {
 TEST(sequence, many_replicas_agree_after_a_long_time_apart) {
     for (unsigned seed = 0; seed < 4; ++seed) {
         chance c(seed);
-        constexpr unsigned n = 20; // more than the 16 recent authors that are compared one by one
+        // author_index scans the 16 latest authors and hashes all others. With 20 authors, both ways are tested.
+        constexpr unsigned n = 20;
         cluster all(n);
         all.edit(0, c, true);
         for (unsigned k = 1; k < n; ++k) all.deliver(k, 0);
@@ -238,7 +240,9 @@ TEST(sequence, neighbours_in_the_wrong_order_do_no_harm) {
     ASSERT_TRUE(other.take(*typed_backwards.seal()));
     other.insert(1, "x");
     ASSERT_TRUE(receiver.take(*typed.seal()));
-    ASSERT_TRUE(receiver.take(*other.seal())); // its left neighbour is the last unit, its right one the first
+    // `other` put "x" between the same two ids, but in reverse order. So for `receiver`, the left neighbour of "x" is
+    // the last unit, and its right neighbour is the first unit.
+    ASSERT_TRUE(receiver.take(*other.seal()));
     receiver.body.check();
     EXPECT_EQ(receiver.text(), "abx");
 }
@@ -258,7 +262,7 @@ TEST(sequence, an_anchor_stays_beside_its_unit) {
     EXPECT_EQ(a.body.position(behind_o), 8u);
     EXPECT_EQ(a.body.position(start), 0u);
     EXPECT_EQ(a.body.position(end), 18u);
-    a.body.erase(5, 9); // "llo my wo"
+    a.body.erase(5, 9); // erases "llo my wo"
     ASSERT_EQ(a.text(), ">> Her!ld");
     EXPECT_EQ(a.body.position(before_w), 5u);
     EXPECT_EQ(a.body.position(behind_o), 5u);

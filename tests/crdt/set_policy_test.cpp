@@ -146,8 +146,8 @@ struct teams {
 };
 DUNLIN_OBJECT(teams, by)
 
-// A key whose set has only erased elements is not shown. Still, a clear of the map or an erase of the key removes these
-// tombstones on every node.
+// A remove_wins set keeps a tombstone for each erased element. A map does not show a key whose set has only tombstones.
+// Still, clearing the map or erasing that key must remove the tombstones on every node.
 TEST(remove_wins, a_clear_or_an_erase_of_a_key_forgets_what_is_erased_below_it) {
     std::vector<dunlin::struct_ops const*> const type = {&dunlin::struct_of<teams>()};
     for (bool clear : {true, false}) {

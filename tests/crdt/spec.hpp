@@ -39,7 +39,8 @@ inline bool begins(path const& whole, path const& with) {
     return with.size() <= whole.size() && std::equal(with.begin(), with.end(), whole.begin());
 }
 
-/// The visible operations, except erases, that no visible erase of their path or of a parent path has seen.
+/// Returns the visible operations that are still in effect, without the erases. An operation has lost its effect if a
+/// visible erase of its path, or of a parent path, had seen it.
 inline std::vector<std::size_t> standing(history const& h, moment const& seen) {
     std::vector<std::size_t> erases, stand;
     for (std::size_t o = 0; o < h.all.size(); ++o)
@@ -79,9 +80,10 @@ inline std::vector<std::size_t> siblings(history const& h, moment const& seen, p
     return left;
 }
 
-/// The operations at this path that no visible operation at this path, and no visible `erase`, has seen. They decide
-/// the value of a disable-wins flag, and of an element of a remove-wins set. A disable, or an erase of one element, is
-/// recorded as `unsay` and can be among the results. An `erase` only removes operations.
+/// Returns the latest operations at the path `at`: those of standing() that no other of them at this path has seen.
+/// They decide the value of a disable-wins flag, and of an element of a remove-wins set. A disable, or the removal of
+/// one element, is recorded as `unsay` and can be in the result. An operation::erase never is: it only cancels
+/// operations.
 inline std::vector<std::size_t> last_words(history const& h, moment const& seen, path const& at) {
     std::vector<std::size_t> here, left;
     for (auto o : standing(h, seen))
@@ -113,8 +115,8 @@ inline std::set<std::string> values(history const& h, moment const& seen) {
     return all;
 }
 
-/// Maximum: the raised values that no reset has removed. The field shows the greatest. A value counts only if it
-/// exceeded all values that its author saw. With `least`, the same for a minimum.
+/// Maximum: returns the values that were passed to raise() and that no reset has removed. The field shows the greatest.
+/// A value counts only if it exceeded all values that its author saw. If `least` is true, this specifies a minimum.
 inline std::set<std::int64_t> said(history const& h, moment const& seen, bool least) {
     std::set<std::int64_t> all;
     for (auto o : standing(h, seen)) {

@@ -32,7 +32,7 @@ TEST(stamp, grows_whatever_the_wall_clock_does) {
 
 TEST(stamp, is_greater_than_every_foreign_one_within_the_bound) {
     hybrid_clock a, b;
-    auto first = a.next(noon + 59s); // within the limit of one minute ahead
+    auto first = a.next(noon + 59s); // a's clock is 59 s ahead of b's; up to a minute is allowed
     EXPECT_FALSE(b.see(first, noon));
     auto second = b.next(noon);
     EXPECT_GT(second, first);

@@ -181,8 +181,8 @@ TEST(structs, an_erase_takes_along_what_this_program_does_not_know) {
     EXPECT_EQ(a.get<new_version::world>().name, "");
 }
 
-// Counters are the hard case. Removing dots does not cancel them, so the erase must name each counter. This includes
-// the counters inside map elements.
+// An erase removes most fields by listing the dots that it has seen. That does not cancel a counter. So the erase must
+// name each counter, even those that its program does not declare and those inside map elements.
 TEST(structs, an_erase_larger_than_an_entry_takes_along_all_that_this_program_does_not_know) {
     for (std::size_t full_at_bytes : {1, 40, 100, 1000, 100'000}) {
         replica a(writer(1), {&new_type()}), b(writer(2), {&old_type()}, 0, &schema()), c(writer(3), {&new_type()}, 1);
@@ -227,7 +227,7 @@ TEST(structs, an_erased_object_that_is_changed_again_in_the_turn_has_only_the_ne
 }
 
 TEST(structs, a_field_of_an_unknown_kind_is_refused_and_nothing_is_joined) {
-    replica a(writer(1), {&new_type()}), b(writer(2), {&old_type()}); // b has no kind registry
+    replica a(writer(1), {&new_type()}), b(writer(2), {&old_type()}); // b is given no schema of the new fields
     auto e = *a.turn([&] { a.get<new_version::world>().score += 1, a.get<new_version::world>().name = "x"; });
     EXPECT_THROW(b.absorb(e), broken);
     EXPECT_EQ(b.save().objects[0], "");

@@ -54,7 +54,7 @@ void act(history& h, replica& r, doing& now, chance& c) {
     plain::change done;
     std::mt19937 letters(draw(c, 1u << 30));
     auto more = some_text(letters, 4, draw(c, 2));
-    auto at = draw(c, 3) ? std::min(size, 2u) : draw(c, size + 1); // often the same place
+    auto at = draw(c, 3) ? std::min(size, 2u) : draw(c, size + 1); // mostly position 2, so that edits collide
     auto count = draw(c, std::min(size - at, 4u) + 1);
     auto what = draw(c, 10);
     if (what < 5) {
@@ -194,7 +194,9 @@ TEST(text, an_assignment_keeps_the_common_beginning_and_end) {
     EXPECT_EQ(a.get<note>().body, "The dog sat. Then it slept.");
     EXPECT_EQ(b.get<note>().body, a.get<note>().body);
     EXPECT_FALSE(a.turn([&] { a.get<note>().body = a.get<note>().body.str(); })) << "nothing has changed";
-    for (auto now : {"na\u00efve \u20ac", "na\u00efve \u00ac", "na\u00f6ve \u00ac"}) // they share bytes at both ends
+    // From one text to the next, one character changes but keeps its first or last UTF-8 byte. The assignment must
+    // still replace the whole character.
+    for (auto now : {"na\u00efve \u20ac", "na\u00efve \u00ac", "na\u00f6ve \u00ac"})
         EXPECT_EQ(a.get<note>().body = now, now);
 }
 

@@ -110,7 +110,8 @@ public:
         must(shown_.contains(on) && !shown_.contains(version), "the versions have wrong names");
         shown_[version] = changed(shown_[on], made);
         auto& latest = latest_[path];
-        latest = latest == on ? version : ""; // empty: the text has edits that this author has not seen
+        // If the edit was made on an older version, no version equals the stored text any more. "" stands for that.
+        latest = latest == on ? version : "";
         if (!latest.empty()) must(utf16(text_at(path)) == shown_[version], "the text is not what its author sees");
         return true;
     }

@@ -61,8 +61,8 @@ struct standing {
         must(space->state(space->of<sampled::every>()) == state, "a refused entry changed an object");
         must(space->digest() == digest, "a refused entry changed the digest");
     }
-    /// False if a refused entry has left learned kinds or waiting entries. These are not state, but they must not
-    /// affect the next input.
+    /// False if the space has learned kinds from a refused entry, or keeps entries that wait for dependencies. That is
+    /// allowed, but the caller then replaces the space, so that the next input is not affected.
     bool as_new() const { return count_lines() == lines && space->body->machine().waiting_entries() == 0; }
 };
 
@@ -84,13 +84,15 @@ void lives_on(lone::space& s) {
 }
 
 int given_to_a_space(series const& one) {
-    static auto& now = *new std::optional<standing>; // never destroyed: it refers to static type_ops
+    // Leaked on purpose: the space uses static type_ops objects, which may be destroyed before it at exit.
+    static auto& now = *new std::optional<standing>;
     if (!now) now.emplace();
     auto number = now->space->number_of(one.writer);
     bool taken = now->space->take(one);
     if (!taken && now->space->number_of(one.writer) == number) {
         now->unchanged();
-        now->space->part(); // reconnect: after a refusal, the space ignores this writer's entries from this peer
+        // After a refusal, the space ignores this writer's entries from this peer. Disconnecting the peer ends that.
+        now->space->part();
         if (!now->as_new()) now.reset();
         return -1;
     }

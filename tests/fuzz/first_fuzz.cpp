@@ -111,7 +111,8 @@ int fuzz_one(std::uint8_t const* data, std::size_t size) {
     if (mode < 32 || mode >= 60) {
         auto o = talk(true, true, bytes, at_a_time);
         must(!o.link, "a stranger has a link");
-        if (bytes.starts_with(insider().first)) return 0; // a replay of a valid first frame has a correct MAC
+        // A replay of the valid first frame passes the mac1 check, so the two checks below do not apply to it.
+        if (bytes.starts_with(insider().first)) return 0;
         must(o.drawn == 0, "a key was made before the keyed check");
         must(o.written.empty() || (o.written.size() == 3 && o.written[0] == 0 && o.written[1] == 0),
              "a stranger is answered");

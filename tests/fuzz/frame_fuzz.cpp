@@ -64,7 +64,8 @@ std::unique_ptr<lone::space> made_space() {
 }
 
 int acted_upon(bytes_view bytes) {
-    static auto& space = *new std::unique_ptr<lone::space>; // never destroyed: it refers to static type_ops
+    // Leaked on purpose: the space uses static type_ops objects, which may be destroyed before it at exit.
+    static auto& space = *new std::unique_ptr<lone::space>;
     if (!space) space = made_space();
     auto& s = *space;
     auto heads = s.heads(), digest = s.digest();
@@ -139,7 +140,8 @@ int in_clear(bytes_view frames) {
     return listen(std::move(link));
 }
 
-/// A caller that has finished its handshake with answered(). The answerer sends the same bytes in every run.
+/// The caller's side of a finished handshake with answered(). answered() sends the same bytes every time, so the
+/// recorded bytes in `said` can be replayed for each input.
 struct caller {
     std::string said;
     noise::cipher_state send;

@@ -49,7 +49,7 @@ public:
     std::chrono::milliseconds wall_now() const override { return {}; }
     std::unique_ptr<timer> make_timer(any_io_executor) override { return std::make_unique<bell>(); }
 };
-/// A fake random source. It returns the same bytes in every run, and counts how many were drawn.
+/// A fake random source. It fills every buffer with one fixed byte, and counts how many bytes were drawn.
 struct same_chance final : chance {
     std::uint8_t filled_with;
     std::size_t drawn = 0;

@@ -77,7 +77,8 @@ inline void stays(type_ops const& p, held& value, kind_registry const& kinds_kno
 inline bool may_be_earlier(type_ops const& p, bytes_view bytes) {
     if (!p.may_forget()) return false;
     std::string_view kind = p.kind();
-    if (kind != "A" && (kind.size() != 2 || kind == "LA")) return true; // a nested value may be a text
+    // The byte 255 is checked only for a text (kind A) or a flat list. Other kinds may have a text nested inside.
+    if (kind != "A" && (kind.size() != 2 || kind == "LA")) return true;
     decoder in(bytes);
     in.bytes();
     return in.u8() != 255;

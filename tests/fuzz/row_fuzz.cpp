@@ -145,7 +145,8 @@ struct file {
 /// Returns the shared file. It is replaced every 5000 inputs, because a store keeps every name that it has seen, and
 /// the inputs contain many random writer names.
 file& disk(bool may_renew = false) {
-    static auto& f = *new std::unique_ptr<file>; // never destroyed: it refers to static type_ops
+    // Leaked on purpose: it refers to static type_ops objects, which may be destroyed before it at exit.
+    static auto& f = *new std::unique_ptr<file>;
     static unsigned used = 0;
     if (may_renew && ++used % 5000 == 0) f.reset();
     if (!f) f = std::make_unique<file>();

@@ -42,7 +42,9 @@ template <class Content> int state_of(std::string_view bytes) {
     for (std::uint32_t k = 0; k < writers.size(); ++k) indices.emplace(r.table.find(writers[k]), k);
     dunlin::state_writer s{out, indices};
     r.body.encode(s);
-    dunlin::decoder in(bytes); // the earlier format of a state has no byte 255 after the content
+    // A state in the earlier format has no byte 255 after the content. It is encoded again in the current format, so
+    // its bytes may differ.
+    dunlin::decoder in(bytes);
     in.bytes();
     bool is_earlier = in.u8() != 255;
     must(is_earlier || out.view() == bytes, "a state is accepted that would be written otherwise");

@@ -15,7 +15,7 @@ using namespace fuzz;
 
 /// Returns a space whose program has the type (`has_it`), or a space that knows the type only from a received entry.
 lone::space& program(bool has_it) {
-    // Never destroyed, because the spaces refer to static type_ops.
+    // Leaked on purpose: the spaces use static type_ops objects, which may be destroyed before them at exit.
     static auto &ours = *new lone::space(std::uint8_t(1)), &strange = *new lone::space(std::uint8_t(5));
     static bool const told = [] {
         lone::space author(2);
@@ -68,7 +68,8 @@ struct standing {
         must(space.state(space.of<sampled::every>()) == state, "a refused state changed an object");
         must(space.digest() == digest, "a refused state changed the digest");
     }
-    /// False if the space has learned writers or kinds from a refused state. These must not affect the next input.
+    /// False if the space has learned writers or kinds from a refused state. The caller then replaces the space, so
+    /// that the next input is not affected.
     bool as_new() { return lines_known(space) == lines && space.body->table().size() == writers; }
 };
 

@@ -80,7 +80,7 @@ void apply_edits(json::value const& change, std::vector<char32_t>& text) {
 struct person {
     std::vector<char32_t> shown;
     std::string version;
-    std::deque<json::object> edits; // not answered yet
+    std::deque<json::object> edits; // edits whose answers have not reached the browser yet
     std::string answered;           // the version in an answer that has not reached the browser yet
     json::value state;              // a state of the text that has not reached the browser yet
 };

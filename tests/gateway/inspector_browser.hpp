@@ -126,7 +126,7 @@ public:
         }
         for (;;) {
             auto answer = next_message();
-            if (!answer.contains("id") || answer.at("id") != last_) continue; // an event
+            if (!answer.contains("id") || answer.at("id") != last_) continue; // skip events, which answer no command
             if (answer.contains("error")) throw std::runtime_error(method + ": " + json::serialize(answer.at("error")));
             return answer.at("result").as_object();
         }

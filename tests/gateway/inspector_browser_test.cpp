@@ -64,7 +64,7 @@ TEST_F(heavy_inspector, shows_objects_as_they_change) {
             "!document.querySelector('img')");
     s.run(write(s.node(), "home", "Start"));
     b.until("document.querySelector('pre').textContent === 'Start'");
-    b.until("document.querySelector('tbody').innerText.includes('node1, ')"); // the writer
+    b.until("document.querySelector('tbody').innerText.includes('node1, ')"); // the page names the value's writer
     b.picture("object");
 }
 
@@ -104,7 +104,7 @@ TEST_F(heavy_inspector, shows_a_hundred_nodes_also_on_narrow_and_dark_screens) {
     b.picture("narrow");
     b.press("Tab");
     b.press("Tab");
-    b.press("Enter", "\r"); // the second link
+    b.press("Enter", "\r"); // follows the second link of the page, "Objects"
     b.until("document.querySelector('h1').textContent === 'Objects'");
 }
 
@@ -163,7 +163,8 @@ TEST_F(heavy_inspector, the_demo_shows_how_nodes_converge_after_a_cut) {
     b.until("new Set(" + notices + ").size === 1", 40);
     b.until("document.querySelector('.panel').innerText.includes('All running nodes show the same.')");
     b.evaluate("location.hash = '#/object/main/lobby/lobby'");
-    b.until("document.querySelector('.lost').innerText.includes('was here')"); // the write that lost
+    // The page must also show the concurrent write that lost.
+    b.until("document.querySelector('.lost').innerText.includes('was here')");
     b.picture("demo_healed");
     b.click("Kill");
     b.until(notices + "[0] === 'down'");
