@@ -34,7 +34,7 @@ struct surroundings {
         {};                                    // called if the node was removed: `identity` must then return a new one
     std::uint32_t run = 0;                     // number of this run; 0: taken from the clock
     std::size_t closes_runs = 0;               // close ended runs when there are this many; 0: the default
-    std::chrono::milliseconds closes_every{0}; // after this time, close ended runs even if there are fewer
+    std::chrono::milliseconds closes_every{0}; // after this time, fewer than closes_runs are enough
 };
 
 class node {
@@ -96,14 +96,14 @@ public:
     node_id const& id() const;
     /// The address on which the node listens, with the real port. Empty if it does not listen.
     std::string address() const;
-    /// The state of the node as JSON: its spaces with their version vectors and memory, its roster and its links.
+    /// Describes the node in JSON: its spaces with their version vectors and memory, its roster and its links.
     std::string status() const;
     /// Sets the handler for problems that belong to no call: a damaged row, a very wrong clock, a disk that fails. It
     /// runs on the node's executor. Without a handler, alarms are written to standard error, one line each.
     void on_alarm(std::function<void(std::string const&)> handler);
     /// Sets the handler for alarms and events, with their fields: see log.hpp. Repeated messages are logged less and
-    /// less often. The handler runs on the node's executor. Without a handler, alarms are reported only as on_alarm
-    /// describes.
+    /// less often. The handler runs on the node's executor. Without this handler, events are dropped, and alarms still
+    /// go to the on_alarm handler or to standard error.
     void on_log(log_handler handler);
     /// Returns the current statistics about the activity and health of the node: see stats.hpp.
     node_stats stats() const;

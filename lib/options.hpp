@@ -60,8 +60,8 @@ public:
         sync_deadline_ = d;
         return *this;
     }
-    /// Members that have been silent for this long are removed for good, as by `dunlin remove`. Choose a longer time
-    /// than any machine may be off or cut off before it comes back, and at least a minute. Default 0: never.
+    /// Members that have been silent for this long are removed for good, as by `dunlin remove`. Choose at least a
+    /// minute, and longer than any machine may be switched off or unreachable. Default 0: never.
     options& remove_after(time_span<std::chrono::seconds> silence) {
         remove_after_ = silence;
         return *this;

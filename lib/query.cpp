@@ -60,8 +60,9 @@ void query_body::read(page_handler handler) const {
     });
 }
 
-/// The version of the index changes whenever any row changes, but most rows are outside the range of the query. So the
-/// loop compares the rows themselves. A cancelled call does not change `last`.
+/// Waits until the rows of the query differ from `last`. The version of the index changes whenever any row changes, but
+/// most rows are outside the range of the query. So `looked` compares the rows themselves, and waits again if they are
+/// the same. A cancelled call does not change `last`.
 void query_body::read_others(std::shared_ptr<index_page> last, page_handler handler) const {
     auto slot = boost::asio::get_associated_cancellation_slot(handler);
     auto asked = asked_by(std::move(handler), body().executor());

@@ -59,8 +59,8 @@ public:
     std::size_t first() const { return first_; }
     /// How many rows there would be without skip and limit.
     std::size_t total() const { return total_; }
-    /// False if this node's file is damaged. Then objects may be missing, or appear at an old place, until they were
-    /// fetched from peers.
+    /// False if this node's file is damaged. Then objects may be missing, or be sorted by an old value, until the node
+    /// has fetched them from peers.
     bool is_exact() const { return exact_; }
     friend bool operator==(ranking const& a, ranking const& b) { return a.rows_ == b.rows_; }
 };

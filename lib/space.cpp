@@ -12,7 +12,8 @@ any_io_executor space::executor() const { return body_->executor(); }
 bool space::synced() const { return body_->synced(); }
 
 receipt space::seal() const {
-    // The turn may have been sealed already. So the receipt covers all entries since the last receipt.
+    // The caller's changes may be in an entry that was sealed earlier. So the receipt covers all our entries since the
+    // last receipt.
     body_->seal();
     return {body_, body_->waits().take_receipt(body_->applied()[body_->self()])};
 }
@@ -33,9 +34,9 @@ std::unique_ptr<object_watch> space::watching(struct_ops const& type, object_wat
     return std::make_unique<object_watch>(body_, nullptr, &body_->type_of(type), w);
 }
 
-/// Returns how long to wait for the cluster after the node has started. The time of the start counts towards the
-/// deadline. But at least half of the deadline is left, because links are opened only after the start and need time
-/// too.
+/// Returns how long open() still waits for the cluster once the node has started. The time that the start took is
+/// subtracted from `deadline`. But the result is at least half of `deadline`, because links are opened only after the
+/// start and need time too.
 static std::chrono::nanoseconds left_of(std::chrono::nanoseconds deadline, std::chrono::nanoseconds start_took) {
     return std::max(deadline - start_took, deadline / 2);
 }

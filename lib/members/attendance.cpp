@@ -96,8 +96,8 @@ std::set<node_id> attendance::gone(ms now, ms most) const {
             self_ < least ||
             std::any_of(all_.begin(), all_.end(), [&](auto& one) { return one.second.linked && one.first < least; });
         bool larger = p.in_roster.others > fallen || (p.in_roster.others == fallen && least_here);
-        // A node with few links may not know that the silent node is back. So it must still be linked to more than half
-        // as many nodes as were linked when the silence was recorded.
+        // If this node has few links, it may not know that the silent node is back. So it removes that node only if it
+        // still reaches more than half as many nodes as the record of the silence counts (`others`).
         larger = larger && 2 * here() > std::min<std::uint64_t>(p.in_roster.others, all_.size());
         if (larger) list.insert(n);
     }

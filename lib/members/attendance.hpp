@@ -27,7 +27,8 @@ public:
     using ms = std::chrono::milliseconds;
     struct line { // what the roster records about a silent node
         ms since{0};
-        std::uint64_t others = 0; // the number of nodes that were linked to the record's author, plus the author
+        /// How many nodes the author of the record reached when it wrote the record, including itself.
+        std::uint64_t others = 0;
     };
 
     attendance(node_id const& self, ms now) : self_(self), begun_(now) {}
@@ -36,14 +37,14 @@ public:
     void unlinked(node_id const& n, ms last_heard);
     /// Called when the wall clock has jumped. All nodes that are not linked count as last heard at `now`.
     void clock_was_set(ms now);
-    /// Takes over the nodes of the roster, and the records of silent nodes (`lines`) that the roster holds.
+    /// Call this after each read of the roster. `roster` has its nodes, and `lines` has its records of silent nodes.
     void read_roster(std::set<node_id> const& roster, std::map<node_id, line> const& lines, ms now);
 
     /// The last contact with `n`: as this node saw it or as the roster records it, whichever is later. 0: unknown.
     ms last_heard(node_id const& n, ms now) const;
     bool all_there() const;
-    /// The records of silent nodes that this node must write to the roster now. If `since` is 0, it must erase the
-    /// record instead.
+    /// The records of silent nodes that this node must write to the roster now. A result with `since` == 0 means that
+    /// the node is back, and that its record must be erased.
     std::map<node_id, line> news(ms now) const;
     /// The nodes from which nobody has heard for at least `for_so_long`.
     std::set<node_id> silent(ms now, ms for_so_long) const;
@@ -64,7 +65,9 @@ private:
     std::map<node_id, presence> all_;
 
     std::uint64_t here() const; // the number of linked nodes, plus this one
-    int rank() const;           // the number of linked nodes with a smaller id; they get to write first
+    /// The number of linked nodes with a smaller id. The higher it is, the longer this node waits before it records a
+    /// silence or removes a node. So usually only the node with the smallest id does these things.
+    int rank() const;
 };
 
 } // namespace dunlin

@@ -7,7 +7,7 @@ namespace dunlin {
 namespace {
 /// The most runs that one proposal for a closing may name, because the proposal must fit into an entry.
 constexpr std::size_t runs_most = 8192;
-/// A node without peers makes its first closing when the space has this many entries, if there are markers to free.
+/// If a node without peers has texts or lists, it makes its first closing when the space has this many entries.
 constexpr std::uint64_t entries_of_one_alone = 100'000;
 
 void write_node(encoder& out, node_id const& n) { out.raw({reinterpret_cast<char const*>(n.data()), n.size()}); }
@@ -58,7 +58,8 @@ id_vector ended_runs(closing_view const& v) {
     });
     auto same_run = [](auto& x, auto& y) { return x.writer.node == y.writer.node && x.writer.run == y.writer.run; };
     auto n = std::min(all.size(), runs_most);
-    // Two copies of a node may have runs with the same number. A closing must close both runs or neither.
+    // Two copies of a node may have runs with the same number. A closing must close both runs or neither, so do not cut
+    // the list between them.
     while (n && n < all.size() && same_run(all[n - 1], all[n])) --n;
     all.resize(n);
     return all;
@@ -92,9 +93,9 @@ closed_runs after(closing_view const& v, closing_call const& c) {
     return then;
 }
 
-/// True if this node can agree to the proposed closing `c`. It must have the entries that `c` names on disk, and no
-/// later entries of the runs to close. `c` must not close any unnamed run that has written here. `c` must also ask
-/// every node that this node knows, because the proposing node may not know all of them.
+/// True if this node can agree to the proposed closing `c`. This node must have the entries that `c` names on disk, and
+/// no later entries of the runs to close. If `c` would close a run that has entries here, `c` must name that run. `c`
+/// must also ask every node that this node knows, because the proposing node may not know all of them.
 bool agrees(closing_view const& v, closing_call const& c) {
     auto is_asked = [&](auto& n) { return c.asked.contains(n); };
     bool all_asked = std::all_of(v.linked.begin(), v.linked.end(), is_asked) && v.cluster.is_known &&
@@ -169,8 +170,8 @@ bool closing_call::read(bytes_view text) {
     return in.finished();
 }
 
-/// True if enough runs have ended, or enough time has passed, for a closing. A node without a file that is not linked
-/// may only be cut off, and may come back. So while there is such a node, a closing waits for `pace_.every` (a day).
+/// True if enough runs have ended, or enough time has passed, for a closing. If a node without a file is not linked, it
+/// may just be cut off and come back. Then many ended runs are not enough: `pace_.every` (a day) must pass.
 bool closing::has_enough(closing_view const& v, id_vector const& ended) const {
     if (ended.empty() && !v.has_markers) return false;
     auto& closed = v.known.closed();

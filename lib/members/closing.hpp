@@ -68,18 +68,21 @@ struct closing_call {
 
 /// Who belongs to the cluster, as a node's roster and links say.
 struct cluster_view {
-    bool is_known = false;     // the roster was read; before that, no node counts as gone
+    /// True once the roster was read. Before that, no node counts as gone.
+    bool is_known = false;
     std::set<node_id> members; // nodes with a file, as far as this node knows
     std::set<node_id> others;  // nodes without a file
     std::set<node_id> absent;  // members that are not linked to this node
-    std::string older;         // for error messages: a node whose release has no texts and lists; empty: none
+    /// The name of a node whose release cannot read texts and lists, for error messages. Empty if there is none.
+    std::string older;
 };
 
 /// Settings that say how often a space closes runs.
 struct closing_pace {
     std::size_t runs = 64;                                   // close runs when this many have ended
     std::chrono::milliseconds every{std::chrono::hours(24)}; // after this time, fewer ended runs are enough
-    std::size_t hurry = 1024; // with so many ended runs, the first closing begins at once
+    /// If this many runs have ended, the first closing begins at once, without being announced a day ahead.
+    std::size_t hurry = 1024;
 };
 
 /// What a node knows when it decides on its next step in closing runs.
@@ -90,11 +93,14 @@ struct closing_view {
     std::set<node_id> linked; // nodes that are linked to this one in this space
     cluster_view const& cluster;
     std::chrono::milliseconds now;
-    bool is_new;   // this node has just started and may stop soon, so it closes runs only if many have ended
+    /// True if this node has just started. It may stop again soon, so it proposes a closing only if many runs have
+    /// ended.
+    bool is_new;
     bool is_level; // this node has everything that the linked nodes have
     /// True if a linked node reports entries of this writer above this number.
     std::function<bool(writer_id const&, std::uint64_t)> claimed_above;
-    bool has_markers = false; // there are texts or lists: a closing frees their markers, even if no run has ended
+    /// True if the space has texts or lists. A closing frees their markers, so it is useful even if no run has ended.
+    bool has_markers = false;
 };
 
 class closing {
@@ -108,7 +114,7 @@ public:
     /// True if a proposal awaits answers, or if there are runs to close. next() should then be called again soon.
     bool is_wanted(closing_view const& v, closing_object const& o) const;
     /// If this node has made or answered the pending proposal, returns the closed runs as they will be if the proposal
-    /// succeeds. Otherwise the result is empty. This node must accept no more entries of these runs.
+    /// succeeds. This node must accept no more entries of these runs. Without such a proposal, the result is empty.
     static closed_runs promised(closing_view const& v, closing_object const& o);
     /// Looks for a run of this node that has entries in this space and a higher number than the present run. Returns
     /// the highest such number, or 0. Run numbers come from the clock, so an earlier run has a higher number if its

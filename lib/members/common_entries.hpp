@@ -29,7 +29,8 @@ public:
         }
         for (; looked_at_ < table_.size(); ++looked_at_) {
             auto& w = table_.id(looked_at_);
-            // A closing does not name the runs that were closed before it. Every node has all entries of such runs.
+            // A closing does not name the runs that were closed before it. Every node has all entries of such a run, so
+            // number_of() counts all of them.
             bool closed_before = closed.is_retired(w);
             stable_.raise(looked_at_, number_of(last_, w, closed_before));
             settled_.raise(looked_at_, number_of(before_, w, closed_before && !number_in(last_.runs, w)));

@@ -19,7 +19,8 @@ public:
 
     /// Frees the markers in the object's texts and lists that no node needs any more. This must be done at each closing
     /// for objects in memory, and on loading for all others. Otherwise a later change could refer to a marker that
-    /// other nodes are about to free. `closings` is null if the object with the closings was not read yet.
+    /// other nodes are about to free. Does nothing if `closings` is null, which means that the space has not read its
+    /// closing_object yet.
     void forget_markers(object& o, closing_object const* closings) {
         if (!closings || o.in_turn || !(o.fields().may_forget() || o.undeclared)) return;
         common_.look(known_.closed(), *closings);

@@ -9,8 +9,8 @@ std::vector<node_id> removals::all() const {
     return list;
 }
 
-/// Usually only one heir writes the record that completes a removal. But that heir may itself be removed before the
-/// others receive its record. Then its own heir writes a second record, and the second one counts.
+/// Usually only the heir of `n` writes the record that completes the removal. But the heir may itself be removed before
+/// the other nodes receive that record. Then the heir's own heir writes a second record, which is the one that counts.
 std::optional<node_id> removals::ended_by(node_id const& n) const {
     auto it = all_.find(n);
     if (it == all_.end() || it->second.ends.empty()) return {};
@@ -55,8 +55,8 @@ removals::step removals::next(node_id const& n, node_id const& self, std::set<no
     if (!all_know) return step::none;
     if (!mine->second.starts_with(told)) return step::tell;
     if (!all_told) return step::none;
-    // Two nodes that have removed each other can be each other's heirs. Then neither ends the removal, so the first
-    // node of the roster does.
+    // Two nodes that have removed each other can be each other's heirs. Then no heir is left to complete the removal,
+    // so the node with the smallest id in the roster completes it.
     std::set<node_id> passed{n};
     auto heir = it->second.heir;
     while (contains(heir) && !ended_by(heir)) {

@@ -32,8 +32,8 @@ bool removed_nodes::is_closed(node_id const& n) const {
     return it != all_.end() && it->second.closed;
 }
 
-/// Over the years heirs are removed too, and the chain of heirs grows. So this function points every node of the chain
-/// directly to the last heir.
+/// An heir may be removed too, so over the years the chain of heirs grows. To keep lookups short, this function sets
+/// the `heir` of every node in the chain to the last heir.
 bool removed_nodes::inherits(node_id const& heir, node_id const& n, heads const& here) {
     std::vector<removed*> passed;
     auto last = n;

@@ -4,7 +4,7 @@
 // A node adds every new node that is linked to it. A node may use the other spaces only when it is in the roster and
 // the roster is on disk. So a crash cannot make the cluster forget a node that has entries (closing.hpp).
 //
-// A member is a node with a file. Only members count as copies of a change. When a node without a file stops, stop()
+// A member is a node with a file. Only members count for receipt::copies(). When a node without a file stops, stop()
 // removes it from the roster. Each node updates its own address, and writes nothing if it restarts with the same one.
 //
 // A member that will never return is removed (removals.hpp). The record of its removal stays for ever. If a node adds
@@ -27,7 +27,7 @@ struct roster_entry { // object key: the node id in hex
 };
 DUNLIN_OBJECT_AS("dunlin.node", roster_entry, name, address, member)
 
-/// The kinds of fields that the program of a node can read. A node of the first release has no such entry.
+/// Records which kinds of fields the program of a node can read. A node of the first release has no such object.
 struct reader_entry {            // object key: the node id in hex
     latest<std::uint64_t> kinds; // 0: the kinds of the first release; 1: also texts and lists (net/wire/message.hpp)
 };
@@ -47,7 +47,7 @@ struct removed_entry {                             // object key: the id of the 
 };
 DUNLIN_OBJECT_AS("dunlin.removed", removed_entry, heir, answers, ends)
 
-/// A node to which the others have no link. Erased when the node is back.
+/// Records that a node is silent: the other nodes have no link to it. The record is erased when the node is back.
 struct silent_entry { // object key: the node id in hex
     latest<std::int64_t> since_ms;
     latest<std::uint64_t> others; // how many nodes were linked to the node that wrote this, plus itself

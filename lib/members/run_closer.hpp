@@ -19,10 +19,11 @@ public:
     /// Collects what this node knows now about entries and links, to decide on the next step of a closing.
     virtual closing_view view_of_closing(cluster_view const& cluster, bool is_new) const = 0;
     /// True if this node can take a step of a closing now. The space must have started and must accept changes. Its
-    /// file must work and match the version vector. The object with the closings and the schema must both be readable.
+    /// file must work, and its rows must match the version vector. Both the schema and the closing_object must be
+    /// readable.
     virtual bool may_close_runs() const = 0;
     virtual void end_running_turn() = 0;
-    /// Makes an entry of the running turn. It is sent when it is on disk, because a crash must not undo it.
+    /// Seals the running turn. Its entry is sent only after it is on disk, because a crash must not undo the step.
     virtual void end_turn_on_disk() = 0;
     virtual void close_runs(closed_runs const& then) = 0;
     /// Called after all new closings were applied.

@@ -69,7 +69,7 @@ void departures::watch_records() {
         if (!alive.lock() || stopped_ || ec || !c) return;
         watch_records();
         node_id n;
-        // The key is no node id if more records have changed than the watch can list. Then read all records again.
+        // If more records have changed than the watch can list, the key is not a node id. Then read all records again.
         if (!read_hex(c->key, n)) return load(-1);
         roster_->open(removed_type_, c->key, [this, alive, space = roster_](auto failed, object* o) {
             if (failed) return;
@@ -112,8 +112,8 @@ void departures::read(object const& o) {
 
 // ---- the steps of a removal
 
-/// Does the next step of every open removal. Each step relies on the earlier steps. So these must first be on this
-/// node's disk, where a crash cannot undo them.
+/// Takes the next step of every removal that is not complete. Each step relies on the earlier ones. So this function
+/// waits until the roster is on this node's disk, where a crash cannot undo the earlier steps.
 void departures::advance() {
     if (stopped_ || open_.empty()) return;
     if (!roster_->synced() || roster_->overloaded()) return wake(retry);
@@ -142,7 +142,7 @@ void departures::answer(node_id const& n, removals::step what) {
         auto all = tells ? here : removals_.has_been_told(n);
         if (!on_disk || !covers(here, all)) return done(false);
         auto text = removals::write(all);
-        // The node's list of runs is too large for a removal record, so the removal stays incomplete.
+        // Give up if the removed node's list of runs is too large for the record. The removal then stays incomplete.
         if (text.size() > (512u << 10)) return;
         // The record may have changed meanwhile, so check that this step is not written yet.
         auto write = [self, tells, text](object& o) {
@@ -160,7 +160,8 @@ void departures::answer(node_id const& n, removals::step what) {
     });
 }
 
-/// Changes the object whose key is the id `n`, if the roster space accepts changes now.
+/// Calls `how` on the object of this type whose key is the id `n`, if the roster's space accepts changes now. `then` is
+/// told whether `how` was called.
 void departures::change(object_type& type, node_id const& n, std::function<void(object&)> how, changed then) {
     roster_->open(
         type, hex_of(n),
@@ -192,7 +193,7 @@ void departures::look(std::vector<known_peer> const& roster, std::set<node_id> c
     advance();
 }
 
-/// A "line" is an object in the roster that says since when a node is silent (attendance.hpp).
+/// Passes the records of silent nodes ("lines") to attendance_. Each record says since when a node is silent.
 void departures::lines_read(std::vector<std::shared_ptr<object>> const& lines) {
     std::map<node_id, attendance::line> in_roster;
     for (auto& o : lines) {
@@ -219,7 +220,7 @@ void departures::remove_silent() {
     std::chrono::milliseconds most = time_span<std::chrono::milliseconds>(node_.settings().remove_after());
     if (most == std::chrono::seconds(0)) return;
     roster_->look_whether_awake();
-    // Wait while this node lacks entries of its peers. These entries may show that a silent node is back.
+    // Remove nobody while this node lacks entries of its peers. These entries may show that a silent node is back.
     if (!roster_->machine().linked().empty() && !roster_->hears_somebody()) return wake(retry);
     for (auto& n : attendance_.gone(now(), most)) {
         if (!ids_.contains(n) || !leaving_.insert(n).second) continue;
@@ -279,8 +280,8 @@ void departures::remove(std::string const& member, removal_answer done) {
     remove(found, [done, found](std::string const& failed) { done(failed, found); });
 }
 
-/// Chooses a node with a file as the heir, if there is one. Once the removal record is written, any node can complete
-/// the removal.
+/// Writes the removal record of `n`, and erases `n` from the roster. The heir is a node with a file, if there is one.
+/// Once the record is written, the other nodes can complete the removal without this node.
 void departures::remove(node_id const& n, std::function<void(std::string const&)> then) {
     auto heir = node_.id();
     for (auto& m : members_)

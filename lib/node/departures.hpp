@@ -31,7 +31,8 @@ public:
     departures(node_body& node, mesh& links, std::shared_ptr<space_body> roster);
     ~departures();
 
-    std::function<void()> on_removed; // a node was removed: the roster must be read again
+    /// Called when a node was removed. The owner must then read the roster again.
+    std::function<void()> on_removed;
     std::function<void()> on_silence; // called now and then while a node is silent
 
     /// Reads the records of all removed nodes, then calls `then` once, also if they cannot be read.
@@ -39,9 +40,9 @@ public:
     void stop();
     bool is_removed(node_id const& n) const { return removals_.contains(n); }
     void linked(node_id const& n, bool up);
-    /// Returns the nodes that were silent for `most` or longer. If no node has a file, returns only those that this
-    /// side of a partition may remove (attendance::gone). The smaller side must not conclude that the larger side is
-    /// gone.
+    /// Returns the nodes that were silent for `most` or longer. In a cluster where no node has a file, it returns only
+    /// those that this side of a network partition may remove (attendance::gone). Otherwise the smaller side would
+    /// conclude that the larger side is gone.
     std::set<node_id> silent_for(std::chrono::milliseconds most) const {
         return members_.empty() ? attendance_.gone(now(), most) : attendance_.silent(now(), most);
     }

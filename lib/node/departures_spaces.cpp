@@ -35,7 +35,7 @@ void departures::apply(node_id const& n, std::shared_ptr<space_body> const& s) {
 }
 
 /// Collects from all spaces which entries of a removed node they have, and whether these are on disk. If `limit` is
-/// set, the spaces then accept only those entries of the node that other nodes have reported.
+/// set, each space then accepts no further entries of that node, except those that some node has reported.
 void departures::gather(node_id const& n, bool limit, std::function<void(node_holdings const&, bool)> done) {
     struct sum {
         node_holdings all;

@@ -24,7 +24,9 @@ constexpr std::string_view prefix = "DUNLIN_";
 constexpr std::string_view known[] = {
     "DUNLIN_DATA", "DUNLIN_LISTEN", "DUNLIN_ANNOUNCE",   "DUNLIN_JOIN",          "DUNLIN_KEY_FILE",
     "DUNLIN_NAME", "DUNLIN_MEMORY", "DUNLIN_LOG_BUDGET", "DUNLIN_SYNC_DEADLINE", "DUNLIN_REMOVE_AFTER"};
-constexpr std::size_t for_ever_ms = 3'000'000'000'000; // nearly 100 years; clocks count nanoseconds in 64 bits
+/// The longest time that a variable can set: nearly 100 years. Clocks count nanoseconds in 64 bits, so a much longer
+/// time would overflow.
+constexpr std::size_t for_ever_ms = 3'000'000'000'000;
 std::atomic<bool> was_read = false;
 
 std::string upper(std::string_view text) {
@@ -49,15 +51,16 @@ std::size_t slips(std::string_view a, std::string_view b) {
     return above.back();
 }
 
-/// Trims spaces and line ends, which may come from a Windows file of variables. Do not use it for paths and names.
+/// Trims spaces and line ends, which may come from a settings file written on Windows. Do not use it for paths and
+/// names, because their spaces count.
 std::string trimmed(std::string const& text) {
     constexpr char const* space = " \t\r\n";
     auto from = text.find_first_not_of(space);
     return from == text.npos ? std::string() : text.substr(from, text.find_last_not_of(space) - from + 1);
 }
 
-/// Reads a number. `unit` is for the error message, and ends with an example. A time that is too long becomes
-/// for_ever_ms.
+/// Parses `written`, the value of the variable `name`, as a whole number. `unit` goes into the error message, for
+/// example "seconds, such as 86400". If `is_time` is set, a number that overflows gives for_ever_ms.
 std::size_t number(std::string const& name, std::string const& written, std::string const& unit, bool is_time = false) {
     auto text = trimmed(written);
     std::size_t n = 0;
@@ -99,7 +102,7 @@ std::vector<std::string> environment_warnings() {
     return out;
 }
 
-/// A file with settings may have the line ends of another system.
+/// Removes CR and LF from the end of a value. They appear if the variable comes from a file with Windows line ends.
 static std::string without_line_end(char const* value) {
     std::string v = value ? value : "";
     return v.erase(v.find_last_not_of("\r\n") + 1);

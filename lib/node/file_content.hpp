@@ -10,8 +10,8 @@ namespace dunlin {
 
 // The keys that the node uses in the table `meta`.
 constexpr std::uint32_t meta_run = 16;      // the number of this node's latest run, written with encoder::u
-constexpr std::uint32_t meta_removed = 17;  // this node was removed
-constexpr std::uint32_t meta_outdated = 18; // the file has changes that no other node accepts
+constexpr std::uint32_t meta_removed = 17;  // present if this node was removed from the cluster
+constexpr std::uint32_t meta_outdated = 18; // this file is outdated: no other node accepts its changes
 
 class file_content final : public store_sink {
 public:

@@ -23,7 +23,7 @@ class link_troubles {
     std::map<std::string, trouble> all_;
 
 public:
-    /// Called for each error. True if it must raise an alarm now.
+    /// Called for each error of a link. Returns true if the caller must raise an alarm now.
     bool is_news(std::string const& cause, std::chrono::nanoseconds patience, std::chrono::nanoseconds now) {
         auto it = all_.find(cause);
         if (it != all_.end() && now - it->second.last > over_after) it = (all_.erase(it), all_.end());

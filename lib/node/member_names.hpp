@@ -13,7 +13,8 @@ bool read_hex(std::string_view text, node_id& n);
 
 struct member_match {
     node_id node{};
-    std::string problem; // the rest of a message that begins with "member 'ab12' "; empty if `node` was found
+    /// Why no node was found; empty if `node` was found. The caller puts "member 'ab12' " before this text.
+    std::string problem;
 };
 /// Finds the node in `present` whose id starts with `beginning`. Exactly one node must match.
 member_match match_member(std::string_view beginning, std::vector<node_id> const& present,

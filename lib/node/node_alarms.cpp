@@ -14,7 +14,7 @@
 
 namespace dunlin {
 
-/// Posts the alarm, because the handler may destroy the node.
+/// Reports the alarm through a post, not at once, because the user's alarm handler may destroy the node.
 void node_body::alarm(node_alarm a) {
     if (a.kind == alarm_kind::event && !log_) return;
     boost::asio::post(executor_, while_alive(weak_from_this(), [this, a = std::move(a)] { report(a); }));
@@ -38,8 +38,8 @@ void node_body::report(node_alarm const& a) {
     write_line_(log_line(a.severity, text, *fields));
 }
 
-/// The errors in `lasting` stay until a person fixes them, so they raise an alarm at once. Most other errors may end by
-/// themselves, for example when a peer restarts. They raise an alarm only after 3 seconds.
+/// The errors in the list `lasting` below stay until a person fixes them, so they raise an alarm at once. Most other
+/// errors may end by themselves, for example when a peer restarts. They raise an alarm only after 3 seconds.
 node_alarm link_alarm(std::string const& address, std::string const& setting, boost::system::error_code ec,
                       std::string const& text) {
     constexpr net_error lasting[] = {net_error::not_dunlin,  net_error::wrong_version,
@@ -68,8 +68,8 @@ node_alarm link_alarm(std::string const& address, std::string const& setting, bo
     if (!thrown && !text.empty()) a.text += " (" + text + ")";
     if (ec == boost::system::errc::too_many_files_open) a.patience = std::chrono::seconds(0);
     if (std::any_of(std::begin(lasting), std::end(lasting), [&](net_error e) { return ec == e; })) {
-        // Either node may connect, each time from another port. Leave the port out of the cause, so that all these
-        // failures raise one alarm.
+        // Either node may connect, each time from another port. Errors with the same `cause` raise only one alarm, so
+        // leave the port out of it.
         auto remote = subject_of(ec, text);
         a.cause = std::string(host_of(remote.empty() ? address : remote)) + " " + std::string(net_error_name(ec));
         a.patience = std::chrono::seconds(0);
@@ -173,8 +173,8 @@ void node_body::read_identity() {
         identity_.emplace(outside_ && outside_->identity ? outside_->identity(options_.data())
                                                          : identity::open_file(file, seams_->chance, &notes));
     } catch (boost::system::system_error const& e) {
-        // The data file is in the same folder. If it is unwritable too, report that file, because the user knows its
-        // name.
+        // The identity file and the data file share a folder. If the data file is unwritable too, name it in the error
+        // instead of the identity file, because the user knows its name.
         bool same_folder = e.code() == net_error::identity_unwritable;
         auto problem = same_folder ? path_problem(options_.data(), file_use::write) : std::string();
         if (!problem.empty()) refuse(store_errc::unwritable, data_text() + problem);
@@ -192,7 +192,8 @@ void node_body::read_identity() {
                severity::error});
 }
 
-/// If no node can use the data file, deletes the identity file that this start has created beside it.
+/// Called with the result of start(). If `ec` says that no node can use the data file, deletes the identity file that
+/// this start has created beside it.
 void node_body::take_back_identity(boost::system::error_code ec) {
     constexpr store_errc useless[] = {store_errc::foreign_file, store_errc::not_a_database, store_errc::unwritable,
                                       store_errc::newer_file};

@@ -61,7 +61,7 @@ std::string node_body::status() {
     return json_text(std::move(out));
 }
 
-/// If the node is destroyed meanwhile, `done` is not called.
+/// Like status(), but adds the digest of the space `main`. If the node is destroyed meanwhile, `done` is not called.
 void node_body::status_with_digests(std::function<void(std::string)> done) {
     auto main = spaces_.at("main");
     auto answer = [to = executor_, weak = weak_from_this(), done](auto ec, std::string d) {
@@ -96,7 +96,7 @@ void node_body::get(std::string const& type, std::string const& key,
     });
 }
 
-/// Asks each space on its own executor.
+/// Collects the schemas of all spaces as JSON. Each space is asked on its own executor.
 void node_body::schema(std::function<void(std::string)> done) {
     struct answer {
         boost::json::object all;
@@ -136,8 +136,8 @@ void node_links::answer(std::vector<std::string> const& words, std::function<voi
     reply(tool_reply{true, unknown_question});
 }
 
-/// Newer tools ask in JSON and get pages. Tools of the first release get the whole answer in one message, and an error
-/// as an object with the field `error`.
+/// Answers a tool. Newer tools ask in JSON, and get the answer in pages. Tools of the first release get the whole
+/// answer in one message. They get an error as a JSON object with the field `error`.
 void node_links::on_tool(tool_question const& q) {
     if (q.text.starts_with('{')) return on_page(q);
     std::vector<std::string> words;
@@ -169,7 +169,8 @@ void node_links::on_page(tool_question const& q) {
            }));
 }
 
-/// If no page is fetched for a minute, the answers are deleted, and a tool has to ask again.
+/// Sends a tool the page of its answer that begins at byte `from`. If no tool fetches a page for a minute, all stored
+/// answers are deleted, and the tools have to ask again.
 void node_links::send_page(link_number to, std::uint64_t id, std::size_t from) {
     auto it = pages_.find(to);
     if (it == pages_.end())

@@ -60,7 +60,7 @@ void node_body::drop() {
     answer_all(stopping_, node_errc::stopped);
 }
 
-/// Posts the answers, so that no handler runs inside a call of the user.
+/// Completes all `waiting` handlers with `ec`. They are posted, so that none runs inside a call that the user made.
 void node_body::answer_all(std::vector<std::unique_ptr<done_handler>>& waiting, boost::system::error_code ec) {
     for (auto& h : std::exchange(waiting, {}))
         boost::asio::post(executor_, [h = std::move(h), ec] { std::move (*h)(ec); });
@@ -147,7 +147,7 @@ space node_body::space_named(std::string const& name, any_io_executor executor) 
                 "a space has one executor: name it with that before the node starts");
         return {it->second, weak_from_this()};
     }
-    // Check the thread only from here on: any thread may look up a space that already exists.
+    // The thread check comes only here, because any thread may look up a space that already exists.
     thread_check::scope inside(*threads_);
     if (stopped_) return {ended_space(name, executor), weak_from_this()};
     auto s = make_space(name, executor);
@@ -211,7 +211,8 @@ void node_body::finish_start(boost::system::error_code ec) {
     started_ = !ec;
     figures_.started = seams_->clock.steady_now();
     take_back_identity(ec);
-    // start() returns the error too. But programs may ignore that result, so also log the error.
+    // start() returns the error, but a program may ignore that result. So also log it, unless there is an alarm
+    // handler.
     if (ec && ec != node_errc::stopped && !alarm_)
         alarm({alarm_kind::setting, "the node did not start: " + ec.message(), severity::error});
     if (!ec) alarm(started_event());

@@ -46,7 +46,7 @@ public:
     void get(std::string const& type, std::string const& key, std::function<void(bool failed, std::string text)> done);
     /// Removes a member from the cluster. `member` is a prefix of its id in hex.
     void remove(std::string const& member, done_handler handler);
-    /// Called when node `by` or the roster says that this node was removed. Then nothing may be changed here any more.
+    /// Called when node `by` or the roster says that this node was removed. The program's spaces then refuse changes.
     void was_removed(node_id const& by);
     /// Raises an alarm. May be called from any executor.
     void alarm(node_alarm a);
@@ -88,25 +88,27 @@ private:
     std::optional<dunlin::identity> identity_;
     std::optional<cluster_key> key_;
     node_id id_{};
-    std::optional<cluster_view> cluster_; // only if the node has no links: the nodes in its roster
+    /// The nodes in the roster. Set only if this node has no links; otherwise node_links reads the roster.
+    std::optional<cluster_view> cluster_;
     writer_id writer_;
     std::string data_path_;        // absolute, because the program may change its working directory
     std::shared_ptr<store> store_; // shared with each space on another executor, until that space has stopped
     std::unique_ptr<timer> reopen_timer_, stop_timer_;
     std::chrono::nanoseconds send_until_{};     // stop() waits until then for peers to receive the last changes
-    bool saving_ = false, saved_again_ = false; // stop() is saving; stop() has already retried the save
+    bool saving_ = false, saved_again_ = false; // stop() waits for its last save; that save was retried
     std::chrono::seconds reopen_delay_{1};
     bool reopening_ = false;
-    bool file_moved_ = false; // the file was damaged, deleted or replaced: this run does not open another one
+    /// True if the data file was damaged, deleted or replaced. This run then does not open the file again.
+    bool file_moved_ = false;
     std::function<void()> after_reopening_;
     std::map<std::string, std::shared_ptr<space_body>> spaces_;
     std::vector<std::shared_ptr<space_body>> silent_spaces_; // spaces that cannot stop: their executors do not run
     std::unique_ptr<node_links> links_;
     std::vector<std::unique_ptr<done_handler>> starting_, stopping_;
     std::atomic<bool> started_ = false;      // atomic, because spaces read it on their own executors
-    std::uint32_t run_before_ = 0;           // latest run in an outdated file that was moved aside
+    std::uint32_t run_before_ = 0;           // latest run number in an outdated file that was moved aside
     std::uint32_t run_noted_ = 0;            // latest run number that spaces have written to the file
-    boost::system::error_code cannot_start_; // the file failed before all of it was read: this node cannot go on
+    boost::system::error_code cannot_start_; // set if the file failed during the start; the node cannot go on
     bool begun_ = false;                     // start_spaces() has run, so new spaces start at once
     bool stopped_ = false, removed_ = false;
     unsigned const forks_ = forks(); // forks() at construction; it differs in a forked child process

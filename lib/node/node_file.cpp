@@ -15,12 +15,12 @@
 namespace dunlin {
 
 namespace {
-/// The number of the run after `run`. Runs are closed in the order of their numbers (closing.hpp), so a new run needs
-/// the greatest number so far. A node whose file was lost, or is an old copy, does not know its latest runs. So the
-/// number is the current time in seconds.
+/// Returns the number for a new run; `run` is the latest number in the file. Runs are closed in the order of their
+/// numbers (closing.hpp), so a new run needs the greatest number so far. But a file that is new, or an old copy, lacks
+/// the latest numbers. So the result is normally the current time in seconds.
 std::uint32_t number_after(std::uint32_t run, std::chrono::milliseconds wall_now) {
     auto seconds = wall_now.count() / 1000;
-    // A clock beyond this limit is ignored, so that greater numbers are left for later runs.
+    // If the clock shows `most` seconds or more, it is ignored, so that greater numbers are left for later runs.
     constexpr std::int64_t most = 0xFFFF'0000;
     return seconds > run && seconds < most ? std::uint32_t(seconds) : run + 1;
 }
@@ -72,7 +72,7 @@ void node_body::open_file() {
         if (s == store_state::open && ec) file_was_deleted(ec);
         if (s == store_state::broken) file_moved_ |= ec == store_errc::replaced_file;
         if (s == store_state::broken) file_failed(ec);
-        // The store tries again after a full disk, but stop() does not wait for that.
+        // If the disk is full, the store retries later, but stop() must not wait for that. So fail its last save.
         if (s == store_state::disk_full) saved(ec);
         if (s == store_state::disk_full)
             for (auto& [name, full] : spaces_)
@@ -81,8 +81,8 @@ void node_body::open_file() {
     read_file();
 }
 
-/// The identity file is in the same folder as the data file, so it was probably deleted too. This function writes it
-/// again. Without it, the node would have a new id at its next start.
+/// Called when the data file was deleted. The identity file is in the same folder, so it was probably deleted too. This
+/// function writes it again, because otherwise the node would have a new id at its next start.
 void node_body::file_was_deleted(boost::system::error_code ec) {
     alarm({"the file: " + about_data(ec).message()});
     bool in_files = !outside_ || !outside_->identity;
@@ -96,8 +96,8 @@ void node_body::file_was_deleted(boost::system::error_code ec) {
 void node_body::read_file() {
     auto found = std::make_shared<file_content>(true);
     auto o = file_options();
-    // A node without links opens the file even if it is marked as removed or outdated. A person may want to read data
-    // that no other node has.
+    // A node with links moves a file aside if it is marked as removed or outdated. A node without links opens such a
+    // file, because a person may want to read data that no other node has.
     if (!options_.listen().empty() || !options_.join().empty())
         o.moves_marked = {{meta_removed, "removed"}, {meta_outdated, "outdated"}};
     store_->open(o, found,
@@ -139,8 +139,9 @@ void node_body::opened(std::shared_ptr<file_content> const& found, boost::system
     start_spaces(found);
 }
 
-/// Called after this node's file was moved aside because it was outdated. The node keeps its id. So its next run needs
-/// a greater number than the runs that the other nodes have closed.
+/// Called after this node's file was moved aside because it was outdated. The node keeps its id, so its next run needs
+/// a greater number than the runs that the other nodes have closed. Therefore it remembers `run`, the latest run number
+/// in the old file.
 void node_body::begin_empty(std::uint32_t run, std::string const& moved_to) {
     run_before_ = run;
     alarm(
@@ -225,7 +226,8 @@ void node_body::reopen() {
 }
 
 void node_body::reopened(file_content& found, boost::system::error_code ec, store_summary const& summary) {
-    // Objects that are not in memory are lost with the file. So this run cannot go on with a new file.
+    // The store has moved the damaged file aside. All cold objects are lost with it, so this run cannot go on with a
+    // new file.
     if (!summary.moved_to.empty()) {
         file_moved_ = true;
         return alarm({"pages of the file are damaged: it was moved to " + summary.moved_to +
@@ -246,7 +248,8 @@ void node_body::reopened(file_content& found, boost::system::error_code ec, stor
         return alarm({"the file " + options_.data() +
                           " has lost what was saved: nothing more is saved; restart this node, and peers refill it",
                       severity::error});
-    // A later run number shows that another process has used the file. This node does not know its entries.
+    // A later run number in the file shows that another process has used it. This node does not know the entries of
+    // that process, so it must not write to the file any more.
     if (found.run > std::max(writer_.run, run_noted_))
         return alarm({"another process has used the file " + options_.data() +
                           " meanwhile: nothing more is saved; restart this node",

@@ -22,7 +22,7 @@ std::chrono::milliseconds roster_pause(bool peer_waits, bool is_remote) {
 
 /// How long a node waits after a new link before it adds the peer to the roster. The pause grows with the number of
 /// links. So if a new node has reached several nodes, the one with the fewest links adds it first. A node whose roster
-/// is not up to date waits one step more, for the first messages of the peer.
+/// is not up to date waits one `step` longer, so that the peer's first messages can arrive.
 std::chrono::milliseconds sponsor_pause(std::size_t links, bool has_whole_roster) {
     constexpr std::chrono::milliseconds step{5}, longest{300};
     return std::min(step * int(has_whole_roster ? links - 1 : links), longest);

@@ -80,7 +80,9 @@ private:
     std::shared_ptr<space_body> roster_space_;
     object_type *roster_type_ = nullptr, *guest_type_ = nullptr, *reader_type_ = nullptr;
     std::vector<known_peer> roster_;
-    bool has_moved_ = true; // the address may have changed since the last start
+    /// For a node that listens on 0.0.0.0: true until sponsor() has made the peers write its address to the roster
+    /// again. The address may have changed since the last start.
+    bool has_moved_ = true;
     std::set<node_id> members_, guests_;
     std::map<node_id, std::uint64_t> readers_; // which kinds of fields each node can read
     std::set<node_id> registered_;             // the nodes in the roster, as it is on the disk of this node
@@ -91,7 +93,7 @@ private:
     bool leaving_ = false, reported_unreadable_ = false;
     bool whole_ = false; // the roster was read and is up to date
     bool awaits_sync_ = false;
-    bool open_ = false;  // the removed nodes are known, so the spaces may use the links
+    bool open_ = false; // the removed nodes are known, so the spaces may use the links
     std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 
     link_troubles troubles_;

@@ -7,8 +7,8 @@
 
 namespace dunlin {
 
-/// Counts the members for a node without links. The roster in its file may still list other members, and moves of
-/// rights need their confirmation.
+/// Counts the members for a node without links. The roster in its file may still list other members, and these members
+/// must confirm each move of a bounded counter's rights.
 void node_body::count_members() {
     auto roster = spaces_.at("dunlin");
     auto counted = while_alive(weak_from_this(), [this](auto ec, auto const& objects) {

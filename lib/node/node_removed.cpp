@@ -30,8 +30,8 @@ boost::system::error_code node_body::removed_error() const {
     return explained(node_errc::removed, options_.data().empty() ? "node " + to_hex(view_of(id_)) : data_text());
 }
 
-/// If this node has also removed node `by`, this function only raises an alarm. Two parts of the cluster have then
-/// removed each other, and only a person can decide which part continues.
+/// Marks this node as removed by the node `by`. But if this node has also removed `by`, it only raises an alarm. Two
+/// parts of the cluster have then removed each other, and only a person can decide which part continues.
 void node_body::was_removed(node_id const& by) {
     if (stopped_ || removed_) return;
     if (links_ && links_->departures().is_removed(by) && !links_->departures().is_removed(id_))

@@ -13,7 +13,9 @@
 namespace dunlin {
 
 constexpr std::chrono::milliseconds new_cluster_pause{20};
-constexpr std::chrono::seconds roster_wait{60}; // twice the longest pause between two dials of a peer
+/// How long a node with an unreadable roster waits for a peer to connect. It is twice the longest pause between two
+/// attempts of a peer to connect.
+constexpr std::chrono::seconds roster_wait{60};
 
 void node_links::refresh_soon(std::chrono::milliseconds delay) {
     auto at = node_.seams().clock.steady_now() + delay;
@@ -58,7 +60,7 @@ void node_links::refresh(std::function<void()> then) {
     });
 }
 
-/// Reads all entries of one type. Calls nothing if this object is destroyed first.
+/// Reads all objects of one type in the roster's space. `read` is not called if this node_links is destroyed first.
 void node_links::each_entry(object_type* type, objects_read read) {
     read_all(roster_space_, *type, while_alive(std::weak_ptr(alive_), std::move(read)));
 }
@@ -150,16 +152,16 @@ void node_links::register_nodes() {
     }));
 }
 
-/// True if this node has to write the first entry of the roster. If all nodes have `join` addresses, the node with the
-/// smallest id writes it.
+/// True if this node has to found the roster, by adding itself as the first node. If all nodes have `join` addresses,
+/// the node with the smallest id does that.
 bool node_links::founds_the_roster() const {
     return node_.alone() || (roster_.empty() && !linked_.empty() && node_.id() < linked_.begin()->first);
 }
 
-/// Adds linked nodes that are not yet in the roster, and keeps this node's own entry up to date.
+/// Adds linked nodes that are not yet in the roster, and keeps this node's own roster_entry up to date.
 void node_links::sponsor() {
-    // Wait until the roster is synced. If all nodes are new, none is synced in the first second. So it is also enough
-    // that this node has all entries of its linked peers.
+    // Do nothing until the roster is synced, or until this node has all entries of its linked peers. The second case is
+    // for a new cluster, in which no node is synced in the first second.
     if (!roster_space_->synced() && (linked_.empty() || !roster_space_->is_level())) return;
     auto in_roster = [&](node_id const& n) {
         return std::find_if(roster_.begin(), roster_.end(), [&](auto& p) { return p.node == n; });
@@ -175,7 +177,8 @@ void node_links::sponsor() {
     // roster. After a start the node writes 0.0.0.0 once, so that the peers write the address again.
     bool peers_say = !self.addresses.empty() && is_everywhere(self.addresses.front()) && known;
     if (peers_say && std::exchange(has_moved_, false) == false) self.addresses = mine->addresses;
-    // A linked peer adds a new node. A node writes its own entry only to found the roster, or to change the entry.
+    // A new node is added to the roster by a linked peer. So this node writes its own roster_entry only to found the
+    // roster, or to update its data.
     if (!known ? founds_the_roster()
                : mine->addresses != self.addresses || mine->name != self.name || mine->kinds != self.kinds ||
                      members_.contains(self.node) != node_.has_file())
@@ -196,7 +199,7 @@ static void fill_in(object& o, known_peer const& who, bool member) {
     if (member && !e.member) e.member = true;
 }
 
-/// Records which kinds of fields the node can read. This must happen before its roster entry is written. Otherwise the
+/// Records which kinds of fields the node can read. This must happen before its roster_entry is written. Otherwise the
 /// node would briefly look like a node of the first release.
 void node_links::write_reader(known_peer const& who, std::function<void()> then) {
     auto known = readers_.find(who.node);
@@ -212,7 +215,7 @@ void node_links::write_reader(known_peer const& who, std::function<void()> then)
 }
 
 void node_links::write(known_peer const& who, bool member) {
-    // A change of an overloaded space would throw. So try again later, unless too many callers wait already.
+    // An overloaded space throws on a change. So retry when it has room, unless 256 callers already wait on the space.
     if (roster_space_->overloaded()) {
         if (roster_space_->waits().size() < 256)
             roster_space_->waits().for_room(while_alive(std::weak_ptr(alive_), [this, who, member](auto ec) {
@@ -240,7 +243,7 @@ void node_links::leave(std::function<void()> done) {
     erase_own({roster_type_, reader_type_, guest_type_}, std::move(done));
 }
 
-/// Erases this node's own entries of these types, the last type first.
+/// Erases the object of each of these types that describes this node. Begins with the last type.
 void node_links::erase_own(std::vector<object_type*> types, std::function<void()> then) {
     if (types.empty()) return then();
     auto& last = *types.back();

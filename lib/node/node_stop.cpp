@@ -19,8 +19,8 @@ namespace {
 constexpr std::chrono::seconds silence_time{10}, full_disk_time{3}, sending_time{2};
 constexpr std::chrono::milliseconds sending_pause{1};
 
-/// Returns a function that calls `then` when it has been called `others` + 1 times. The caller of after_all() makes the
-/// extra call.
+/// Returns a function that calls `then` on its call number `others` + 1. Each of `others` tasks calls it once. The
+/// caller of after_all() calls it once more, so `then` also runs if there are no tasks.
 std::function<void()> after_all(std::size_t others, std::function<void()> then) {
     return [left = std::make_shared<std::size_t>(others + 1), then = std::move(then)] {
         if (--*left == 0) then();
@@ -92,7 +92,8 @@ std::shared_ptr<space_body> node_body::ended_space(std::string const& name, any_
     return s;
 }
 
-/// If the file is being reopened right now, each space first waits for that, and accepts changes meanwhile.
+/// Makes each space queue its changes for the file and refuse new ones. If the file is being reopened right now, each
+/// space first waits until that is done, and accepts changes meanwhile.
 void node_body::end_changes() {
     auto ended = after_all(spaces_.size(), later(&node_body::save));
     for (auto& [name, s] : spaces_)
@@ -119,7 +120,8 @@ void node_body::save() {
                   while_alive(weak_from_this(), [this](write_result const& r) { saved(r.error); }));
 }
 
-/// If the file fails during the last save, it is opened once more, and the spaces write the missing data again.
+/// Handles the result of save(). If the file has failed, it is opened once more, and the spaces write the missing data
+/// again.
 void node_body::saved(boost::system::error_code ec) {
     if (!std::exchange(saving_, false)) return;
     if (ec && (ec == store_errc::disk_full || saved_again_))
@@ -169,7 +171,8 @@ void node_body::close_file() {
         then();
 }
 
-/// Also waits for spaces on other executors: when stop() is answered, nothing of the node runs any more.
+/// Stops the spaces and answers stop(). It waits for the spaces on other executors too, so that no part of the node
+/// runs after that answer.
 void node_body::end() {
     auto stopped = after_all(spaces_.size(), while_alive(weak_from_this(), [this] {
                                  alarm({alarm_kind::event, "the node has stopped", severity::note});

@@ -51,8 +51,8 @@ void tool_objects::watch(std::string const& type, std::string const& key, std::s
               }));
 }
 
-/// Waits until the object differs from the state that the tool has seen. If the wait is cancelled, the request `at` is
-/// already erased, so the handler must not use it.
+/// Answers the request `at` as soon as the object's JSON differs from what the tool has seen. If the handler below gets
+/// an error, the wait was cancelled and `at` is already erased. So the handler must not use `at` then.
 void tool_objects::next(place at) {
     at->changes.next(on_space([this, at](boost::system::error_code ec, std::optional<std::string> const& json) {
         if (ec) return;

@@ -37,14 +37,15 @@ public:
     bool has_unknown() const { return !unknown_.empty(); }
     bool is_unknown(type_and_key const& name) const { return has_unknown() && unknown_.contains(name); }
     bool is_unknown(object const& o) const { return has_unknown() && unknown_.contains({o.type, o.key}); }
-    /// Marks the object as unknown, because its row cannot be read. `needs`: the entries that the object may include.
-    /// Returns false if the object was already unknown.
+    /// Marks the object as unknown, because its row cannot be read. `needs` has all entries that may have changed the
+    /// object: a peer's state must include them to replace it. Returns false if the object was already unknown.
     bool set_unknown(type_and_key const& name, version_vector const& needs);
     /// Notes that a peer's state must include the entry `at` to replace this unknown object. Returns false, and does
     /// nothing, if the object is not unknown.
     bool needs(object_type& type, std::string_view key, dot at);
-    /// A peer's state with the version vector `reach` has arrived for an unknown object. True: the state replaces the
-    /// object, which is known now. False: the state lacks needed entries, and the next state must cover `reach` too.
+    /// Called when a peer's state with the version vector `reach` has arrived for an unknown object. Returns true if
+    /// the state replaces the object, which is then no longer unknown. Returns false if the state lacks entries that
+    /// the object needs. A later state must then include these entries, and all of `reach` too.
     bool replace(type_and_key const& name, version_vector const& reach);
     void set_known(type_and_key const& name) { unknown_.erase(name); }
 

@@ -38,7 +38,8 @@ void object::announced(header&) { host.announced(); }
 void object::changes_sequence(header&) { host.changes_sequence(); }
 writers const* object::writer_ids(header&) { return &host.table(); }
 undo_log* object::undo(header&) {
-    // After begin_anew(), changes are recorded in `past`, so that they are undone together with the emptying.
+    // If begin_anew() has emptied this expired object, changes are recorded in its undo log `past`. So take_past_back()
+    // undoes them together with the emptying.
     return past ? past.get() : host.undo();
 }
 

@@ -77,7 +77,8 @@ struct object_type {
     boost::intrusive_ptr<watch_group> watches; // watches of the type; null: none
     bool holds_rights = false;                 // the struct or the schema has bounded counters
     std::vector<std::size_t> rights;           // offsets of the bounded counters in the program's struct
-    /// Whether an object may have a deadline (crdt/expiry.hpp) anywhere, and whether it may have one in a map element.
+    /// `may_end`: an object of this type may have a deadline (crdt/expiry.hpp), at any depth. `may_end_below`: it may
+    /// have one in an element of a map.
     bool may_end = false, may_end_below = false;
     indexed_type* indexes = nullptr; // the indexes of this type (indexes.hpp); null: none
     struct order;
@@ -111,8 +112,9 @@ public:
     std::size_t counted_bytes = 0;
     boost::intrusive_ptr<watch_group> watches; // watches of this object; null: none
     std::unique_ptr<undeclared_fields> undeclared;
-    std::unique_ptr<undo_log> past;       // undo log that can revert begin_anew()
-    std::unique_ptr<std::string> records; // large objects: deltas to write instead of the whole state
+    std::unique_ptr<undo_log> past; // undo log that can revert begin_anew()
+    /// Only for a large object: the deltas that the next save appends to its row, instead of writing the whole state.
+    std::unique_ptr<std::string> records;
     std::uint32_t pins = 0;
     std::uint32_t unpinned = 0; // counts the calls of unpin()
     std::uint32_t writing = 0;  // queued writes of the state; while there are any, the object is not evicted
@@ -120,7 +122,8 @@ public:
     bool dirty = false;
     bool leaving = false;         // evicted as soon as its queued state is saved
     bool was_changed : 1 = false; // was changed since the object came into memory
-    bool past_kept : 1 = false;   // the program erased the object after begin_anew(), so that is not undone
+    /// True if the program erased the object after begin_anew() had emptied it. The emptying is then not undone.
+    bool past_kept : 1 = false;
 
     static object* make(object_host& h, object_type& t, std::string_view key);
     static void destroy(object* o);
@@ -133,8 +136,8 @@ public:
     /// True if the object is live and its deadline has not passed.
     bool shows() const { return made_by->may_end() || undeclared ? made_by->shows(value(), now_ms()) : live(); }
     bool is_over() const { return (made_by->may_end() || undeclared) && made_by->deadline_ms(value()) <= now_ms(); }
-    /// Empties an expired object when the program uses it. This is undone at the end of the turn, and no entry is made,
-    /// unless the program writes to the object in the same turn.
+    /// Empties an expired object when the program uses it. If the program does not write to the object in the same
+    /// turn, the emptying is undone at the end of the turn, and no entry is made.
     void begin_anew();
     /// True if this turn has changed a field that is not ephemeral.
     bool makes_entry() { return head().dirty & ~made_by->ephemeral_marks(); }

@@ -1,7 +1,7 @@
 // Object cache: keeps the objects of a space that are in memory, and tracks those that are being loaded. The least
 // recently used object is evicted first.
 //
-// An object in the cache is in one of these states:
+// An object in the cache is in one of these stages:
 //
 //   loading   load() was called, and the row is being read. make() then creates the object.
 //   pinned    A ref, a watch or the running turn holds the object. It cannot be evicted.
@@ -54,7 +54,7 @@ public:
     [[nodiscard]] bool unpin(object& o);
     /// Marks an unpinned object as the most recently used. Called after its last unpin, or when it is used again.
     void release(object& o);
-    /// Called when `o` replaces an older object. `o` takes over the pins and the `leaving` state of the older one.
+    /// Called when `o` replaces an older object. `o` takes over the pins and the `leaving` flag of the older one.
     void replace(object& o, std::uint32_t pins, bool was_leaving);
 
     // ---- memory
@@ -63,7 +63,7 @@ public:
     bool nothing_is_idle() const { return idle_.empty() && leaving_.empty(); }
     void measure(object& o);
     /// Evicts objects until the remaining ones use at most `bytes_max`. Looks at 256 objects at most, so that the
-    /// executor can do other things. True: call it again soon.
+    /// executor can do other things. Returns true if it stopped at that limit after evicting some: call it again soon.
     bool make_room(std::size_t bytes_max);
     /// Evicts an object, which must not be pinned.
     void evict(object& o);
@@ -90,7 +90,8 @@ private:
     cache_host& host_;
     object_host& owner_;
     object_table table_;
-    used_list idle_, leaving_; // unpinned objects, least recently used first; objects being saved for eviction
+    /// `idle_` has the unpinned objects, least recently used first. `leaving_` has those being saved for eviction.
+    used_list idle_, leaving_;
     std::size_t bytes_ = 0, leaving_bytes_ = 0;
     std::map<type_and_key, std::vector<open_handler>> loading_;
 

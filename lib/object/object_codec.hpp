@@ -51,7 +51,8 @@ public:
     std::shared_ptr<object> read(object_type& type, std::string_view key, object_state const& row) const;
     std::string encode(object const& o) const { return encode_object(o, table_, names()); }
     [[nodiscard]] bool decode(object& o, bytes_view state) const;
-    /// Applies records, each of which is one entry's delta for this object. Skips those from log rows up to `upto`.
+    /// Applies `records` to `o`. Each record is one entry's delta for this object (pending_deltas.hpp). Skips the
+    /// records that were replayed from log rows up to `upto`.
     [[nodiscard]] bool apply(object& o, bytes_view records, std::uint64_t upto = 0) const;
     /// Encodes one object's delta from an entry as a record (pending_deltas.hpp). `row`: the log row of a replayed
     /// entry, otherwise 0.

@@ -16,7 +16,8 @@ void object_rows::write(store_write write, write_handler then) {
     }));
 }
 
-/// While the row is written nobody may load the object, because a load overtakes queued writes.
+/// The object must not be loaded until this write is done. The store answers loads before it does queued writes, so a
+/// load would find the old row.
 void object_rows::write_cold(type_and_key const& name, store_write write, write_handler then) {
     begin(name);
     ++writes_;
@@ -96,7 +97,7 @@ void object_rows::erase_all(std::uint32_t space, std::function<void(bool)> then)
 
 void object_rows::erase_page(std::uint32_t space, std::uint64_t erasing, std::function<void(bool)> const& then) {
     if (erasings_[space] != erasing) return;
-    // The file has failed, so stop deleting: it may still record an unfinished join that needs these rows.
+    // Stop deleting if the file has failed. The file may still record an unfinished join that needs these rows.
     if (host_.has_lost_file()) return then(false);
     // Wait for the queued writes first, because a listing would miss their rows.
     if (!none()) return wait([=, this] { erase_page(space, erasing, then); });

@@ -20,9 +20,10 @@ public:
     virtual std::uint32_t readable_space() const = 0;
     /// Loads an object whose load had to wait until its row was written.
     virtual void load(object_type& type, std::string const& key) = 0;
-    /// Called when deltas may be written to rows again.
+    /// Called when pending deltas may be written to rows again. The space can then free the memory that they use.
     virtual void make_room() = 0;
-    /// Called when there may be room again for entries of peers that were refused.
+    /// Called when memory may be free again. If the space has refused entries of peers for lack of room, it can ask for
+    /// them again.
     virtual void take_in_again() = 0;
     /// Calls f soon, unless the space has stopped by then.
     virtual void later(std::function<void()> f) = 0;
@@ -56,8 +57,9 @@ private:
     store* file_;
     answers const& answer_;
     row_host& host_;
-    std::size_t writes_ = 0;                          // writes of objects that the store has not answered
-    std::map<std::uint32_t, std::uint64_t> erasings_; // erase_all() calls per space; only the latest continues
+    std::size_t writes_ = 0; // writes of objects that the store has not answered
+    /// Counts the calls of erase_all() for each space. An earlier call stops when it sees that a later one was made.
+    std::map<std::uint32_t, std::uint64_t> erasings_;
 
     void write_is_answered();
     void cold_row_is_written(type_and_key const& name);

@@ -10,7 +10,7 @@ namespace dunlin {
 /// Marks the state as compressible if the object may have texts or lists. Call it before the state goes to the store.
 inline void let_pack(object const& o, std::string& state) {
     auto& fields = *o.made_by;
-    // Without members, the fields of the type are unknown, and its state is not compressed.
+    // If members() is empty, the program has no struct for this type. Such a state is not compressed.
     if (fields.may_forget() && !fields.members().empty()) may_be_packed(state);
 }
 

@@ -30,7 +30,7 @@ class pending_deltas {
 public:
     struct waiting {
         std::string records;
-        std::uint64_t since = 0; // log position of the first record; 0: from before this start
+        std::uint64_t since = 0; // log position of the first record; 0 if it is from before the node started
     };
     struct place {
         std::uint32_t type;
@@ -46,7 +46,7 @@ public:
         bytes_view delta;
     };
 
-    /// Returns the name of a type number. The name is needed for the hash of an object, by which listings are ordered.
+    /// Returns the name of the type with this number. The name is needed to compute the hash of an object.
     using type_names = std::function<std::string(std::uint32_t number)>;
     explicit pending_deltas(type_names names) : name_of_(std::move(names)) {}
 
@@ -81,8 +81,10 @@ private:
         std::uint64_t hash; // object_hash(type name, key)
         std::unique_ptr<content> of;
     };
-    using items = std::vector<item>;              // one part of the hash table, sorted by hash
-    static constexpr std::size_t overhead = 160;  // bytes per object: the item, its place in order_, unused capacity
+    using items = std::vector<item>; // one part of the hash table, sorted by hash
+    /// The bytes that each object takes besides its key and its records: its item, its pair in order_, and unused
+    /// capacity.
+    static constexpr std::size_t overhead = 160;
     static constexpr std::size_t part_items = 16; // the limit for the average number of items in a part
 
     type_names name_of_;

@@ -23,7 +23,8 @@ public:
     void begin(type_and_key const& object) { ++objects_[object].queued; }
     /// Requests a load of the object after its row is written. Returns false if the row is not being written.
     bool load_after(type_and_key const& object);
-    /// The status of a row after one write: more writes are queued; all are done; all are done and a load is waiting.
+    /// The status of a row after one of its writes has ended. `being_written`: more writes are queued. `written`: all
+    /// are done. `wanted`: all are done, and a load is waiting for the row.
     enum class row { being_written, written, wanted };
     /// Called when the store has answered a write of the object's row.
     row end(type_and_key const& object);
@@ -36,7 +37,7 @@ public:
 
     // ---- rows of a state that is received, and rows that are deleted
     void begin() { ++others_; }
-    /// Ends one of these writes. Returns true if it was the last one.
+    /// Ends a write that begin() without arguments has counted. Returns true if no other such write is queued.
     bool end() { return --others_ == 0; }
     bool has_others() const { return others_ != 0; }
     bool none() const { return objects_.empty() && !others_; }

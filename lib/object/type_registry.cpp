@@ -62,8 +62,8 @@ bool type_registry::add_line(bytes_view text) {
         if (auto t = find(l.type)) t->holds_rights = true;
     auto kind = kinds_.kind(l.kind);
     auto below = kind->nested();
-    // Texts (kind A) and lists (kind L) keep markers. The search stops at a nested struct, because the schema lists the
-    // fields of that struct separately.
+    // Texts (kind A) and lists (kind L) keep markers. The search in the kind stops at '{', where a nested struct
+    // begins, because the schema lists the fields of that struct separately.
     has_markers_ = has_markers_ || l.kind.substr(0, l.kind.find('{')).find_first_of("AL") != l.kind.npos;
     if (below) holders_[below->name()].emplace(l.type);
     if (kind->ephemerals() != ephemerals_in::nothing || (below && with_ephemerals_.contains(below->name())))
@@ -74,7 +74,8 @@ bool type_registry::add_line(bytes_view text) {
     return true;
 }
 
-/// Adds the struct to `to`, and every type that holds it in a map at any depth. Returns the names that are new in `to`.
+/// Adds the name `type` to `to`, and also every type that holds this struct in a map, at any depth. Returns the names
+/// that were not in `to` before.
 std::vector<std::string> type_registry::add_with_holders(std::string_view type, names& to) const {
     std::vector<std::string> todo{std::string(type)}, added;
     while (!todo.empty()) {

@@ -34,7 +34,8 @@ struct schema_line {
 /// Splits a schema line into type, field name and kind. Returns false if the text is malformed.
 bool read_line(std::string_view text, schema_line& line);
 
-/// (type, field) -> kind -> the node that declared it; empty if that is not known.
+/// Maps (type name, field name) to the kinds of that field, and each kind to the id of the node that declared it, in
+/// hex. The id is empty if the node is not known.
 using kinds_of_fields = std::map<std::pair<std::string, std::string>, std::map<std::string, std::string>>;
 kinds_of_fields kinds_of(set<std::string> const& lines, writers const& table);
 /// Writes `all` as JSON, such as {"player":{"score":{"C":"<node>"}}}. If a field name has two kinds, both are listed.

@@ -24,9 +24,10 @@ public:
     /// first change to an object of that type, and before it.
     void describe(object_type& type, node_id const& self);
     /// Adds the fields that a delta of the schema object declares to the type registry. This is done before the delta
-    /// is joined, because the rest of the entry needs them. They stay in the registry even if the entry is refused:
-    /// they are only names, and their number is bounded. Returns false if the delta removes a field from the schema. No
-    /// correct node does that, because after a restart nodes could not read that field.
+    /// is joined, because the other deltas of the entry cannot be read without these fields. The fields stay in the
+    /// registry even if the entry is refused: they are only names, and their number is bounded. Returns false if the
+    /// delta removes a field from the schema. No correct node does that, because after a restart nodes could not read
+    /// that field.
     bool learn(bytes_view delta, node_id const& by);
     /// Adds all fields that a schema object declares to the type registry. `o` is our own schema object, or a peer's.
     void learn_all(object const& o);

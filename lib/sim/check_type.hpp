@@ -131,7 +131,8 @@ public:
     /// True if the author of b had seen a.
     bool before(operation a, operation b) const { return all_[b.number_].past.has(a.number_); }
 
-    /// The record of a new operation, made by a replica that has seen these operations.
+    /// Makes the record for a new operation `what`. Its author is this replica, so its `past` is all that the replica
+    /// has seen.
     record next(std::optional<Op> what) const {
         record r{std::move(what), seen_, {}};
         r.carried.add(all_.size());

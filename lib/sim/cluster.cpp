@@ -12,7 +12,8 @@ struct cluster::member {
     sim::disk disk;
     identity own;
     std::uint64_t runs = 0;
-    std::string chance_of;      // the node whose random numbers the next run uses; empty: this node
+    /// The name of the node whose random numbers the next run uses (see twin()). Empty: this node uses its own.
+    std::string chance_of;
     std::uint32_t same_run = 0; // the number to give to the next run (see twin()); 0: the clock decides
     process* run = nullptr;
     std::unique_ptr<generator> chance; // the random numbers of the present run

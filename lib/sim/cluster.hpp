@@ -11,7 +11,7 @@
 //
 // The nodes run the same code as in production: codec, Noise, protocol and SQLite. The simulator replaces only the
 // executor, the clock, the random numbers, the network and the disk. The seed decides everything that looks random, so
-// equal seeds give equal runs. Time is virtual: nothing sleeps. A test can do these things to a node:
+// equal seeds give equal simulations. Time is virtual: nothing sleeps. A test can do these things to a node:
 //
 //   crash    cuts the power: writes that were not synced are lost, reordered or torn; peers are not notified
 //   kill     ends the process as kill -9 does: the kernel keeps every byte that was written
@@ -96,14 +96,14 @@ public:
     /// time. The node then goes on trying.
     void restart(std::size_t i) { restart(i, run_limit); }
     bool restart(std::size_t i, nanoseconds limit);
-    /// Makes nodes close ended runs (closing.hpp) much sooner than usual: when `over` runs have ended, or when one of
-    /// them is older than `every`. It affects only nodes that are started after this call.
+    /// Makes nodes close ended runs (closing.hpp) much sooner than usual: when the number of ended runs reaches `over`,
+    /// or, with fewer ended runs, after the time `every`. It affects only nodes that are started after this call.
     void close_runs(std::size_t over, std::chrono::milliseconds every) {
         closes_runs_ = over;
         closes_every_ = every;
     }
-    /// Gives the node other random numbers from now on. Needed for a node whose file was lost: with the old numbers it
-    /// would become the same writer again.
+    /// Gives the later runs of node i other random numbers. Needed for a node whose file was lost: with the old random
+    /// numbers it would become the same writer again.
     void skip_runs(std::size_t i, std::uint64_t runs = 1000);
     void hold(std::size_t i) { world_.hold(process_at(i)); }
     void release(std::size_t i) { world_.release(process_at(i), clock(i).wake()); }

@@ -157,7 +157,8 @@ struct disk_vfs {
         *answer = 0;
         return SQLITE_OK;
     }
-    // Unknown calls must not return SQLITE_OK: SQLite would then ignore every PRAGMA.
+    // xFileControl must return SQLITE_NOTFOUND for operations that it does not handle. With SQLITE_OK, SQLite would
+    // ignore every PRAGMA.
     static int control(sqlite3_file*, int, void*) { return SQLITE_NOTFOUND; }
     static int sector(sqlite3_file*) { return int(disk_model::sector_bytes); }
     static int traits(sqlite3_file*) { return SQLITE_IOCAP_POWERSAFE_OVERWRITE; }

@@ -11,7 +11,7 @@
 //   cut_power_after  cuts the power while the node works: from the n-th change on, every call fails and changes nothing
 //   lose_power       may lose or tear the changes that were not synced (disk_model::cut); open handles become invalid
 //   leave            simulates a killed process: its handles become invalid, but the kernel keeps every byte
-//   record           stores every change as an event, so that one run can test a power cut after each change
+//   record           stores every change as an event, so that a test can try a power cut after each change
 //
 // The disk does not sleep. It only adds up time: take_time() returns how long the calls of SQLite took since the last
 // take_time(). The caller delays the completion of its job by this time.
@@ -41,7 +41,7 @@ struct disk_fault {
     bool for_ever = false;      ///< all later calls fail too
     std::uint64_t every = 0;    ///< each n-th later call fails too; 0: none
     bool full = false;          ///< return SQLITE_FULL, not the call's own I/O error
-    bool quota = false;         ///< set errno to "quota exceeded"; SQLite only returns that a write failed
+    bool quota = false;         ///< a failing write sets errno to EDQUOT ("quota exceeded"), not to EIO
     std::size_t part_bytes = 0; ///< a failing write still writes this many of its first bytes
     bool drops = false;         ///< a failing sync drops the dirty pages: reads see them, but they are never stored
     bool lies = false;          ///< the call reports success, but does nothing
@@ -136,8 +136,8 @@ public:
     void flip_read(std::uint64_t n) { flip_at_read_ = counts.reads + n; }
     void set_read_flips(double probability) { read_flips_ = probability; }
 
-    /// Cuts the power during the n-th change of the disk from now, where n is `changes`. That call and all later calls
-    /// fail, until lose_power() or load().
+    /// Cuts the power during a later change of the disk: with `changes` == 1, during the next one. That change and all
+    /// later calls fail, until lose_power() or load() is called.
     void cut_power_after(std::uint64_t changes) { dies_at_ = counts.changes + changes; }
     bool dead() const { return dies_at_ && counts.changes >= dies_at_; }
     void lose_power(cut_style style = {}) { load(model_.cut(chance_, style)); }
@@ -158,7 +158,7 @@ public:
 };
 
 /// While this object lives, the disk is SQLite's default VFS. SQLite's own random generator is seeded from the disk, so
-/// equal seeds give equal runs.
+/// equal seeds give equal simulations.
 class disk_registration {
     void* before_;
 

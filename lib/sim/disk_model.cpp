@@ -112,7 +112,8 @@ image disk_model::cut(generator& chance, cut_style style) const {
 
 namespace {
 
-/// Decides for each sector how many of the pending changes reached the disk: the first n, from 0 to all.
+/// Decides which pending changes of a file survive a power cut. For each sector, of() returns a number n: the first n
+/// changes have reached that sector, and the later ones have not.
 class progress {
     enum class shape : std::uint8_t { each_its_own, one_prefix, all_or_none, few_lost } shape_;
     std::uint64_t salt_, all_, prefix_;

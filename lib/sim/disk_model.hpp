@@ -11,8 +11,8 @@
 // since that sync. A name may refer to any file that it referred to since the last sync of the folder. With `noise`,
 // sectors that were being written may contain random bytes.
 //
-// With a `recording`, one run is enough to test every possible moment of a power cut. Apply its events one by one to a
-// copy of its `start`, and call cut() after each event.
+// With one `recording`, a test can try a power cut at every possible moment. Apply its events one by one to a copy of
+// its `start`, and call cut() after each event.
 // State  The model keeps two copies of every file, and its pending changes. When there are pending_max such changes,
 //        they all become durable.
 #pragma once

@@ -12,8 +12,8 @@ namespace {
 namespace asio_error = boost::asio::error;
 using boost::system::system_error;
 
-// The coroutines that wait are not members of a stream, and they share ownership of the connection. So a stream may be
-// destroyed while they wait. Its destructor closes the connection, and the coroutines end.
+// read_end() and write_end() are not members of wire_stream, and they share ownership of the connection. So a stream
+// may be destroyed while they wait. Its destructor closes the connection, and these coroutines end.
 
 awaitable<std::size_t> read_end(std::shared_ptr<connection> c, int side, boost::asio::mutable_buffer into) {
     end& e = c->ends[side];

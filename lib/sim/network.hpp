@@ -37,11 +37,11 @@ struct faults {
     nanoseconds delay_min = std::chrono::microseconds(100);
     nanoseconds delay_mean = std::chrono::microseconds(400); ///< mean of the exponential part
     double loss = 0;
-    nanoseconds retransmit = std::chrono::milliseconds(200); ///< doubles at each loss in a row
-    double clog = 0;                                         ///< the path stops for about clog_mean
+    nanoseconds retransmit = std::chrono::milliseconds(200); ///< delay after a loss; doubles if the loss repeats
+    double clog = 0;                                         ///< probability of a delay of about clog_mean
     nanoseconds clog_mean = std::chrono::seconds(2);
-    double reset = 0;        ///< the connection breaks
-    double half_open = 0;    ///< if a connection breaks: only one side notices
+    double reset = 0;        ///< probability that the connection breaks
+    double half_open = 0;    ///< probability that only one side notices such a break
     double heal_break = 0.5; ///< probability that a connection breaks when its partition heals
     nanoseconds stall_limit = std::chrono::seconds(20);
     nanoseconds connect_limit = std::chrono::seconds(5);
@@ -80,7 +80,7 @@ public:
     void set_lookup_time(nanoseconds duration);
 
     void set_faults(faults f);
-    /// Sets the faults of one direction only. They apply until set_faults(faults) is called.
+    /// Sets the faults only for data from `from` to `to`. A call of the overload above removes them again.
     void set_faults(std::string const& from, std::string const& to, faults f);
 
     void block(std::string const& from, std::string const& to);

@@ -53,8 +53,8 @@ class run {
         x.self->clock = any_clock(c);
         return {x.seen, count_, step_, x.self->clock, history_};
     }
-    /// Passes a new entry of x to its shadow replica (rig.hpp) at once. Also adds the entry to log_, from which the
-    /// other replicas may absorb it later.
+    /// Passes a new entry of x at once to its shadow, a second replica that gets only encoded bytes (rig.hpp). Also
+    /// adds the entry to log_, from which the other replicas may absorb it later.
     void publish(one& x, std::optional<entry> const& e, std::size_t first) {
         if (!e) return;
         sealed s{*e, {}, x.name + std::to_string(e->number)};

@@ -63,7 +63,8 @@ struct subject {
     std::function<void(replica&, moment const&)> compare;
     /// Called at the beginning of each history.
     std::function<void()> begin = [] {};
-    /// Erases the first object, as an operation. If this is empty, only `act` can erase objects.
+    /// Erases the first object, and records the erase as an operation. If this function is not set, only `act` can
+    /// erase objects.
     std::function<void(replica&, doing&)> erase{};
     kind_registry const* kinds = nullptr;
     bool clocks = true; // if true, the clocks of the replicas show random times

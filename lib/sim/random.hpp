@@ -5,7 +5,7 @@
 // The algorithm is xoshiro256** (Blackman, Vigna 2018). splitmix64 fills its state from the seed and a label, so each
 // part of the simulation has a stream of its own: if a node draws one more number, the network behaves as before. Never
 // use it for secrets: it is for simulations only.
-// Size  A generator takes 48 bytes.
+// Size  A generator takes 40 bytes.
 #pragma once
 #include "../../net/system/seams.hpp"
 

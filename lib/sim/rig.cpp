@@ -131,8 +131,8 @@ void replica::join(state const& other) {
             type.encode(fresh.value(), s);
             must(again.view() == other.objects[n], "decode and encode give other bytes");
         }
-        // As in object_joiner, both sides fold their closed runs first. If a side has seen a closed run, all entry
-        // numbers of that run count as seen.
+        // As in object_joiner, the counters of both objects first merge the sums of closed runs (fold). If a side has
+        // seen a closed run, all entry numbers of that run count as seen.
         type.fold(objects_[n]->value(), folded_);
         type.fold(fresh.value(), folded_);
         auto seen_here = vector_, seen_there = theirs;

@@ -192,7 +192,7 @@ void wire::deliver(connection& c, int side, segment s) {
     }
 }
 
-// Somebody sent to an end that is closed or broken. The answer is a reset, if the way back is open.
+// Called when `side` has sent data to an end that is closed or broken. `side` gets a reset, if the path back is open.
 void wire::refuse(connection& c, int side) {
     end &from = c.ends[side], &to = c.ends[1 - side];
     if (!from.open() || from.reset.is_set()) return;
@@ -381,7 +381,8 @@ void wire::crash(host& h, death how) {
     for (auto const& [port, l] : ports) close(*l);
 }
 
-/// The network is destroyed, but streams may still exist: breaks all connections and closes all listeners.
+/// Called when the network is destroyed. Streams may still exist, so this breaks all connections and closes all
+/// listeners.
 void wire::cut_off() {
     auto all = std::exchange(connections_, {});
     for (auto& c : all)

@@ -50,7 +50,7 @@ struct pipe {
     nanoseconds last_at{}, free_at{};
     alarm arrival;
     bool held = false;    ///< the path was blocked when the first segment should have arrived
-    bool unacked = false; ///< a segment arrived, but the way back is blocked
+    bool unacked = false; ///< a segment arrived, but the path for its acknowledgement is blocked
     bool ended = false;   ///< the end of the stream has arrived
 
     explicit pipe(world& w) : arrival(w) {}
@@ -73,7 +73,8 @@ struct end {
 
 struct connection {
     wire& in;
-    std::shared_ptr<wire> alive; ///< a reference cycle, which ends with the connection or the network
+    /// Keeps the wire alive. The wire also owns this connection, until settle() or cut_off() ends that cycle.
+    std::shared_ptr<wire> alive;
     std::uint64_t number;
     std::size_t window_bytes, index = 0;
     end ends[2];

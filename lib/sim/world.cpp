@@ -62,7 +62,7 @@ void alarm::cancel() {
     if (!is_linked()) return;
     auto& among = std::exchange(parked_, false) ? owner_->held_alarms_ : world_.alarms_;
     among.erase(among.iterator_to(*this));
-    // The handler may own this alarm, so the handler is destroyed last.
+    // The handler may own this alarm. So move it to a local variable, which is destroyed after all else is done.
     auto dropped = std::exchange(handler_, nullptr);
 }
 
@@ -121,9 +121,9 @@ void process::spawn(awaitable<void> work) {
     });
 }
 
-// Destroys a job of a killed process. While a handler of this process is on the stack, the job is only queued, because
-// a coroutine that is being suspended must not be destroyed yet. Destroying a job may post more jobs, so drain() works
-// in a loop.
+// Destroys a job of a killed process. While a handler of this process is on the stack, the job is only added to
+// graves_, because a coroutine that is being suspended must not be destroyed yet. Destroying a job may post more jobs,
+// so drain() works in a loop.
 void process::bury(job j) {
     graves_.push_back(std::move(j));
     if (world_.running_ != this) drain();

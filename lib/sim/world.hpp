@@ -236,7 +236,8 @@ public:
     /// Runs one handler. If none is ready, moves the clock to the next alarm and runs it. Returns false if there is no
     /// handler and no alarm.
     bool step();
-    /// Runs everything that is ready now. Time stands still. Returns the number of steps, as the next two functions do.
+    /// Runs everything that is ready now. Time stands still. Returns the number of steps, as do advance() and
+    /// run_for().
     std::uint64_t run_until_idle();
     /// Moves time forward by exactly `duration`, and runs everything that becomes due.
     std::uint64_t advance(nanoseconds duration);

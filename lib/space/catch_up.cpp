@@ -22,7 +22,7 @@ void catch_up::read_log(std::uint64_t request, id_vector const& have, std::size_
     for (std::uint32_t s = 0; s < known_.size(); ++s) lacking += known_[s].number;
     for (auto& h : have) lacking -= std::min(lacking, std::min(h.number, known_.of(h.writer).number));
     auto& table = known_.table();
-    // `have` does not list closed runs, but a peer that asks for entries has all their entries. So they are added here.
+    // `have` does not list closed runs. But a peer that asks for entries has all entries of these runs, so add them.
     auto all = have;
     for (std::uint32_t s = 0; known_.closed().closing() && s < table.size(); ++s)
         if (known_.is_closed(s)) all.push_back({table.id(s), dot::number_max});

@@ -42,7 +42,7 @@ public:
     /// Sets the number that the space has in the file.
     void set_space(std::uint32_t n) { reader_.set_space(n); }
 
-    /// Reads entries that a peer with `have` lacks.
+    /// Reads the next entries that a peer lacks. `have` is the peer's version vector.
     void read_log(std::uint64_t request, id_vector const& have, std::size_t budget_bytes);
     void read_state(std::uint64_t request, std::uint64_t token, std::string const& cursor) {
         sender_.read(request, token, cursor, time_.steady_now());

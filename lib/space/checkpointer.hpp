@@ -72,8 +72,8 @@ private:
     checkpoint_host& host_;
     std::size_t log_bytes_max_;
     unsaved_objects unsaved_;
-    /// Both count from the start of the last checkpoint: the growth of the log, and the size of the objects that were
-    /// changed for the first time since they came into memory.
+    /// Both sizes are reset when a checkpoint begins. `log_bytes_` is the growth of the log. `new_bytes_` is the size
+    /// of the objects that were changed for the first time since they came into memory.
     std::size_t log_bytes_ = 0, new_bytes_ = 0;
     bool running_ = false;
 

@@ -20,7 +20,8 @@ std::chrono::nanoseconds cluster_contact::missed(nanoseconds steady, std::chrono
     return links_ ? awake_.missed(steady, wall) : nanoseconds();
 }
 
-/// The roster may not be known yet. So the number of links and the number of known writers serve as estimates too.
+/// The roster may not be known yet. So this takes the greatest of three estimates: the other members in the roster, the
+/// links, and the known writers. It adds 1 for this node.
 std::size_t cluster_contact::members() const {
     return std::max({others_.value_or(0), links_, std::size_t(known_.size())}) + 1;
 }
@@ -30,8 +31,8 @@ bool cluster_contact::hears_somebody() const {
     return *others_ == 0 || (links_ && machine_->synced() && machine_->is_level());
 }
 
-/// Needs a link to every member with a file. Nodes without a file may be gone for good, so they need not all be linked.
-/// But if there are such nodes, this node needs at least one link.
+/// True only if this node has a link to every member with a file. Nodes without a file may be gone for good, so they
+/// need not all be linked. But if the roster has such nodes, this node needs at least one link.
 bool cluster_contact::reaches_members() const {
     if (!is_synced() || !distrusted_.empty()) return false;
     return (links_ || guests_ == 0) && machine_->counted_links() >= *others_ && machine_->is_level();

@@ -29,7 +29,7 @@ public:
 
     /// How long this process was suspended since the last call. 0 if there are no links: then no link has missed data.
     nanoseconds missed(nanoseconds steady, std::chrono::milliseconds wall);
-    /// These links may have missed data, and will be replaced.
+    /// Notes that these links may have missed data. This node counts as out of contact until all of them are closed.
     void distrust(std::vector<peer_number> links) { distrusted_ = std::move(links); }
 
     std::size_t members() const override;
@@ -50,7 +50,7 @@ public:
 private:
     heads const& known_;
     replication const* machine_ = nullptr;
-    std::optional<std::size_t> others_; // members with a file; none: the roster is not known yet
+    std::optional<std::size_t> others_; // other members with a file; empty until the roster is known
     std::size_t guests_ = 0, links_ = 0;
     awake awake_;
     std::vector<peer_number> distrusted_;

@@ -27,8 +27,8 @@ bool delta_saver::save(pending_deltas::place const& where) {
     return true;
 }
 
-/// Saves the deltas of the next object in the order of rows, and wraps around after the last one. unsaved_objects.hpp
-/// explains this order.
+/// Saves the deltas of the next object, in the order of the rows in the file, which is the cheapest order to write
+/// (unsaved_objects.hpp). After the last object, it begins again with the first.
 bool delta_saver::save_next() {
     std::optional<std::pair<std::uint64_t, pending_deltas::place>> next;
     auto take = [&](std::uint64_t hash, pending_deltas::place const& where) {

@@ -64,7 +64,8 @@ inline bool entry_maker::write_delta(object& o, delta_writer& f, std::size_t byt
 }
 
 /// Makes the entry depend on each writer that its delta names, unless this run depends on that writer already. Peers
-/// would refuse the entry otherwise. This is needed because the first entry of a run lists only the latest heads.
+/// would refuse the entry otherwise. Such a dependency can be missing because the first entry of a run lists only the
+/// latest heads, not all writers.
 void entry_maker::depend_on_named() {
     require(named_.slots().size() + dependencies_max <= entry_bounds::writers_max,
             "one change takes away what over 61,439 writers wrote, and no entry can say that; erase in smaller steps");
@@ -79,7 +80,7 @@ void entry_maker::depend_on_named() {
 }
 
 entry_maker::made entry_maker::next() {
-    // This builder is needed only for an entry that has nothing but dependencies, which is rare.
+    // `alone` builds an entry that has only dependencies. That is rare, so it is constructed only when needed.
     std::optional<entry_builder> alone;
     bool const is_last = !ahead_;
     if (!is_last) {

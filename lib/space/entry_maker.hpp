@@ -17,7 +17,8 @@ namespace dunlin {
 
 class entry_maker {
 public:
-    static constexpr std::size_t one_entry = ~std::size_t(0); // as `bytes` of flush(): do not split the turn
+    /// Pass this as `bytes` to flush() to put the whole turn into one entry.
+    static constexpr std::size_t one_entry = ~std::size_t(0);
 
     /// `fresh`: the writers whose entries this node has applied since it last made an entry.
     entry_maker(heads& known, new_dependencies& fresh) : known_(known), table_(known.table()), fresh_(fresh) {}
@@ -57,8 +58,9 @@ private:
     entry_body body_;
     encoder bytes_;
     std::uint64_t stamp_ = 0;
-    std::size_t ahead_ = 0;          // how many entries with only dependencies must be made first
-    std::size_t removed_before_ = 0; // if a removal is split over entries: how many of its dots are written
+    std::size_t ahead_ = 0; // how many entries with only dependencies must be made first
+    /// A large removal is split over several entries. This counts the dots of it that earlier entries have listed.
+    std::size_t removed_before_ = 0;
     std::size_t tombstones_ = 0;
     bool is_first_ = true;
 

@@ -7,8 +7,9 @@
 namespace dunlin {
 
 namespace {
-/// A value whose stamp is further ahead than this is refused: no clock is that wrong, and no later value could replace
-/// it. A stamp that is less far ahead is accepted, and nodes that have seen it give their next values later stamps.
+/// A value is refused if its stamp is further ahead of our clock than this: no clock is that wrong, and no later value
+/// could replace it. A value that is less far ahead is accepted. Nodes that have seen it then give their own values
+/// later stamps.
 constexpr std::chrono::milliseconds ephemeral_ahead_max = std::chrono::hours(24 * 365);
 
 auto when_of(auto const& x) { return std::pair(x.stamp, x.writer); }
@@ -103,8 +104,8 @@ void ephemeral_exchange::erased(object_type const& type, std::string_view key, s
                                 writer_id const& by) {
     if (!may_have(type, key)) return;
     auto wall = clock_.wall_now();
-    // An entry is valid even if its stamp is impossibly far ahead. Its erase then gets a stamp just above all known
-    // values of the object, so that later values can still be set.
+    // The entry with this erase is valid even if its stamp is impossibly far ahead. But with that stamp, the erase
+    // would hide all later values. So the erase gets a stamp just above all known values of the object.
     if (stamp > hybrid_clock::of(wall + ephemeral_ahead_max)) {
         stamp = 0;
         table_.each(type.name, key, [&](auto&, auto& v) { stamp = std::max(stamp, v.stamp + 1); });
@@ -128,9 +129,9 @@ void ephemeral_exchange::show(object& o, std::uint32_t field, bytes_view below) 
                [&](showing const& s) { m.type->show(static_cast<char*>(o.value()) + m.offset, s); });
 }
 
-/// Removes from the objects in memory the values that the table has dropped. For an object that the running turn has
-/// changed, this waits until the turn ends. The turn may have written the value again, and its changes refer to map
-/// elements that must not vanish.
+/// Removes the values that the table has dropped from the objects in memory. If the running turn has changed an object,
+/// its values are removed only when the turn ends. This is because the turn may have set the value again, and its
+/// changes refer to map elements that must not vanish.
 void ephemeral_exchange::dropped(std::vector<ephemeral_table::place> const& all) {
     for (auto& p : all) {
         auto type = types_.find(p.type);
@@ -185,7 +186,8 @@ void ephemeral_exchange::send_all() {
         }
 }
 
-/// The object has no fields for these values, so they are put into temporary fields and converted to JSON from there.
+/// Adds to `out` the ephemeral values for which the program's struct has no field. They are put into temporary fields,
+/// and converted to JSON from there.
 void ephemeral_exchange::show_undeclared(object const& o, boost::json::object& out) const {
     undeclared_fields made;
     table_.each(o.type->name, o.key, [&](ephemeral_table::place const& at, ephemeral_table::value const& v) {

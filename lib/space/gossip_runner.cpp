@@ -20,8 +20,8 @@ void gossip_runner::act() {
         else if (std::get_if<event::synced>(&a))
             sync = true;
         else if (std::get_if<event::outdated>(&a))
-            // A peer says that our copy of the space is too old to be joined. Ask for a state: its heads will show
-            // whether the peer is right (peer_checks.cpp).
+            // A peer says that our copy of the space is too old to be joined. Ask for a state. peer_checks.cpp then
+            // uses the heads of that state to check whether the peer is right.
             machine_->want_state();
         else if (auto text = alarm_text(a); !text.empty())
             setup_.alarm({alarm_kind::entry, text});

@@ -22,9 +22,9 @@ void digest_after(std::shared_ptr<space_body> const& from, std::int64_t after, s
 }
 } // namespace
 
-// If the space has a file, list_keys() and digest_objects() post their handlers instead of calling them. Copies of cold
-// objects still exist while each_object() calls back. A handler might use their type for the first time, and so replace
-// the struct of the type while these copies still use the old one.
+// If the space has a file, list_keys() and digest_objects() post their handlers instead of calling them. The reason:
+// copies of cold objects still exist while each_object() calls back. A handler might be the first code to use their
+// type with a struct of the program. That replaces object_type::ops, while the copies still use the old ops.
 
 void list_keys(space_body& from, object_type& type, std::int64_t after, std::size_t limit, keys_page done) {
     auto keys_of = [done = std::move(done), to = from.executor(), file = from.has_file()](auto ec, auto const& objects,

@@ -23,9 +23,10 @@ void log_rereader::read_on() {
     });
 }
 
-/// Replays the row. False: this row, or one before it, is lost.
+/// Replays the entries of this space in the row. Returns false if this row, or one before it, is needed but is damaged
+/// or missing.
 bool log_rereader::take(log_row const& r) {
-    // The id of a damaged row may be wrong. If the row's spans are lost too, assume that it is the next row.
+    // The id of a damaged row may be wrong. If its list of entries (`spans`) is lost too, assume that it is row next_.
     auto id = r.damaged && r.spans.empty() ? next_ : r.row;
     if (id > next_ && id - 1 > joined_) return false;
     next_ = id + 1;

@@ -41,7 +41,8 @@ public:
     /// The number of the space in the file. Rows have entries of other spaces too.
     void set_space(std::uint32_t n) { space_ = n; }
 
-    /// Reads the rows from `first` to `last`. Those up to `joined` are not needed: a joined state has their entries.
+    /// Reads the log rows from `first` to `last`. The rows up to `joined` may be missing or damaged, because the space
+    /// has joined a peer's state that includes their entries.
     void begin(std::uint64_t first, std::uint64_t last, std::uint64_t joined);
     /// Ends the rereading. Call it when the space has taken over the replayed entries.
     void end() { reading_ = 0; }
@@ -51,8 +52,11 @@ private:
     reread_host& host_;
     read_rows read_;
     std::uint32_t space_ = 0;
-    std::uint64_t next_ = 0, last_ = 0, joined_ = 0; // log rows: the next to read, and the arguments of begin()
-    std::uint64_t reading_ = 0, begun_ = 0;          // id of the current rereading (0: none); the last id given out
+    /// `next_` is the next log row to read. `last_` and `joined_` are the arguments of begin().
+    std::uint64_t next_ = 0, last_ = 0, joined_ = 0;
+    /// Each begin() increments `begun_` and copies it to `reading_`, so that late answers to an earlier begin() are
+    /// ignored. `reading_` is 0 while no rereading runs.
+    std::uint64_t reading_ = 0, begun_ = 0;
 
     void read_on();
     bool take(log_row const& r);

@@ -2,8 +2,9 @@
 
 namespace dunlin {
 
-/// Computes the version vectors of both sides, and again whenever the table of writers has grown. A new writer may be a
-/// closed run. Such a run has no head, but the vectors must count its entries as seen.
+/// Computes the version vectors of this space and of the peer's state. It does so again whenever the table of writers
+/// has grown, because a new writer may be a closed run. Such a run has no head, but the vectors must count its entries
+/// as seen.
 void object_joiner::look() {
     auto& table = ours_.table();
     if (std::exchange(writers_, table.size()) == table.size()) return;

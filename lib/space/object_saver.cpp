@@ -57,7 +57,8 @@ std::int64_t object_saver::first_deadline(object const& o) {
 void object_saver::state_saved(type_and_key const& name, write_result const& r) {
     auto o = objects_.find(*name.type, name.key);
     if (o && o->writing) --o->writing;
-    // After a failed write the row is still old. Position 0 keeps the checkpoint row from rising until it is written.
+    // After a failed write the row is still old. So mark the object as unsaved since log position 0. That keeps the
+    // checkpoint row from rising until the object is written.
     if (r.error && o) host_.mark_unsaved(*o, 0);
     if (r.wants_fold && o) host_.mark_unsaved(*o, host_.log_position());
     if (r.error) host_.state_not_saved(name, r);

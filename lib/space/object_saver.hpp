@@ -3,8 +3,9 @@
 // save() writes an object that is in memory, at a checkpoint or before the object is evicted. save_cold() writes a cold
 // object after a peer's state was joined with it.
 //
-// A large object is not written whole for each small change. Its deltas are appended to its row, and the store merges
-// them into parts. If the deltas exceed half of the object's size, the object is written whole.
+// A large object is not written whole for each small change. Its deltas are appended to its row. (The store spreads a
+// large object over rows of the table `part`: see lib/store/store_format.hpp.) If the deltas exceed half of the
+// object's size, the object is written whole.
 //
 // checkpointer.hpp decides when objects are saved. delta_saver.hpp writes the deltas that wait for cold objects.
 // Threads  Used only on the executor of the space.
@@ -47,8 +48,8 @@ public:
     object_saver(saver_host& host, row_access& rows, object_codec const& codec, object_cache& objects)
         : host_(host), rows_(rows), codec_(codec), objects_(objects) {}
 
-    /// Keeps the delta of a large object, to write it instead of the whole state. `was_dirty` says that the object's
-    /// row already lacked earlier entries.
+    /// Keeps the delta of a large object, to write it instead of the whole state. `was_dirty` is true if the object had
+    /// unsaved changes before this entry.
     void keep_delta(object& o, bool was_dirty, entry const& e, entry_body const& body, bytes_view delta);
     /// Writes an object that is in memory.
     void save(object& o);

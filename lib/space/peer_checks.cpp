@@ -9,7 +9,8 @@ namespace dunlin {
 // ---- entries
 
 /// An entry may refer only to changes that its author had seen, according to its dependencies. For each writer in the
-/// entry, finds the last number that the author had seen. False: the author had seen nothing of one of these writers.
+/// entry, this function writes to `seen` the last entry number that the author had seen. Returns false if the author
+/// had seen nothing of one of these writers.
 static bool find_seen(entry const& e, entry_body const& body, heads const& of, std::vector<std::uint64_t>& seen) {
     for (auto& d : body.dependencies) seen[d.writer] = d.number;
     auto& before = of.of(e.writer).dependencies;
@@ -23,7 +24,8 @@ static bool find_seen(entry const& e, entry_body const& body, heads const& of, s
     return true;
 }
 
-/// An entry may name an object only once: a turn merges its changes, and joins rely on that.
+/// The check also refuses an entry that names an object twice. A turn merges all changes of an object into one delta,
+/// and joins rely on that.
 bool peer_checks::check(entry const& e, entry_body const& body, heads const& of) const {
     std::vector<std::uint64_t> seen(body.indices());
     if (!find_seen(e, body, of, seen)) return false;

@@ -31,7 +31,8 @@ bool space_body::absorb(entry const& e, entry_body const& body) {
     return true;
 }
 
-/// `row`: the log row from which the entry is replayed; 0: the entry is new. Returns the number of new tombstones.
+/// Joins the deltas of an entry into the objects in memory, and keeps the other deltas as pending. `row` is the log row
+/// from which the entry is replayed, or 0 for a new entry. Returns the number of new tombstones.
 std::size_t space_body::join_entry(entry const& e, entry_body const& body, std::uint64_t position, std::uint64_t row) {
     boost::container::small_vector<std::uint32_t, 8> slots{table_.intern(e.writer)};
     for (auto& w : body.writers) slots.push_back(table_.intern(w));

@@ -85,7 +85,7 @@ void space_body::stop() {
 
 /// Returns the error with which new waits fail, or no error if waiting is still possible.
 boost::system::error_code space_body::ended() const {
-    // A simulated node has no `keep`. It may go on working after a fork.
+    // A real node refuses to work in a forked child. A simulated node, whose setup_.keep is null, may go on.
     if (setup_.keep && is_forked()) return node_errc::forked;
     return stopped_ ? make_error_code(node_errc::stopped) : shut_out_;
 }
@@ -167,10 +167,11 @@ void space_body::receive(peer_number from, space_message&& content) {
         if (!stopped_) ephemerals_.receive(from, *w);
         return notify_watches();
     }
-    // No entry is applied while a state is being joined. Entries that are dropped here are pulled again later.
+    // No entry is applied while a state is being joined. Messages are ignored then, and gossip fetches their entries
+    // later.
     if (stopped_ || shut_out_ || !gossip_ || rebuilding()) return;
     if (auto w = std::get_if<word::progress>(&content)) return tombstones_.receive(from, *w);
-    // All spaces of the file share one log, so another space may have caused old rows to be cut.
+    // All spaces of the file share one log, so another space may have caused old rows to be cut. Tell log_ of that.
     if (store_) log_.rows_were_cut(store_->first_row());
     gossip_->receive(from, std::move(content), now(), gossip_.out());
     was_full_ = was_full_ || full();

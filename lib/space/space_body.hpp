@@ -104,7 +104,7 @@ public:
     void leave();
     void look_whether_awake() override;
     bool is_runs(object const& o) const override { return leases_.is(o); }
-    /// True if the object's row is unreadable. Only internal objects, such as the schema, are in memory even then.
+    /// True if the row of `o` is unreadable. Only internal objects, like the schema, are in memory with such a row.
     bool is_unknown(object const& o) const override { return cold_.is_unknown(o); }
     void end_step() override;
     void find_due(due_query query, std::function<void(std::vector<due_item> const*)> done) override;
@@ -215,8 +215,8 @@ private:
     bool stopped_ = false, loaded_ = false;
     bool changes_ended_ = false; // the node is stopping, so changes are refused
     unsigned const forks_;       // forks() when the space was made; differs from forks() in a forked child
-    bool log_damaged_ = false;   // found at start: the log may lack entries that the heads include
-    bool was_full_ = false;      // entries of peers were refused; they are pulled when there is room
+    bool log_damaged_ = false;   // the start found that the log may lack entries that the heads include
+    bool was_full_ = false;      // entries of peers were refused for lack of room; see take_in_again()
     boost::system::error_code store_error_, shut_out_; // why the file has failed, and why changes are refused
 
     // objects
@@ -241,7 +241,7 @@ private:
     std::optional<thread_check::scope> inside_atomic_;
     new_dependencies unnamed_;
     entry_maker entries_{heads_, unnamed_};
-    series made_;             // our last entry, for gossip; a member so that each turn reuses its buffer
+    series made_;             // our last entry, for gossip; kept here so that turns reuse its buffer
     bool hold_entry_ = false; // the next entry must not be sent before it is on disk
     space_waits waits_{*this, setup_.executor, *setup_.clock, threads()};
     watch_notifier watches_;
@@ -255,7 +255,7 @@ private:
     std::map<type_and_key, std::uint64_t> watch_loads_; // objects being loaded for watches, and their changed fields
 
     // the log in the file, and states of peers
-    std::uint64_t objects_hold_ = 0; // the stored objects include the log up to this row, but the stored heads do not
+    std::uint64_t objects_hold_ = 0; // the last log row in the stored objects if the stored heads are older, else 0
     log_rereader rereader_;
     catch_up catch_up_{*this, store_, answers_, heads_, log_, *setup_.clock};
     state_intake intake_{*this, rows_, codec_, cold_, checks_, heads_};
@@ -263,7 +263,7 @@ private:
     std::uint64_t joined_position_ = 0; // the position in the log at which the last join has ended
     std::vector<std::function<void()>> after_joining_;
 
-    // work that the space does by itself
+    // calls that wait until rebuilding() is false
     run_closer closer_{*this, *setup_.clock, *setup_.chance, heads_, setup_.closing};
     object_trimmer trimmer_{heads_};
     tombstone_collector tombstones_{*this, setup_, heads_, store_ ? durable_ : heads_.applied()};
@@ -312,7 +312,7 @@ private:
     void rows_are_lost() override;
     void log_is_reread() override;
     // ---- space_checkpoints.cpp
-    /// The row of an unknown object must not be overwritten.
+    /// True if `o` may be saved. It may not if it is unknown, because its row must not be overwritten then.
     bool may_save(object const& o) const { return store_ && !cold_.is_unknown(o); }
     void mark_dirty(object& o, std::uint64_t position);
     void mark_unsaved(object& o, std::uint64_t position) override;

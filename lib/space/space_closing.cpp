@@ -50,8 +50,8 @@ void space_body::close_runs(closed_runs const& then) {
     bool const has_spoken = heads_[self_].number;
     heads_.adopt(then);
     unnamed_.remove_if([&](auto slot) { return heads_.is_closed(slot); });
-    // Having more entries of a closed run than the closing lists is normally a conflict. It is no conflict if the space
-    // is waiting for a peer's state anyway.
+    // `has_more`: this space has more entries of a closed run than the closing lists. That is a conflict with the other
+    // nodes, unless a peer's state is going to replace the rows of this space anyway.
     has_more = has_more && !rows_mislead();
     if (has_more || heads_.is_closed(self_)) run_has_ended(has_more || has_spoken);
     gossip_->closed(gossip_.out());
