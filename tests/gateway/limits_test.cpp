@@ -17,8 +17,8 @@ std::string title(std::size_t size) {
 TEST(gateway_limits, messages_of_a_websocket_count_as_requests) {
     running g(dunlin::gateway_options().requests_max(3));
     watcher w(g);
-    for (int n = 0; n < 40; ++n)
-        w.send(R"({"watch":"/v1/main/page/)" + std::to_string(n) + "\"}"); // all 40 are sent within two seconds
+    // The limit is 3 requests a second. The bounds below assume that all 40 messages are sent within two seconds.
+    for (int n = 0; n < 40; ++n) w.send(R"({"watch":"/v1/main/page/)" + std::to_string(n) + "\"}");
     int refused = 0;
     for (int n = 0; n < 40; ++n) refused += w.read().find("\"status\":429") != std::string::npos;
     EXPECT_GE(refused, 30);
@@ -40,7 +40,8 @@ TEST(gateway_limits, slow_readers_leave_no_room_for_large_answers) {
         client slow[3] = {client(g.address()), client(g.address()), client(g.address())};
         for (auto& one : slow) {
             one.socket().set_option(tcp::socket::receive_buffer_size(4096));
-            for (int n = 0; n < 60; ++n) one.send("GET " + home + " HTTP/1.1\r\nHost: localhost\r\n\r\n"); // 18 MB
+            // The answers have 18 MB in total, and the client reads none of them.
+            for (int n = 0; n < 60; ++n) one.send("GET " + home + " HTTP/1.1\r\nHost: localhost\r\n\r\n");
         }
         auto refused = ask_until(503, g, "GET");
         EXPECT_EQ(refused.status(), 503);

@@ -58,7 +58,8 @@ TEST(heavy_note, two_browsers_type_at_the_same_time) {
         type(ada, milk, a);
         type(bob, tea, b);
     }
-    auto both = "area.value.length === " + std::to_string(milk.size() + tea.size() - 2); // emoji: 4 bytes, but length 2
+    // JavaScript counts UTF-16 units. The emoji has 4 bytes but only 2 such units, so the length is 2 less.
+    auto both = "area.value.length === " + std::to_string(milk.size() + tea.size() - 2);
     ada.until(both, 60);
     bob.until(both, 60);
     std::string text = ada.evaluate("area.value").as_string().c_str();

@@ -16,7 +16,8 @@ TEST(gateway_request, it_is_the_same_however_it_arrives) {
     for (std::size_t step = 1; step <= text.size(); ++step) {
         request_reader r(1000, 100);
         state found = state::incomplete;
-        std::string moved; // the bytes are at a different address in each call of read()
+        // Each call of read() gets a new copy of the bytes, so the parser must not keep pointers into an earlier one.
+        std::string moved;
         for (std::size_t n = step; found == state::incomplete; n += step) found = r.read(moved = text.substr(0, n));
         ASSERT_EQ(found, state::complete) << step;
         EXPECT_EQ(r.size(), text.size() - 3);

@@ -212,7 +212,9 @@ TEST(gateway_server, a_watch_may_have_the_whole_url_as_target) {
 TEST(gateway_server, a_watch_of_what_is_not_there_gets_a_problem) {
     running g;
     for (char const* target : {"/v1/main/nothing/home?watch", "/v1/main/nothing?watch"}) {
-        auto a = g.get(target); // get() returns, because the answer is an error and not an event stream
+        // get() reads until the connection ends. It returns here, because the answer is an error and not an event
+        // stream.
+        auto a = g.get(target);
         EXPECT_EQ(a.status(), 404) << a.text;
         EXPECT_EQ(a.json().at("code"), "dunlin.node.unknown_type");
     }
@@ -249,7 +251,8 @@ TEST(gateway_server, too_many_requests_and_connections_are_refused) {
     running g(dunlin::gateway_options().requests_max(3).connections_max(2));
     client c(g.address());
     std::string const one = "HEAD /v1 HTTP/1.1\r\nHost: localhost\r\n\r\n";
-    for (int n = 0; n < 40; ++n) c.send(one); // all 40 requests are sent within two seconds
+    // The limit is 3 requests a second. The test assumes that all 40 requests are sent within two seconds.
+    for (int n = 0; n < 40; ++n) c.send(one);
     std::string all;
     for (int n = 0; n < 40; ++n) all += c.read("\r\n\r\n");
     EXPECT_NE(all.find("429 Too Many Requests"), std::string::npos);

@@ -140,7 +140,7 @@ TEST(gateway_tls, a_client_may_leave_without_a_word) {
             secure_client c(s.address());
             c.send("GET " + home + host + "\r\n");
             EXPECT_NE(c.read("\r\n\r\n").find("200 OK"), std::string::npos);
-            c.socket().close(); // without close_notify
+            c.socket().close(); // closes the socket without sending TLS's close_notify
             ++left;
         } catch (boost::system::system_error const&) { std::this_thread::yield(); }
     }
@@ -198,7 +198,8 @@ TEST(gateway_tls, only_so_many_connections_of_an_address_begin_in_a_second) {
     secure s(dunlin::gateway_options().requests_max(2000));
     secure_client first(s.address());
     int refused = 0;
-    for (int n = 0; n < 40; ++n) { // all 40 connections begin within two seconds
+    // The gateway limits TLS handshakes per second. The bounds below assume that this loop takes under two seconds.
+    for (int n = 0; n < 40; ++n) {
         try {
             secure_client one(s.address());
         } catch (boost::system::system_error const&) { ++refused; }

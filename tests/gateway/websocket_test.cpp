@@ -19,7 +19,8 @@ TEST(gateway_websocket, it_carries_many_watches) {
     g.patch(home_target, visit);
     EXPECT_NE(w.read().find("\"visits\":1"), std::string::npos);
     w.send(R"({"unwatch":")" + home_target + "\"}");
-    w.send(R"({"watch":"/v1/main/nothing/x"})"); // the answer proves that the server has read the unwatch too
+    // An unwatch gets no answer. So the test sends a bad watch: its error proves that the unwatch was read too.
+    w.send(R"({"watch":"/v1/main/nothing/x"})");
     auto wrong = w.read();
     EXPECT_NE(wrong.find("\"error\":{"), std::string::npos) << wrong;
     g.patch(home_target, visit);

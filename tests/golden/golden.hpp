@@ -1,12 +1,12 @@
-// Golden files: bytes of format version 1, each under a name and with what they are. See README.md in this folder.
+// Golden files: named samples of the bytes of format version 1, each with a description. See README.md in this folder.
 //
 //   # what it is
 //   name hex
 //       hex goes on
 //   name: text
 //
-// One test a file. A name that no test asks for is a failure; so is one that is not there. With DUNLIN_WRITE_GOLDEN in
-// the environment the files are made anew, and nothing is compared.
+// Each file is read by one test. That test fails if the file has a name that it does not ask for, or lacks a name that
+// it asks for. If DUNLIN_WRITE_GOLDEN is set in the environment, the files are written anew and nothing is compared.
 #pragma once
 #include "../source_dir.hpp"
 #include <cstdlib>
@@ -81,20 +81,20 @@ public:
                 ADD_FAILURE() << path_ << " has " << name << ", which nobody reads";
     }
 
-    /// The same for a line of text.
+    /// Expects that the file has the line `name: made`. This is like bytes(), but for text.
     void text(std::string const& name, std::string const& made) {
         EXPECT_TRUE(asked_.insert(name).second) << name << " is asked for twice";
         made_ += name + ": " + made + "\n";
         if (writing()) return;
         EXPECT_EQ(made, held_.contains(name) ? held_[name] : "no such line") << name;
     }
-    /// The bytes of that name, which an earlier program has made.
+    /// Returns the bytes stored under `name`. An earlier version of dunlin wrote them, so they are never written anew.
     std::string earlier_bytes(std::string const& name, std::string const& what) {
         asked_.insert(name);
         put(name, what, held_[name]);
         return from_hex(held_[name]);
     }
-    /// The bytes of that name, which must be those that this program makes.
+    /// Returns the bytes stored under `name`, and expects that they equal `made`. `what` describes them in the file.
     std::string bytes(std::string const& name, std::string_view made, std::string const& what) {
         EXPECT_TRUE(asked_.insert(name).second) << name << " is asked for twice";
         put(name, what, hex(made));

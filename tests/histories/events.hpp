@@ -108,7 +108,9 @@ inline verdict check_availability(history const& h) {
 /// What a history shows about one element of a set.
 struct set_element {
     bool attempted = false, known = false, present = false, absent = false;
-    std::size_t known_index = 0, present_index = 0, absent_index = 0; // present, absent: a read's invocation
+    // Positions in the history: of the event that made the element known, of the invocation of the last read that
+    // returned it, and of the invocation of the last read that lacked it.
+    std::size_t known_index = 0, present_index = 0, absent_index = 0;
     std::chrono::nanoseconds known_at{}, absent_at{};
 
     void know(std::size_t index, std::chrono::nanoseconds at) {
@@ -219,7 +221,7 @@ inline verdict check_counter(history const& h, bool only_up) {
         }
     }
     std::size_t finals = 0, reads = 0;
-    std::map<std::size_t, std::int64_t> before; // by client
+    std::map<std::size_t, std::int64_t> before; // for each client, the value that it read last
     for (std::size_t i = 0; i < h.size(); ++i) {
         auto& e = h[i];
         if (e.what == type::invoke && e.f == "add") (e.value < 0 ? least : most) += e.value;

@@ -3,7 +3,7 @@
 //
 //   broadcast   each message is an element of a set in one object; a read returns the set
 //   g-set       each element is a separate object; a read lists the objects, page by page
-//   g-counter, pn-counter    one counter; deltas 0..4, or -5..4
+//   g-counter, pn-counter    one counter; each add is from 0 to 4 (g-counter), or from -5 to 4 (pn-counter)
 //
 // A client sends one request at a time, and is never cut off from its node. An add is answered once it is on the node's
 // disk. A read is answered at once. Topologies other than `total` are made by blocking paths permanently. The nodes

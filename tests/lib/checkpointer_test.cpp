@@ -21,7 +21,7 @@ struct changed_rows : testing::Test, checkpoint_host {
     checkpointer all{*this, 1 << 20};
     std::vector<std::shared_ptr<object>> made;
     std::vector<std::string> saved;
-    std::vector<std::uint64_t> waiting; // positions of deltas for objects that are not in memory
+    std::vector<std::uint64_t> waiting; // log positions of the pending deltas of cold objects
     int replayed = 0, floors = 0;
     bool may = true, has_room = true, writes_much = false;
     std::vector<std::function<void()>> posted, after_rows;
@@ -62,7 +62,7 @@ struct changed_rows : testing::Test, checkpoint_host {
 TEST_F(changed_rows, are_written_up_to_a_position_of_the_log) {
     change("b", 5);
     change("c", 7);
-    change("a", 2); // loaded with an older entry
+    change("a", 2); // added later, but with an older log position, as after a load
     change("d", 9);
     waiting = {3, 8};
     ASSERT_TRUE(all.oldest());

@@ -5,8 +5,8 @@
 namespace dunlin {
 namespace {
 
-/// Two nodes that know the same three runs. `over` and `caller` are runs of the same node, so the earlier one has
-/// ended.
+/// Two nodes that know the same three runs. `over` is an earlier run of the node that now runs as `caller`, so `over`
+/// has ended. The constructor lets `caller` propose to close it.
 struct closing_of_two {
     writers table;
     heads known{table};
@@ -64,7 +64,8 @@ TEST(closing_steps, wait_for_the_disk_before_an_answer) {
     EXPECT_EQ(c.steps.next(c.view_of(c.answerer), c.said), closing::step::answer);
 }
 
-// A new node may have reached only the answering node so far, and may have entries of its own.
+// A new node may have reached only the answering node so far, and may have entries that the caller lacks. So a node
+// does not answer while it knows a member that the caller has not asked.
 TEST(closing_steps, are_not_agreed_to_while_a_member_was_not_asked) {
     closing_of_two c;
     auto known = c.cluster.members;
@@ -77,8 +78,8 @@ TEST(closing_steps, are_not_agreed_to_while_a_member_was_not_asked) {
     EXPECT_EQ(c.steps.next(c.view_of(c.answerer), c.said), closing::step::answer);
 }
 
-// After a closing, texts and lists assume that every node has these entries. They free markers that only older entries
-// need.
+// A call also names the caller's last entry of each run that stays open. After the closing, texts and lists assume that
+// every node has these entries, and free markers. So a node answers only when it has them on disk.
 TEST(closing_steps, wait_until_an_answering_node_has_the_entries_of_runs_that_go_on) {
     closing_of_two c;
     c.on_disk = {};
@@ -102,7 +103,9 @@ TEST(closing_steps, take_as_many_runs_as_fit_into_one_call) {
     for (bool has_twins : {false, true}) {
         closing_of_two c;
         for (std::uint32_t run = 1; run <= 9000; ++run) c.applied({{3}, run}, 1);
-        if (has_twins) c.applied({{3}, 8191, 1}, 1); // with `over`, the limit falls between two runs of this number
+        // A call holds at most 8192 runs. `over` and the runs 1 to 8191 fill it, so a second run with the number 8191
+        // does not fit. Runs with the same number must be closed together, so the call must leave out both.
+        if (has_twins) c.applied({{3}, 8191, 1}, 1);
         c.steps.take(closing::step::call, c.view_of(c.caller), c.said, 8);
         closing_call call;
         ASSERT_TRUE(call.read(c.said.call.value()));

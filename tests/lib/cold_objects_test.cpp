@@ -24,7 +24,7 @@ struct cold_lamps : testing::Test {
     cold_objects cold{codec};
     writer_id us{{1}, 1};
     std::uint32_t self = table.intern(us);
-    std::shared_ptr<object> source = codec.make(lamps, "a"); // where the entries come from
+    std::shared_ptr<object> source = codec.make(lamps, "a"); // record() changes this object to get its deltas
     std::optional<std::uint64_t> since;
 
     cold_lamps() {
@@ -44,7 +44,7 @@ struct cold_lamps : testing::Test {
         EXPECT_TRUE(source->fields().flush(source->value(), f));
         return codec.record_of({us, number, number, {}}, {}, delta.view(), row);
     }
-    /// Returns an object row that has the first entry, and includes the log up to row `upto`.
+    /// Returns an object row whose state has the change of entry 1. The row says that it includes the log up to `upto`.
     object_state row(std::uint64_t upto = 0) {
         auto o = codec.make(lamps, "a");
         EXPECT_TRUE(codec.apply(*o, record(1, 1)));

@@ -1,5 +1,5 @@
-// Which entries every node has, according to the calls for the last closings. The result lags by one closing, because a
-// copy of a file may have missed the latest closing.
+// Which entries every node has, according to the entries that the last closings name. The result lags by one closing,
+// because a node may run from a copy of a file that has missed the latest closing.
 #include <dunlin/lib/members/common_entries.hpp>
 #include <gtest/gtest.h>
 

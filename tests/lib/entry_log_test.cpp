@@ -10,7 +10,8 @@ TEST(entry_log, answers_from_the_first_number_after_the_last_gap) {
     entry_log log;
     version_vector heads;
     for (std::uint32_t slot : {1, 2, 3}) heads.raise(slot, 60);
-    auto last_dropped = [&](std::uint32_t slot) { // as seen by a node that starts with these rows
+    // Returns the writer's last dropped entry, as a node would find it if it started with the rows added so far.
+    auto last_dropped = [&](std::uint32_t slot) {
         auto begun = log;
         begun.begin(heads);
         return begun.last_dropped()[slot];
@@ -21,7 +22,7 @@ TEST(entry_log, answers_from_the_first_number_after_the_last_gap) {
     EXPECT_EQ(last_dropped(1), 0u);
     EXPECT_EQ(last_dropped(2), 0u);
     EXPECT_EQ(last_dropped(3), 60u);
-    log.row_found(12, {{1, 50, 52}}); // 7 to 49 came as state: they are in no row
+    log.row_found(12, {{1, 50, 52}}); // entries 7 to 49 came with a peer's state, so no log row has them
     EXPECT_EQ(last_dropped(1), 49u) << "what stands before the gap helps nobody who lacks the gap";
     EXPECT_EQ(last_dropped(2), 0u);
     log.row_found(13, {{2, 9, 9}, {1, 53, 53}});
@@ -96,7 +97,7 @@ TEST(entry_log, knows_the_row_of_every_position_until_it_is_forgotten) {
     EXPECT_EQ(log.row_of(5), 0u);
     log.forget_rows_before(3);
     EXPECT_EQ(log.row_of(3), 8u);
-    log.forget_rows_before(7); // the last row stays, because later positions may be in it
+    log.forget_rows_before(7); // the log still remembers row 8, because later entries may be saved in it too
     EXPECT_EQ(log.row_of(4), 8u);
 }
 

@@ -77,7 +77,7 @@ TEST_F(made_entries, are_several_if_a_turn_is_large) {
 }
 
 TEST_F(made_entries, name_what_was_applied_since_the_last_one) {
-    constexpr std::uint32_t others = 5000; // more than fit into one entry
+    constexpr std::uint32_t others = 5000; // more dependencies than the 4096 that fit into one entry
     for (std::uint32_t n = 0; n < others; ++n) {
         writer_id w{{2}, n + 1};
         auto slot = table.intern(w);

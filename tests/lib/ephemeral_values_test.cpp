@@ -154,7 +154,8 @@ TEST(ephemeral_table, of_an_object_that_an_entry_from_the_end_of_time_erases) {
     EXPECT_EQ(s.get<bird>().song, "on and on");
 }
 
-// A received value never meets a write of the running turn, because the space seals the turn first.
+// The space seals the running turn before it takes a received value. So that value is compared only with local writes
+// that already have their stamps.
 TEST(ephemeral_table, heard_in_a_running_turn) {
     nest s;
     s.hear(nest::of_bird("song", "Ts", s.now(), "theirs"));
@@ -184,7 +185,8 @@ TEST(ephemeral_table, a_turn_of_them_alone_makes_no_entry_and_describes_nothing)
     EXPECT_EQ(s.digest(), digest);
 }
 
-// A full table drops its oldest row. The running turn has just written the field of that row, and this write must stay.
+// A full table drops its oldest value. Here the running turn has just written a new value to the same field, and has
+// not sent it yet. The field must keep that new value.
 TEST(ephemeral_table, a_write_that_is_not_told_yet_survives_a_table_that_drops_what_was_there) {
     nest s;
     auto& b = s.get<bird>();
@@ -254,8 +256,8 @@ TEST(ephemeral_table, whose_path_is_none_are_kept_and_shown_nowhere) {
     EXPECT_FALSE(s.body->ephemeral_values().find("swarm", "k", heights, of_key("b"))) << "no value of the field";
 }
 
-// The write and the erase both follow a stamp from a clock that is ahead. The stamp of the erase must be later than
-// that of the write, not only later than that clock's stamp.
+// The space has seen a stamp from a clock that is 48 hours ahead, so its next write gets that stamp plus 1. The erase
+// that follows must get an even later stamp, or it would not remove the written value.
 TEST(ephemeral_table, said_just_before_an_erase_go_with_it_whatever_the_clocks) {
     nest s;
     s.get<bird>().name = "dunlin";

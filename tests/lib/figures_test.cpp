@@ -30,7 +30,8 @@ TEST(figures, have_each_save_in_the_bucket_of_its_time) {
 
 TEST(figures, find_the_oldest_change_that_a_peer_lacks) {
     dunlin::entry_log log;
-    std::string body(100 << 10, 'x'); // the log keeps 256 KiB of saved entries in memory
+    // The log keeps only 256 KiB of saved entries in memory. So most of these ten entries will be only on disk.
+    std::string body(100 << 10, 'x');
     for (std::uint64_t n = 1; n <= 10; ++n) {
         auto position = log.append(dunlin::dot(0, n), 1000 + n, 0, body);
         log.saved(position, n);

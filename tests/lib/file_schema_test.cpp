@@ -22,7 +22,8 @@ DUNLIN_OBJECT(key_ring, keys)
 
 using dunlin::test::temporary_folder;
 
-/// Runs a node that writes a chest. With `second`, it also writes a key ring in another space. If `stops`, it stops.
+/// Runs a node that writes a `chest` object. If `second` is true, it also writes a `key_ring` in another space. The
+/// node calls stop() at the end only if `stops` is true.
 void use(std::string const& file, bool second, bool stops) {
     boost::asio::io_context io;
     dunlin::node node{io.get_executor(), dunlin::options().data(file)};
@@ -44,8 +45,8 @@ void use(std::string const& file, bool second, bool stops) {
     });
     io.run();
 }
-/// Runs a node whose spaces take turns to use new types. It does not call stop(), so the schema is only in the
-/// log.
+/// Runs a node that uses one new type in four spaces, and then a second type in the same spaces. It does not call
+/// stop(), so the schema is only in the log.
 void use_by_turns(std::string const& file) {
     boost::asio::io_context io;
     dunlin::node node{io.get_executor(), dunlin::options().data(file)};
@@ -91,7 +92,8 @@ TEST(file_schema, is_what_the_log_and_the_row_say) {
     EXPECT_FALSE(first.contains("other"));
     EXPECT_EQ(read(at.file()), first) << "reading changes nothing";
     for (bool stops : {true, false}) {
-        use(at.file(), true, stops); // the schema is in rows, then in rows and in the log
+        // After a stop(), the schema is in object rows. After the next run, without stop(), the log has to be read too.
+        use(at.file(), true, stops);
         auto now = read(at.file());
         EXPECT_EQ(now.at("main"), first.at("main"));
         EXPECT_EQ(now.at("other").at("key_ring").at("keys").at("Ss").as_string(), by);

@@ -38,7 +38,8 @@ TEST_F(hidden_rows, are_recorded_before_the_first_of_them_is_written) {
 
 TEST_F(hidden_rows, are_not_confused_with_an_unfinished_join) {
     heads of_state(table);
-    of_state.adopt(peer, {3, 1, {1}, {}}); // these heads have a hash
+    // An unfinished join stores heads with hashes, like these. Only heads without hashes mean that rows are hidden.
+    of_state.adopt(peer, {3, 1, {1}, {}});
     first.found(false, of_state);
     EXPECT_FALSE(first.hides_rows() || first.is_fresh());
 }

@@ -22,7 +22,8 @@ TEST(folding, names_a_run_one_closing_after_it_was_closed) {
     close(2);
     ASSERT_TRUE(folds.of(closed));
     EXPECT_FALSE(folds.of(closed)->runs.has(second));
-    auto const first = table.intern(run_of_one_node(1)); // as when an old object is loaded
+    // Run 1 is added to the table only now, as when an old object is loaded.
+    auto const first = table.intern(run_of_one_node(1));
     EXPECT_TRUE(folds.of(closed)->runs.has(first));
     close(3);
     EXPECT_TRUE(folds.of(closed)->runs.has(second));

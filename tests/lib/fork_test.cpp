@@ -70,7 +70,7 @@ TEST(fork, leaves_the_node_in_the_parent) {
             on_disk = node->seal();
             co_await on_disk->saved();
             x->n += 1;
-            before = node->seal(); // the store has not confirmed it yet
+            before = node->seal(); // at the fork, the store has not yet confirmed that this entry is saved
         });
         io.notify_fork(asio::execution_context::fork_prepare);
         auto child = ::fork();

@@ -1,11 +1,12 @@
-// Golden bytes: what two writers say and what comes of it, put into a golden file, read out of it, and made again.
+// Golden bytes: compares the entries of two writers, and the resulting object states, with a golden file. It also
+// decodes the stored bytes and encodes them again.
 //
 //   golden::record all(file, {"sums", ...}, a, b, fresh, stranger);
-//   all.said(history)          each entry, and each delta in it: taken apart and put together, absorbed by the others
-//   all.came_of_it("end", ..)  each object's state, as a peer is given it, and its digest; all four have the same
-//   all.rows("end")            the same states as they lie in the rows of a file
+//   all.said(history)          compares each entry and each delta in it; `fresh` and `stranger` absorb the entry
+//   all.came_of_it("end", ..)  compares each object's digest and its state for peers; all four spaces must agree
+//   all.rows("end")            compares the same states as they are encoded in the rows of a data file
 //
-// The last two give what was read from the committed bytes, to look at.
+// The last two functions return the objects that they decoded from the golden file, so a test can check their values.
 #pragma once
 #include "../golden/golden.hpp"
 #include "lone_space.hpp"
@@ -25,7 +26,7 @@ inline void absorb(lone::space& s, series const& one) {
     ASSERT_TRUE(s.take(one)) << (s.alarms.empty() ? "" : s.alarms.back());
 }
 
-/// Taken apart and put together again: body and delta, down to the objects.
+/// Decodes the body of an entry, down to the deltas of its objects, and returns it encoded again.
 inline std::string body_again(bytes_view bytes, writer_id const& author) {
     entry_body read;
     EXPECT_TRUE(read.read(bytes));
@@ -65,7 +66,7 @@ inline series check_series(std::string const& bytes) {
     return s;
 }
 
-/// As the rows of a file name the writers of this history: by a number each.
+/// Encodes each writer as a small number, as the rows of a data file do. Here that number is the writer's run number.
 inline writer_names row_names(writers& table) {
     return {[&](encoder& out, std::uint32_t slot) { out.u(table.id(slot).run); },
             [&](decoder& in) { return table.intern(lone::writer_of(std::uint8_t(in.u()))); }};
@@ -73,20 +74,20 @@ inline writer_names row_names(writers& table) {
 
 using read_object = std::shared_ptr<dunlin::object>;
 
-/// An object read from its state; in no list of its space.
+/// Decodes an object from the state `bytes`. The object uses the space `s`, but is not added to it.
 inline read_object read_state(lone::space& s, object_type& type, std::string const& bytes, writer_names const& names) {
     read_object o(object::make(*s.body, type, "k"), object::destroy);
     EXPECT_TRUE(decode_object(*o, bytes, names, s.body->self(), s.body->kinds())) << type.name;
     return o;
 }
 struct read_objects {
-    std::map<std::string, read_object> all; // by type
+    std::map<std::string, read_object> all; // the key is the name of the type
     template <class T> T& get() { return *static_cast<T*>(all.at(public_name<T>())->value()); }
 };
 
 class record {
     golden::file& file_;
-    std::vector<std::string> types_; // without "golden."
+    std::vector<std::string> types_; // type names without the prefix "golden."
     lone::space &a_, &b_, &fresh_, &stranger_;
 
 public:
@@ -147,7 +148,7 @@ public:
         }
         return read;
     }
-    /// An object that the library keeps for itself.
+    /// Compares the state of one of dunlin's own objects, such as the schema, with the golden file.
     void own(std::string const& name, std::string const& type, std::string const& key, std::string const& what) {
         auto& o = in_a(type, key);
         auto bytes = file_.bytes("state_" + name, a_.state(o), "the state of " + what);

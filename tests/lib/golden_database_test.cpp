@@ -1,4 +1,5 @@
-// The golden database of version 1: what the store, and what a node, reads from it. It is made by a node here.
+// The golden database is a data file of format version 1. These tests check what the store and a node read from it.
+// With DUNLIN_WRITE_GOLDEN, a node first writes the file anew.
 #include "../golden/golden.hpp"
 #include "../net/pipe.hpp"
 #include "../net/run.hpp"
@@ -20,7 +21,7 @@ namespace {
 
 constexpr char const* database = "node-1.db";
 
-/// A node on a file, always the same one; the file is closed when it goes.
+/// A node with a data file and a fixed identity. Destroying it closes the file.
 struct golden_node {
     boost::asio::io_context io;
     machine_clock clock;
@@ -35,7 +36,7 @@ struct golden_node {
             test::counting_chance own{12};
             return identity::make(own);
         };
-        // So little log that it is checkpointed and cut.
+        // The log budget is so small that the node makes a checkpoint and cuts its log.
         auto settings = options().data(file).memory(memory_bytes).log_budget(16 << 10);
         node.emplace(io.get_executor(), settings, outside);
         node->on_alarm([this](std::string const& text) { alarms.push_back(text); });
@@ -44,7 +45,7 @@ struct golden_node {
     space_body& main() { return *node->space("main").body(); }
 };
 
-/// One object of each type, held.
+/// A ref to one object of each type. The refs keep these objects in memory.
 struct held {
     ref<sums> a;
     ref<flags> b;
@@ -79,7 +80,7 @@ awaitable<held> hold(dunlin::node& n, std::string key) {
     co_return h;
 }
 
-/// Entries of a space above `position`, as they were logged.
+/// Lets `to` absorb the entries in the log of `from`, beginning at `position`.
 void tell(space_body& from, std::uint64_t position, golden_space& to) {
     for (; position < from.log().next_position(); ++position) {
         auto& e = from.log().at(position);
@@ -123,7 +124,7 @@ awaitable<void> live(golden_node& g) {
     other->sum += 7;
     auto r = n.space("another").seal();
     co_await r.saved();
-    // A foreign entry for objects that are not in memory: their rows get a tail.
+    // The peer changes objects that the node does not have in memory. So the node appends deltas to their rows.
     peer.get<sums>().sum += 100;
     peer.get<sets>().names.insert("cold");
     peer.get<maps>().bag["cold"] += 4;
@@ -132,7 +133,7 @@ awaitable<void> live(golden_node& g) {
     series_cursor c(said);
     EXPECT_TRUE(c.next() && body.read(c.entry().body) && g.main().absorb(c.entry(), body));
     auto digest = co_await n.digest();
-    // Above the checkpoint row, and in no row yet.
+    // This last change stays above the checkpoint row: it is in the log, but not yet in an object row.
     dunlin::ref<flags> last = co_await n.open<flags>("late");
     last->on = true;
     auto saved = n.seal();
@@ -140,7 +141,7 @@ awaitable<void> live(golden_node& g) {
     co_await n.stop();
 }
 
-/// A copy of the golden database in a folder of its own; where it is to be made anew, a node makes it first.
+/// A copy of the golden database in a temporary folder. With DUNLIN_WRITE_GOLDEN, the database is first written anew.
 struct golden_copy {
     test::temporary_folder folder;
     std::string path = folder.file();
@@ -156,7 +157,7 @@ struct golden_copy {
         test::temporary_folder fresh;
         auto file = fresh.file();
         {
-            golden_node g(file, 16 << 10); // objects go to their rows
+            golden_node g(file, 16 << 10); // with so little memory, objects are evicted and written to their rows
             g.run([&] { return live(g); });
         }
         std::filesystem::copy_file(file, golden::path(database), std::filesystem::copy_options::overwrite_existing);
@@ -169,7 +170,8 @@ std::string sum_of(bytes_view bytes) {
     return std::to_string(bytes.size()) + " bytes " + hex(view_of(h.finish()));
 }
 
-/// Names of the file, by number; and blobs read and written again by them.
+/// Compares what the store reads from the database with a golden file. It also decodes heads, log rows and object
+/// states, and checks that encoding them again gives the same bytes.
 struct reader final : store_sink {
     golden::file& file;
     golden_space space{3};

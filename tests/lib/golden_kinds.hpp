@@ -1,5 +1,5 @@
-// Golden kinds: types for the kinds that golden_space has not, the history of two writers of them that the golden file
-// holds, and what is to be seen of it in the end. Time stands still but for writer 1's last entry, thirty hours later.
+// Golden kinds: types with the kinds of fields that golden_space.hpp lacks, and the changes of two writers that
+// kinds.txt records. The clocks stand still, except that writer 1 makes its last entry thirty hours later.
 #pragma once
 #include "golden_bytes.hpp"
 #include <boost/mp11/algorithm.hpp>
@@ -31,9 +31,9 @@ BOOST_DESCRIBE_STRUCT(point, (), (x, y))
 
 enum class mood : std::uint8_t { calm, cross = 200 };
 
-/// A lattice with bytes of its own: from the least to the greatest that was said.
+/// A lattice with its own encode() and decode(): the range from the least to the greatest number that was joined.
 class reach {
-    std::int64_t low_ = 0, high_ = -1; // nothing was said
+    std::int64_t low_ = 0, high_ = -1; // high_ < low_ means that the range is empty
 
 public:
     reach() = default;
@@ -59,7 +59,8 @@ public:
         if (high_ < low_ && *this != reach()) in.fail();
     }
 };
-struct extent { // a described lattice
+// A lattice that is encoded through its Boost.Describe description.
+struct extent {
     std::uint32_t width = 0, height = 0;
     void join(extent const& x) {
         width = std::max(width, x.width);
@@ -223,7 +224,8 @@ inline void fill_maps(space& s, int n) {
     m.seen[n]->insert("a");
     m.reaches["x"]->join(reach(n));
 }
-/// Something of every type. Writer 1 says it with 1 and 3, writer 2 with 2 and 5: each goes beyond what was seen there.
+/// Changes an object of every type, with values made from `n`. Writer 1 calls it with 1 and 3, and writer 2 with 2 and
+/// 5. So `n` is always greater than any that the writer has seen.
 inline void fill(space& s, int n) {
     fill_values(s, n);
     fill_sets(s, n);
@@ -231,7 +233,7 @@ inline void fill(space& s, int n) {
     fill_choices(s, n);
     fill_maps(s, n);
 }
-/// Of what writer 1 has seen: numbers 1 to 3.
+/// Lets writer 1 reset, erase or overwrite values that fill() has written with n = 1, 2 and 3.
 inline void take_away(space& s) {
     auto& money = s.get<purse>().money;
     money.put_back(50);
@@ -283,7 +285,7 @@ inline named_series say(std::string name, space& who, std::string what) {
     return {std::move(name), std::move(what), who.seal()};
 }
 
-/// In an order in which it applies; both have all of it in the end.
+/// Makes the first three entries, and returns them in causal order. Afterwards `a` and `b` both have all of them.
 inline std::vector<named_series> history(space& a, space& b) {
     a.know_types();
     b.know_types();

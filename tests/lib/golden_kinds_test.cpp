@@ -1,4 +1,4 @@
-// Golden bytes of the kinds that objects.txt has not: entries, deltas, states, rows; and what is to be seen in them.
+// Checks the golden entries, deltas, states and rows of the kinds that objects.txt lacks, and the values in them.
 #include "golden_kinds.hpp"
 #include "golden_lists.hpp"
 #include "golden_space.hpp"
@@ -90,7 +90,8 @@ template <class From> void see_both_maps(From& s) {
     EXPECT_EQ(m.seen.size(), 3u);
     EXPECT_EQ((*m.reaches.find("x"))->ends(), ends(1, 3));
 }
-/// After a1, a2 and b1: writer 1 has said 1 and, at the same time as writer 2 said 2, 3.
+/// Checks the values after the entries a1, a2 and b1. Writer 1 has called fill() with n = 1. Then it has called fill()
+/// with n = 3, while writer 2 concurrently called it with n = 2.
 template <class From> void see_both(From& s) {
     see_both_values(s);
     see_both_sets(s);
@@ -167,7 +168,7 @@ template <class From> void see_end_maps(From& s) {
     EXPECT_EQ(m.seen.size(), 3u);
     EXPECT_EQ((*m.reaches.find("x"))->ends(), ends(1, 5));
 }
-/// After all: what was taken away is gone, but for what writer 2 said at the same time.
+/// Checks the values after all entries. What take_away() removed is gone, except for concurrent changes of writer 2.
 template <class From> void see_end(From& s, std::uint32_t second) {
     see_end_values(s, second);
     see_end_sets(s);
@@ -208,20 +209,22 @@ TEST(golden, has_deltas_states_and_rows_of_the_other_kinds) {
     EXPECT_FALSE(fresh.find("golden.visit")->shows());
     EXPECT_EQ(keys(fresh.get<lobby>().online), strings{"bob"});
     EXPECT_EQ(keys(fresh.get<room>().who), strings()) << "leases are over";
-    for (auto& told : {fresh.alarms, stranger.alarms}) { // of writer 1, thirty hours later
+    // Each space has raised one alarm, because the clock of writer 1 was thirty hours ahead in its last entry.
+    for (auto& told : {fresh.alarms, stranger.alarms}) {
         ASSERT_EQ(told.size(), 1u);
         EXPECT_NE(told[0].find("clock"), std::string::npos) << told[0];
     }
 }
 
-// Asked of the reader of kinds itself: a letter that it takes stands in objects.txt, kinds.txt or lists.txt.
+// Every kind letter that kind_registry accepts must have a sample in objects.txt, kinds.txt or lists.txt.
 TEST(golden, has_every_kind_and_every_kind_of_value) {
     std::set<char> fields, values, known_fields;
     auto sampled = [&]<class T>(std::type_identity<T>) {
         for (auto& text : schema_lines(struct_of<T>())) {
             schema_line line;
             ASSERT_TRUE(read_line(text, line));
-            for (auto kind = line.kind; !kind.empty() && kind[0] != '{';) { // what is in braces has lines of its own
+            // The loop stops at a struct, whose kind is its name in braces. The struct's fields have their own lines.
+            for (auto kind = line.kind; !kind.empty() && kind[0] != '{';) {
                 fields.insert(kind[0]);
                 if (kind.size() > 1 && kind[1] >= 'a' && kind[1] <= 'z') values.insert(kind[1]);
                 kind.remove_prefix(kind[0] == 'M' ? 2 : kind.size());
@@ -239,7 +242,8 @@ TEST(golden, has_every_kind_and_every_kind_of_value) {
             known_fields.insert(one[0]);
     }
     EXPECT_EQ(fields, known_fields) << "a new kind needs a sample here; T, which is in no delta, is in messages.txt";
-    std::string_view known_values = "iubdsyva"; // the reader takes every small letter: crdt/type/later_kind.hpp
+    // The letters for values are listed by hand, because kind_registry accepts any lowercase letter for a value.
+    std::string_view known_values = "iubdsyva";
     EXPECT_EQ(values, std::set<char>(known_values.begin(), known_values.end()))
         << "a new kind of value needs a sample here";
 }

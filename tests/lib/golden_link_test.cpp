@@ -1,4 +1,5 @@
-// Golden bytes of keys, handshakes, sealed frames and refusals: with the same chance both sides say the same again.
+// Golden bytes of keys, handshakes, encrypted frames and refusals. The random numbers are fixed, so both sides send the
+// same bytes in every test run.
 #include "../golden/golden.hpp"
 #include "../net/link_fixture.hpp"
 #include <dunlin/net/wire/message.hpp>
@@ -13,7 +14,7 @@ struct golden_link : link_test {
 
     golden_link() {
         hello h;
-        h.kinds = 0; // as the first release writes it
+        h.kinds = 0; // the hello of the first release has no `kinds`
         h.name = "caller";
         h.addresses = {"127.0.0.1:7700"};
         caller.hello = h.write();
@@ -25,7 +26,7 @@ struct golden_link : link_test {
         between.near->on_write = [this](std::string& bytes) { from_caller += bytes; };
         between.far->on_write = [this](std::string& bytes) { from_answerer += bytes; };
     }
-    /// Greets, says one message each way, and goodbye.
+    /// Runs the handshake, sends one message in each direction, and closes the link. Records the bytes of both sides.
     void talk() {
         listen();
         greet_well();
@@ -36,7 +37,8 @@ struct golden_link : link_test {
         run(io, called.link->close());
         EXPECT_EQ(receive_error(*answered.link), net_error::closed);
     }
-    /// The held bytes of one side, as if it were there, are understood by the other.
+    /// Plays the recorded `bytes` of one side to a real link with the options `other`, which must understand them.
+    /// `other_calls` is true if that real link is the caller.
     void play(std::string const& bytes, link_options const& other, bool other_calls) {
         again();
         caller_chance.seed = 1;

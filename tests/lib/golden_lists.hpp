@@ -37,7 +37,7 @@ inline void fill(tour& t, int n) {
     one.title = word;
     one.votes += n;
 }
-/// Of what writer 1 has seen.
+/// Lets writer 1 move, set and erase elements that fill() has inserted.
 inline void edit(tour& t) {
     t.stops.move(0, 3);
     t.stops[1] = "set";

@@ -1,4 +1,4 @@
-// Golden bytes of lists and texts: entries, deltas, states, rows; and what is to be seen in them.
+// Checks the golden entries, deltas, states and rows of lists and texts, and the values in them.
 #include "golden_lists.hpp"
 #include <gtest/gtest.h>
 
@@ -19,7 +19,7 @@ template <class From> void see(From& s) {
 
 TEST(golden, has_lists) {
     golden::file file("lists.txt");
-    lone::space a(1), b(2), fresh(3), stranger(4); // the program of the last one has none of the types
+    lone::space a(1), b(2), fresh(3), stranger(4); // `stranger` knows the types only from the schema
     for (auto s : {&a, &b, &fresh}) (void)s->of<lists::tour>();
     golden::record all(file, {"tour"}, a, b, fresh, stranger);
     all.said(lists::history(a, b));

@@ -1,4 +1,4 @@
-// Golden bytes of the codec, of each message kind, and of what stands in a handshake.
+// Golden bytes of numbers, of each kind of message, and of entries, series and heads.
 #include "../golden/golden.hpp"
 #include <dunlin/crdt/bytes/value.hpp>
 #include <dunlin/net/gossip/heads.hpp>
@@ -90,7 +90,7 @@ std::vector<sample> samples() {
     };
 }
 
-/// Decoded by a link that knows nothing yet and said again by another.
+/// Decodes the frame with a new session, and encodes its messages with another. Expects to get the same bytes.
 void comes_back(std::string const& frame, std::size_t messages) {
     session to, again;
     decoder in(frame);
@@ -110,7 +110,8 @@ void add_kinds(std::string const& frame, std::set<int>& kinds) {
         if (auto m = in.bytes(); !m.empty()) kinds.insert(std::uint8_t(m[0]));
 }
 
-/// Asked of the reader itself: a kind that it does not know is refused by number, or skipped.
+/// Returns true if session::read() knows this kind of message. It skips an unknown kind, or refuses it with
+/// `unknown_kind`.
 bool is_known(std::uint8_t kind) {
     char const frame[] = {1, char(kind)};
     decoder in(bytes_view(frame, 2));
@@ -127,7 +128,8 @@ hash16 some_hash() {
     return hash;
 }
 
-/// A body with everything, taken apart and built again. Returns its bytes in `full`.
+/// Checks the golden bytes of an entry body that has all optional parts, and that decoding and encoding it gives the
+/// same bytes. Returns these bytes in `full`.
 void check_golden_body(golden::file& file, writers& table, std::string& full) {
     auto author = table.intern(writer(1)), second = table.intern(writer(2)), third = table.intern(writer(3));
     entry_builder b;
@@ -173,7 +175,7 @@ void check_golden_series(golden::file& file) {
     }
 }
 
-/// `hash` is that of the first entry of writer 1.
+/// Checks the golden bytes of the heads of three writers. `hash` is the hash of the first entry of writer 1.
 void check_golden_heads(golden::file& file, writers& table, hash16 const& hash) {
     auto author = table.intern(writer(1)), second = table.intern(writer(2)), third = table.intern(writer(3));
     heads known(table);
@@ -189,7 +191,7 @@ void check_golden_heads(golden::file& file, writers& table, hash16 const& hash) 
     mine.stamp = 1'700'000'000'000ull << 16;
     mine.hash = hash;
     mine.dependencies.raise(second, 300);
-    mine.dependencies.raise(table.intern(writer(8)), 2); // of whom no head is known
+    mine.dependencies.raise(table.intern(writer(8)), 2); // `known` has no head for writer 8
     known.adopt(author, mine);
     encoder out;
     known.write(out);

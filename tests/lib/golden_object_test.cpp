@@ -1,4 +1,4 @@
-// Golden bytes of entries with their deltas, of object states and digests, of the schema, and of a space as state.
+// Golden bytes of entries and their deltas, of object states and digests, of the schema, and of a whole space's state.
 #include "golden_bytes.hpp"
 #include "golden_space.hpp"
 
@@ -25,7 +25,7 @@ TEST(golden, has_deltas_and_states_of_every_type) {
     EXPECT_EQ(stranger.alarms, std::vector<std::string>());
 }
 
-// A space as state, piece by piece, into a space that has nothing; which gives it on in the same bytes.
+// Empty spaces receive the state of a space piece by piece. Afterwards they must send the same pieces themselves.
 TEST(golden, has_the_pieces_of_a_space_as_state) {
     golden::file file("pieces.txt");
     golden_space a(1), b(2), fresh(3), stranger(4);
@@ -38,7 +38,7 @@ TEST(golden, has_the_pieces_of_a_space_as_state) {
         fresh.body->stage_state(bytes);
         fresh.io.restart();
         fresh.io.poll();
-        // The other one gets it as if it were larger than a message.
+        // `stranger` gets the same piece in two parts, as if it were too large for one message.
         auto half = bytes.size() / 2;
         for (bool more : {true, false}) {
             dunlin::encoder out;

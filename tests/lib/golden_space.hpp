@@ -1,4 +1,4 @@
-// Golden space: a lone space whose program has a type for every kind, and the history that the golden files hold.
+// Golden space: a lone::space with types for the basic kinds of fields, and the changes that objects.txt records.
 #pragma once
 #include "golden_bytes.hpp"
 #include <dunlin/crdt/counter.hpp>
@@ -72,7 +72,8 @@ using lone::writer_of;
 struct golden_space : lone::space {
     using lone::space::space;
 
-    /// The program has the types: before anything is absorbed, since a type that is met later ends the turn.
+    /// Makes the types known to the space. Call it before absorbing any entry: if the space first learns a type from a
+    /// peer's entry, the first use of its struct seals the running turn.
     void know_types() {
         (void)of<sums>();
         (void)of<flags>();
@@ -136,7 +137,7 @@ inline void take_away(golden_space& s) {
     s.erase<whole>();
 }
 
-/// What a and b said, in an order in which it applies; both have all of it in the end.
+/// Makes the first three entries, and returns them in causal order. Afterwards `a` and `b` both have all of them.
 inline std::vector<named_series> history(golden_space& a, golden_space& b) {
     std::vector<named_series> all;
     auto say = [&](std::string name, golden_space& who, std::string what) {

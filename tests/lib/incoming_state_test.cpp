@@ -23,7 +23,7 @@ struct received_state : testing::Test, state_checks {
     object_type& lamps = types.of(struct_of<received_lamp>());
     writer_id peer{{2}, 1};
     std::uint32_t slot = table.intern(peer);
-    heads known{table}; // of the peer
+    heads known{table}; // the heads of the peer
     incoming_state state{table, codec, *this, false};
     bool takes_heads = true, takes_entries = true;
 
@@ -38,7 +38,7 @@ struct received_state : testing::Test, state_checks {
         EXPECT_TRUE(none.list.empty()) << "there is no file";
         return ok;
     }
-    /// The peer lights a lamp. Returns its entry.
+    /// Lets the peer add `times` to the counter of the lamp `key`. Returns the entry with this change.
     series light(std::string const& key, int times) {
         auto o = codec.make(lamps, key);
         static_cast<received_lamp*>(o->value())->lit += times;

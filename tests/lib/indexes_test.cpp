@@ -35,7 +35,7 @@ struct kept_indexes : testing::Test, index_host {
 
     std::vector<std::pair<std::string, open_handler>> loads;
     int listings = 0;
-    std::optional<keys> answer; // to the last query
+    std::optional<keys> answer; // the keys in the answer to the last query
     boost::system::error_code error;
     std::uint64_t version = 0;
 
@@ -52,7 +52,8 @@ struct kept_indexes : testing::Test, index_host {
         return *o;
     }
     void settle() { world.run_for(std::chrono::milliseconds(1)); }
-    /// Asks for the two runners with the fewest laps. With `since`, waits until they differ from that version.
+    /// Queries the two runners with the fewest laps. If `since` is not 0, the answer comes only when the result differs
+    /// from the result that had this version.
     void ask(std::uint64_t since = 0) {
         answer.reset();
         all.read(by_laps, {{}, {}, false, 0, 2}, since, [this](boost::system::error_code ec, index_page page) {
@@ -98,7 +99,7 @@ TEST_F(kept_indexes, read_all_objects_once_and_again_when_they_are_outdated) {
     ask();
     EXPECT_EQ(answer, (keys{"cyd", "ann"}));
     EXPECT_EQ(listings, 1);
-    run("dan", 1); // as if it had come with a peer's state
+    run("dan", 1); // the index is not told of this object, as if it had come with a peer's state
     all.outdated();
     ask();
     EXPECT_EQ(answer, (keys{"dan", "cyd"}));

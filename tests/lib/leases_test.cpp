@@ -38,7 +38,7 @@ struct leased_runs : testing::Test, lease_host {
     void end_step() override { ours.changed(); }
     bool is_unknown(object const&) const override { return unknown; }
 
-    /// How much longer the other run treats an announcement of this run as valid. The announcement is one hour old.
+    /// Returns for how much longer `theirs` treats a presence as valid that the run `us` announced an hour ago.
     std::chrono::milliseconds left() {
         theirs.changed();
         return std::chrono::milliseconds(theirs.of(us, hybrid_clock::of(clock.wall_now() - 1h))) - clock.wall_now();
@@ -52,7 +52,7 @@ TEST_F(leased_runs, are_present_as_long_as_they_renew_their_lease) {
     EXPECT_EQ(left(), leases::length);
     world.run_for(10min);
     EXPECT_GE(left(), leases::length - leases::renewed);
-    may = false; // as if the node were overloaded
+    may = false; // the run cannot renew its lease, as if its node were overloaded
     world.run_for(2min);
     EXPECT_LT(left(), 0ms);
     EXPECT_EQ(ours.of(us, 0), never_ms) << "a run believes itself";

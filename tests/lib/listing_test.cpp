@@ -1,4 +1,4 @@
-// Listings and pieces of a space end between two hashes, never between two objects of one hash.
+// A page of a listing, or a piece of a state, never ends between two objects that have the same hash.
 #include "golden_space.hpp"
 #include <set>
 
@@ -12,8 +12,8 @@ std::uint64_t hash_of_key(std::string const& key) { return object_hash("golden.s
 
 void make(golden_space& s, std::string const& key) { s.get<sums>(key).sum += 1; }
 
-/// Makes the two objects with the same hash, `below` objects between the schema and them, and `above` objects with
-/// higher hashes. Returns all their keys.
+/// Makes the objects `one` and `other`, which have the same hash. Also makes `below` objects with hashes between the
+/// schema's hash and theirs, and `above` objects with higher hashes. Returns the keys of all these objects.
 std::set<std::string> fill_around(golden_space& s, std::size_t below, std::size_t above) {
     std::set<std::string> keys{one, other};
     for (int k = 0; below || above; ++k) {
@@ -51,7 +51,8 @@ TEST(listing, goes_on_behind_two_objects_of_one_hash_at_the_end_of_a_page) {
 }
 
 TEST(listing, of_a_state_in_pieces_goes_on_behind_two_objects_of_one_hash) {
-    // A piece has 512 objects, and the schema is the first. So the two keys are at or next to the end of a piece.
+    // A piece has 512 objects, and the schema is the first object. So with these counts, the keys `one` and `other` are
+    // at or next to the end of the second piece.
     for (std::size_t below : {1021, 1022, 1023}) {
         golden_space s(1);
         auto keys = fill_around(s, below, 20);

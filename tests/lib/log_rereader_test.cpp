@@ -9,9 +9,9 @@ namespace {
 struct reread_log : testing::Test, reread_host {
     static constexpr std::uint32_t ours = 4, others = 5;
     std::vector<log_row> rows;
-    std::size_t at_once = 2; // rows in one answer
+    std::size_t at_once = 2; // the most rows that one read returns
     boost::system::error_code error;
-    std::function<void()> late; // an answer that did not come yet
+    std::function<void()> late; // with `is_late`, the test calls this to answer the last read
     bool is_late = false;
     log_rereader reader{*this, [this](std::uint64_t from, log_rereader::rows_handler const& handler) {
                             std::vector<log_row> found;
@@ -35,7 +35,7 @@ struct reread_log : testing::Test, reread_host {
     void rows_are_lost() override { ++losses; }
     bool lost(boost::system::error_code) override { return ++failures; }
 
-    /// One entry in a row of its own.
+    /// Adds a log row with one entry, whose number is the number of the row.
     log_row& save(std::uint64_t row, std::uint32_t space = ours) {
         entry_builder nothing;
         nothing.begin(0);

@@ -147,7 +147,8 @@ struct space {
     /// or after a refused one.
     std::optional<word::state_pull> give(word::state_chunk c) {
         bool last = c.last;
-        if (c.cursor.empty()) c.cursor = begun_; // this chunk answers the first request
+        // Only the chunk that answers the first request has no cursor. It gets the cursor that this space asked with.
+        if (c.cursor.empty()) c.cursor = begun_;
         sent.clear();
         body->receive(peer, std::move(c));
         poll();
@@ -179,7 +180,7 @@ struct space {
 private:
     static constexpr peer_number peer = 1;
     std::chrono::nanoseconds asked_{};
-    std::string begun_; // the cursor of the transfer
+    std::string begun_; // the cursor in the first request of the running transfer
     std::optional<bool> finished_;
 
     void meet() {

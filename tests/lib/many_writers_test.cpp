@@ -165,7 +165,8 @@ TEST(heavy_many_writers, of_the_elements_of_a_list_are_all_erased_by_one_clear) 
     auto const inserted = a.seal();
     b.absorb(inserted);
     auto const number = a.body->known().of(inserted.writer).number;
-    for (std::uint32_t n = 0; n < count; ++n) { // each writer sets one element; crdt/list.hpp has the grammar
+    // Each writer sets one element. The delta is written by hand, in the grammar at the top of crdt/list.hpp.
+    for (std::uint32_t n = 0; n < count; ++n) {
         stranger_entry e(stranger(n));
         e.depends(inserted.writer, number);
         encoder sets;
@@ -208,7 +209,8 @@ TEST(many_writers, beyond_what_one_entry_can_name_make_an_atomic_refused_and_und
     EXPECT_EQ(a.body->log().next_position(), before);
 }
 
-// A space without a file forgets an object that has become empty. The second delta would then refer to a freed object.
+// A space without a file frees an object that has become empty. If an entry had two deltas for one object, the first
+// could empty it, and the second would use the freed object. So the space refuses such an entry.
 TEST(hostile_entries, that_name_an_object_twice_are_refused_whole) {
     golden_space a(1), b(2);
     a.know_types();
@@ -223,7 +225,7 @@ TEST(hostile_entries, that_name_an_object_twice_are_refused_whole) {
     encoder off;
     off.u(2);
     off.u(twice.index(said.writer));
-    off.u(said.first); // one removal, nothing written
+    off.u(said.first); // the delta removes the change that set the flag, and writes nothing new
     for (int k = 0; k < 2; ++k) twice.says("golden.flags", "k", "on", "F", off.view());
     EXPECT_FALSE(takes(b, twice.made()));
     EXPECT_EQ(b.body->known().of(stranger(1)).number, 0u);
@@ -263,14 +265,16 @@ TEST(hostile_entries, that_name_writers_whom_their_author_has_not_seen_are_refus
     stranger_entry unseen(stranger(1));
     for (std::uint32_t n = 2; n < 60'000; ++n) unseen.index(stranger(n));
     EXPECT_FALSE(takes(b, unseen.made()));
-    stranger_entry known(stranger(1)); // refused although b knows the writer that it names
+    // This entry names a writer without depending on it. So b refuses it, although b itself knows that writer.
+    stranger_entry known(stranger(1));
     known.index(said.writer);
     EXPECT_FALSE(takes(b, known.made()));
     EXPECT_EQ(b.body->table().size(), before);
     stranger_entry seen(stranger(1));
     seen.depends(said.writer, said.first);
     EXPECT_TRUE(takes(b, seen.made()));
-    stranger_entry later(stranger(1)); // an earlier entry of the same writer has the dependency
+    // This entry may name the writer without a dependency, because the previous entry, `seen`, has that dependency.
+    stranger_entry later(stranger(1));
     later.index(said.writer);
     EXPECT_TRUE(takes(b, later.made(b.body->known().of(stranger(1)))));
 }
@@ -327,8 +331,8 @@ TEST(hostile_entries, about_types_that_nobody_has_described_are_refused_and_leav
     }
 }
 
-// Each entry depends only on the newest writer. Its memory must grow with its own size, not with the number of earlier
-// writers.
+// Each entry has a new writer, and depends only on the previous writer. The memory that the space needs for an entry
+// must grow with the entry's size, not with the number of earlier writers.
 TEST(heavy_hostile_entries, cost_no_more_memory_than_they_are_long) {
     golden_space b(2);
     auto before = heap_bytes();

@@ -64,7 +64,7 @@ public:
     }
     std::size_t queued_bytes() const override { return 0; }
     void when_written(std::function<void()> then) override { post(std::move(then)); }
-    /// The rows of the space itself are in space 1 of the file.
+    /// Reads a page of the space's own rows. This class keeps them under the space number 1.
     void read_page(list_query query, page_reader then) override {
         query.space = 1;
         list(query, std::move(then));

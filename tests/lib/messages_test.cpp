@@ -80,7 +80,8 @@ TEST(messages, name_the_variable_that_set_the_value) {
     ::setenv("DUNLIN_JOIN", "127.0.0.1:0,foo", 1);
     auto o = options::from_env();
     ::unsetenv("DUNLIN_JOIN");
-    expect_error(o, net_error::bad_address, {"options.join 'foo'"}); // the variable is no longer set
+    // DUNLIN_JOIN is no longer set, so the message names the option and not the variable.
+    expect_error(o, net_error::bad_address, {"options.join 'foo'"});
     ::setenv("DUNLIN_JOIN", "127.0.0.1:0,foo", 1);
     expect_error(o, net_error::bad_address, {"DUNLIN_JOIN 'foo'"});
     ::unsetenv("DUNLIN_JOIN");
@@ -146,7 +147,8 @@ TEST(messages, of_data_files_name_the_file) {
 TEST(messages, of_a_key_that_every_user_can_read_are_one_warning) {
     if (::geteuid() != 0) GTEST_SKIP() << "only root can give a file away";
     dunlin::test::temporary_folder folder;
-    auto file = write_file(folder.file("secret"), new_key(), 0444); // as Swarm and Kubernetes make it
+    // Docker Swarm and Kubernetes let every user read a secret, and the file belongs to another user.
+    auto file = write_file(folder.file("secret"), new_key(), 0444);
     ASSERT_EQ(::chown(file.c_str(), 12345, 12345), 0);
     auto r = start(options().key_file(file));
     EXPECT_FALSE(r.error) << r.error.message();

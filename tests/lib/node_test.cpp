@@ -136,7 +136,8 @@ TEST(node, tells_a_watch_the_present_state_and_then_whole_entries) {
 
 TEST(node, uses_a_type_for_the_first_time_right_after_a_digest) {
     temporary_folder f;
-    auto options = dunlin::options().data(f.file()).memory(16 << 10); // so the digest must load most objects
+    // With so little memory, the digest must load most objects from the file.
+    auto options = dunlin::options().data(f.file()).memory(16 << 10);
     {
         asio::io_context io;
         dunlin::node node{io.get_executor(), options};

@@ -79,7 +79,7 @@ TEST_F(cached_objects, stay_until_their_state_is_saved) {
     all.make_room(0);
     EXPECT_EQ(saved, (keys{"a", "b"}));
     EXPECT_EQ(forgotten, keys{});
-    b.dirty = true; // changed meanwhile
+    b.dirty = true; // b is changed again while its state is being written
     a.writing = b.writing = 0;
     all.saved(a, true);
     all.saved(b, true);

@@ -23,7 +23,7 @@ struct coded_rows : testing::Test {
     writer_id us{{1}, 1};
     std::uint32_t self = table.intern(us);
 
-    std::shared_ptr<object> source = codec.make(lamps, "a"); // where the entries come from
+    std::shared_ptr<object> source = codec.make(lamps, "a"); // record() changes this object to get its deltas
 
     coded_rows() { codec.own(self); }
     static coded_lamp& of(std::shared_ptr<object> const& o) { return *static_cast<coded_lamp*>(o->value()); }

@@ -23,7 +23,8 @@ std::uint32_t format_of(std::string const& path) {
     std::ifstream file(path);
     char head[64] = {};
     file.read(head, sizeof head);
-    return std::uint32_t(std::uint8_t(head[62])) << 8 | std::uint8_t(head[63]); // user_version, the lower half
+    // Bytes 60 to 63 of SQLite's header are `user_version`, which is the format number. Two of them are enough.
+    return std::uint32_t(std::uint8_t(head[62])) << 8 | std::uint8_t(head[63]);
 }
 /// Returns the format number of the file. Closes the file first, so that nothing is left in the WAL.
 std::uint32_t format_of(opened& o) {
@@ -63,7 +64,8 @@ TEST(packed, states_take_a_third_of_their_size) {
     EXPECT_TRUE(back == state);
 }
 
-// The first release reads files of format 1, and has neither texts nor lists.
+// The first release reads only format 1. Only states with texts or lists are packed, and it has neither. So a file
+// without packed states must keep format 1.
 TEST(packed, only_packed_states_raise_the_format) {
     opened plain;
     plain.write({state_write{named("set"), words(100'000)}, packable("short", words(4'095))});
@@ -91,7 +93,7 @@ TEST(packed, damaged_states_are_refused_whatever_size_they_claim) {
         auto cut = row.substr(0, n);
         EXPECT_FALSE(unpack(cut)) << n;
     }
-    // A frame that says it has 2^40 bytes: magic number, descriptor with a size of 8 bytes, the size.
+    // A zstd frame that claims 2^40 bytes. It has the magic number, a descriptor for an 8-byte size, and that size.
     std::string huge("\xFF\x28\xB5\x2F\xFD\xE0\0\0\0\0\0\1\0\0\1\0\0", 17);
     EXPECT_FALSE(unpack(huge));
     // A frame of a few bytes that claims 256 MiB, which is within the size limit of a state.

@@ -9,7 +9,7 @@ namespace {
 struct deltas_that_wait : testing::Test {
     pending_deltas all{[](std::uint32_t number) { return "type " + std::to_string(number); }};
 
-    /// "KEY SINCE" of the object that has waited longest.
+    /// Returns the key of the object that has waited longest, and the log position of its first delta, as in "a 4".
     std::string oldest() const {
         pending_deltas::place where;
         std::uint64_t since = 0;

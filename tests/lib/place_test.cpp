@@ -180,9 +180,9 @@ TEST(place, that_a_backup_was_copied_or_moved_to_holds_the_backup_at_the_next_st
             fs::last_write_time(f.file(), fs::file_time_type::clock::now() + std::chrono::hours(1));
             ASSERT_FALSE(k.write("a")) << "touched, and not changed";
             for (int n = 0; n < 50; ++n)
-                ASSERT_FALSE(k.write("k" + std::to_string(n), std::string(200'000, 'x'))); // forces a checkpoint
+                ASSERT_FALSE(k.write("k" + std::to_string(n), std::string(200'000, 'x'))); // forces a WAL checkpoint
             for (auto cold : {"k3", "k9", "k15"})
-                EXPECT_EQ(k.read(cold), 1); // the load waits for a checkpoint that is due
+                EXPECT_EQ(k.read(cold), 1); // the store makes a due WAL checkpoint before it loads an object
             if (copied)
                 fs::copy(backup, f.file(), fs::copy_options::overwrite_existing);
             else

@@ -231,7 +231,8 @@ TEST_F(program_of_dunlin, removes_a_member_which_begins_anew_when_it_returns) {
     t.wait_for(t.start(t.second, joining));
     auto old = id_text(t.second->id());
     t.wait_for(t.count_a_visit_on_both());
-    auto in_the_roster = [&] { // the roster is written a little later
+    // The first node adds the second to its roster a little after they are linked, so the test polls for that.
+    auto in_the_roster = [&] {
         auto status = run("status " + address).text;
         return status.substr(0, status.find("\"links\"")).find(old) != std::string::npos;
     };

@@ -17,7 +17,7 @@ struct set_clock final : dunlin::clock {
     std::unique_ptr<timer> make_timer(any_io_executor) override { return nullptr; }
 };
 
-/// Node 1 has made a call to close the first of its two runs, with five entries. This is node 2.
+/// The run_closer of node 2. Node 1 has had two runs, and has proposed to close the first, which has five entries.
 struct closer_of_node_2 : testing::Test, closing_host {
     set_clock clock;
     machine_chance random;
@@ -91,7 +91,7 @@ TEST_F(closer_of_node_2, closes_the_runs_when_it_hears_the_closing) {
 
 TEST_F(closer_of_node_2, looks_once_a_second) {
     closer.look();
-    said().answers.clear(); // now there is something to do again
+    said().answers.clear(); // without its answer, `closer` has to answer the call again
     closer.look();
     EXPECT_EQ(entries, 1);
     clock.now += 1s;

@@ -1,6 +1,6 @@
 // Sent state: a fixture that makes the pieces of a peer's state. Its checks accept every piece.
 //
-// The rows of the space are in space 1 of the file. Those of a state that is joined later are in space 9.
+// In `file`, the space's own rows have the space number 1. Received rows that wait to be joined have the number 9.
 #pragma once
 #include "stored_lamps.hpp"
 #include <dunlin/lib/state/incoming_state.hpp>

@@ -24,7 +24,7 @@ struct row_of_a_space : testing::Test, answer_host, space_row_host {
     heads known{table};
     std::uint32_t slot = table.intern({{1}, 1});
     join_progress join;
-    std::vector<std::uint64_t> saved; // for each answer: how many entries are on disk
+    std::vector<std::uint64_t> saved; // for each answer of the store, the number of entries that it reports as on disk
     space_row row{*this, &disk.file, answer, known, join};
 
     row_of_a_space() { row.set_space(disk.file.intern(name_kind::space, "main")); }

@@ -13,7 +13,7 @@ struct taken_state : sent_state, intake_host {
     cold_objects cold{codec};
     std::unique_ptr<state_intake> intake;
 
-    std::vector<bool> written, finished; // one result per piece, and one per state
+    std::vector<bool> written, finished; // whether each piece was written, and whether each state was joined
     std::string saved;                   // the progress of the join, as stored in the file
     std::vector<std::string> errors;
     int switches = 0, ends = 0;
@@ -97,7 +97,8 @@ TEST_F(taken_state, is_joined_with_the_rows_of_the_space) {
     EXPECT_TRUE(file.keys(9).empty());
 }
 
-// The deltas for an unknown object are dropped. So its row lacks changes, even if it can be read again.
+// A space drops the deltas for an unknown object. So its row lacks changes, even if it can be read again. The object
+// must therefore stay unknown until a state arrives that has all these changes.
 TEST_F(taken_state, leaves_an_object_unknown_if_it_lacks_entries_that_the_object_had) {
     has("a");
     intake->first().row_written();

@@ -14,7 +14,7 @@ DUNLIN_OBJECT_AS("joined lamp", joined_lamp, lit, colour)
 
 namespace {
 
-/// A space with some rows, and a state that it has received. Two runs have made all changes: 0 and 1.
+/// A space with some rows, and a state that it has received. All changes are by two runs, with the slots 0 and 1.
 struct joined_state : testing::Test, join_host {
     using values = std::map<std::string, std::int64_t>;
     plain_host owner;
@@ -30,7 +30,7 @@ struct joined_state : testing::Test, join_host {
     std::shared_ptr<state_joiner> joiner;
 
     std::size_t on_a_page = 2;
-    bool is_slow = false; // listings are answered later, by the test
+    bool is_slow = false; // if true, list_rows() puts its answer into `answers`, and the test calls it later
     std::vector<std::function<void()>> answers;
     std::set<std::string> resident, unknown;
     std::vector<std::string> written, changed, error;

@@ -8,7 +8,7 @@ namespace {
 struct staged_rows : sent_state, receiver_host {
     state_receiver receiver{*this, file, codec, *this, table};
     first_state& first = receiver.first();
-    std::vector<bool> written; // one result per piece
+    std::vector<bool> written; // for each piece, whether it was written
     int reaches = 0, gone = 0;
 
     bool has_lost_file() const override { return false; }
@@ -19,7 +19,7 @@ struct staged_rows : sent_state, receiver_host {
     void save_progress() override { ++reaches; }
     void hidden_rows_are_gone() override { ++gone; }
 
-    /// The peer sends this piece, and waits until it is written. False: it was refused.
+    /// Gives the receiver this piece, and waits until it is written. Returns false if the receiver refused it.
     bool take(std::string piece, bool may_stay = false) {
         auto before = written.size();
         receiver.take(std::move(piece), may_stay);

@@ -30,7 +30,7 @@ struct sent_space final : state_source {
         EXPECT_EQ(answers.size(), 1);
         return answers.empty() ? state_piece() : std::move(answers[0]);
     }
-    /// The kinds of all pieces, up to the last one.
+    /// Reads a whole transfer. Returns one digit per piece for its piece_kind, or '-' if the sender gave up.
     std::string kinds() {
         std::string all;
         for (state_piece p = read({}); all.size() < 100; p = read(p)) {

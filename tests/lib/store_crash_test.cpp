@@ -292,7 +292,8 @@ TEST(store_crash, a_stop_on_a_full_disk_says_so_and_ends) {
     for (auto e : answers) EXPECT_EQ(e, store_errc::disk_full);
 }
 
-// A small write may rely on an earlier one. For example, the version vector of a space counts the entries before it.
+// After a write that did not fit, the store must not save a later, smaller one, because that may rely on the earlier
+// write. For example, the stored version vector of a space counts the entries that were written before it.
 TEST(store_crash, a_stop_on_a_full_disk_saves_nothing_that_came_after_what_did_not_fit) {
     failing f;
     EXPECT_FALSE(f.write(logged(1, "a")));

@@ -148,7 +148,8 @@ TEST(store_damage, a_log_row_above_the_checkpoint_row_is_reported_with_its_space
 
 TEST(store_damage, a_log_row_whose_id_is_rot_counts_as_missing_where_it_stands) {
     for (std::uint64_t of = 1; of <= 3; ++of)
-        for (auto to : {of ^ 64, of ^ 2}) { // the new id is above all others, or near them
+        // One bit of the row id `of` is flipped. The new id `to` is either far above all other ids, or near them.
+        for (auto to : {of ^ 64, of ^ 2}) {
             rotten r;
             r.open();
             for (std::uint64_t n = 1; n <= 3; ++n) r.write({logged(n, "row " + std::to_string(n))});
@@ -216,7 +217,8 @@ states_by_key write_forty_objects(rotten& r) {
     return states;
 }
 
-/// Loads every object, and expects that none is wrong or absent. `at` is the byte with the flipped bit.
+/// Loads every object, and expects that none is wrong or absent. Returns true if the store reported damage. `at` is the
+/// offset of the flipped byte, for failure messages.
 bool loads_find_damage(store_file& file, states_by_key const& states, std::uint64_t at) {
     bool damaged = false;
     for (auto& [key, state] : states) {

@@ -70,7 +70,8 @@ TEST(store_file, raises_no_checkpoint_row_by_a_write_that_says_nothing) {
     EXPECT_EQ(o.file.checkpoint_row(), 1u) << "row 2 is of a space that has saved no state";
 }
 
-// Otherwise the checkpoint row would claim that the refused state is in the file.
+// The store ignores a checkpoint_write from a space that has not yet seen that one of its writes was refused. Otherwise
+// the checkpoint row would claim that the refused state is in the file.
 TEST(store_file, raises_no_checkpoint_row_before_its_space_has_heard_of_a_refused_write) {
     opened o;
     o.write({logged(1, "a", 1, 1)});
@@ -99,7 +100,8 @@ TEST(store_file, cuts_by_budget_and_by_age_in_steps) {
     EXPECT_EQ(o.file.first_row(), 401u) << "the old ones are gone, the new one stays";
 }
 
-// A longer log is useless: a peer that lacks more log bytes than the objects have is sent the objects instead.
+// The store cuts a log that is much larger than the objects. A longer log would be useless: a peer that lacks more
+// bytes of the log than the objects have is sent the objects instead.
 TEST(store_file, keeps_a_log_in_proportion_to_its_objects) {
     opened o;
     std::string row(100'000, 'x');

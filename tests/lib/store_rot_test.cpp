@@ -11,9 +11,11 @@ struct aged_file {
     sim::disk disk{"aged", 5};
     workload w{5};
     sim::image image;   // the database, and its WAL if there is one
-    int wal_frames = 0; // the frames that the next start reads
+    int wal_frames = 0; // the number of WAL frames that the next start reads
 
-    /// copied_again: the WAL also has frames of an earlier use.
+    /// How the workload leaves the file. `resting`: after check_in(). `copied`: after a WAL checkpoint.
+    /// `copied_in_part`: the disk became full during that checkpoint. `copied_again`: there were earlier checkpoints
+    /// too, so the WAL also has old frames from before them.
     enum class left { closed, running, resting, copied, copied_in_part, copied_again };
     explicit aged_file(left how) {
         if (how == left::copied_again) w.frames_max = 200;
@@ -34,7 +36,8 @@ struct aged_file {
     }
 };
 
-// The store opens the file again and again while the disk is full. Each time, it closes without a WAL checkpoint.
+// The WAL is damaged, and the store opens the file three times on a full disk, where it cannot make a WAL checkpoint.
+// When the disk has room again, the store must still report that commits were lost.
 TEST(store_rot, of_a_wal_is_told_also_after_openings_for_which_there_was_no_room) {
     sim::disk disk("short", 5);
     sim::disk_registration here(disk);
@@ -122,7 +125,7 @@ TEST(heavy_store_rot, of_one_bit_of_the_database_is_found_or_without_effect) {
               << " pages, " << damaged_rows << " rows, " << without_effect << " without effect\n";
 }
 
-/// Of four trials, one erases its object, one writes it anew, and two add a delta.
+/// The write that a trial makes. Of every four trials, one erases its object, one writes it anew, and two add a delta.
 struct trial_write {
     bool erases, writes_anew;
     std::string bytes = "and this";
@@ -146,8 +149,9 @@ struct trial_write {
     }
 };
 
-// One read of a sound page returns a flipped bit. Then the index may have a row that the table does not show. A write
-// must not ignore that row: the write would be lost, and the old row would still look sound.
+// The disk returns a flipped bit in one read of a sound page. Then SQLite's index may name a row that its table does
+// not show. The store must not ignore that row when it writes: the write would be lost, and the old row would look
+// sound.
 TEST(heavy_store_rot, of_one_bit_that_is_read_loses_nothing_that_is_written_then) {
     aged_file aged(aged_file::left::closed);
     sim::disk sound("sound", 1);
@@ -171,7 +175,7 @@ TEST(heavy_store_rot, of_one_bit_that_is_read_loses_nothing_that_is_written_then
         seen_at_start ignored;
         ASSERT_FALSE(file.open(on(disk)));
         ASSERT_FALSE(file.scan(ignored, summary));
-        disk.flip_read(1 + chance.below(2)); // a read of the index or of the table
+        disk.flip_read(1 + chance.below(2)); // flips a bit in the first or second read: of the index or of the table
         auto before = load(whole, named(key));
         trial_write const change(trial);
         std::vector<store_write> const writes = {change.of(key)};
@@ -183,7 +187,7 @@ TEST(heavy_store_rot, of_one_bit_that_is_read_loses_nothing_that_is_written_then
         }
         file.close();
         auto again = file.open(on(disk));
-        // The flipped bit may have been written back, which damages the page.
+        // SQLite may have written the flipped bit back, which damages the page. Such a trial is skipped.
         if (again || file.scan(ignored, summary)) continue;
         auto after = load(file, named(key));
         if (file.broken() || after.is == row_presence::damaged) continue;
@@ -196,7 +200,8 @@ TEST(heavy_store_rot, of_one_bit_that_is_read_loses_nothing_that_is_written_then
     EXPECT_GT(refused, 0);
 }
 
-// A wrongly read page would stay in SQLite's cache. So a row that seems damaged or missing is read from disk again.
+// A page that was read with a flipped bit would stay in SQLite's cache. So if a row seems damaged or missing, the store
+// reads it from disk again.
 TEST(heavy_store_rot, of_one_bit_that_is_read_hides_no_object) {
     aged_file aged(aged_file::left::closed);
     std::multimap<std::string, row_presence> whole;
@@ -283,8 +288,8 @@ bool is_found(aged_file const& aged, int trial, sim::generator& chance) {
     return false;
 }
 
-/// After a checkpoint, SQLite reads the frames again at the next start. If it reads only the first ones, it puts old
-/// pages over new ones, and each has a correct checksum.
+/// After a WAL checkpoint, SQLite replays the copied frames again at the next start. If a damaged frame ends the replay
+/// early, old pages overwrite newer ones, and all checksums are still correct. The store must detect this.
 TEST(heavy_store_rot, of_one_bit_of_a_wal_that_was_copied_mixes_no_pages) {
     using left = aged_file::left;
     for (auto how : {left::copied, left::copied_in_part, left::copied_again}) {

@@ -31,10 +31,10 @@ struct workload {
     };
     std::map<std::uint64_t, std::string> rows;
     std::map<std::string, std::vector<item>> objects;
-    std::vector<kept> commits{{0, 0, false}}; // by number, from 1
+    std::vector<kept> commits{{0, 0, false}}; // indexed by the number of the commit; element 0 is the empty file
 
     store_file file;
-    int frames_max = 60; // with more frames, the WAL gets a checkpoint
+    int frames_max = 60; // commit() makes a WAL checkpoint if the WAL has more frames than this
     std::mt19937_64 random;
     std::uint64_t next_id = 0;
     std::map<std::string, std::uint64_t> dirty;                // object -> first log row not in its stored state
@@ -44,7 +44,8 @@ struct workload {
 
     struct batch {
         std::vector<store_write> writes;
-        std::vector<std::pair<std::string, std::uint64_t>> entries; // object and id, of the n-th log write
+        // For each log_write in `writes`, the key of the object and the id of the entry.
+        std::vector<std::pair<std::string, std::uint64_t>> entries;
     };
     void entry_for(batch& b, std::string const& key) {
         auto id = ++next_id;

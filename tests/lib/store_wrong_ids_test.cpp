@@ -62,7 +62,8 @@ std::string packed(std::int64_t id) {
     return bytes;
 }
 
-// The damaged row seems to belong to a later space, so a simple scan of the table would stop there.
+// The flipped bit makes one row's id look like an id of a later space. A simple scan of the table would stop at that
+// row, but the listing must still find all objects after it.
 TEST(store_wrong_ids, hide_no_other_from_a_listing) {
     rotten r;
     fill(r);

@@ -114,7 +114,7 @@ TEST(heavy_strangers, cost_at_most_4_KiB_each_before_they_are_known) {
     if (heap_bytes() == 0) GTEST_SKIP() << "only glibc says how much of the heap is used";
     keyed_node n;
     std::string almost = std::string("dnln\x01", 5) + std::string(67, 'x');
-    bool warm = false; // the first round is not checked: asio keeps memory that it has used once
+    bool warm = false; // the first round has no upper limit, because asio then allocates memory that it reuses
     for (auto& part : {almost, std::string(), std::string("dnln\x01", 5), almost}) {
         std::vector<int> sockets;
         n.poll();

@@ -134,7 +134,7 @@ TEST(threads_spaces, write_save_list_and_watch_beside_each_other) {
         dunlin::options o;
         if (file) o.data(f.file("n.db")).memory(64 << 10);
         two_places n(a, b, o);
-        // The space with the executor of its own is the one that starts the node.
+        // The test does not call start(). The first open() in `shop` starts the node, from the second executor.
         both(b, write(*n.shop, 200, true), a, write(n.node->space("main"), 200, true));
         n.stop();
     }
@@ -271,7 +271,8 @@ TEST(threads_spaces, may_write_while_the_node_is_stopped_or_destroyed_elsewhere)
         }
 }
 
-/// The store's thread reads the file during the start. It must share no data with the test's concurrent calls.
+/// While the node starts, the store's thread reads the file. Meanwhile the test uses new spaces and types, or destroys
+/// the node. ThreadSanitizer must find no data race.
 TEST(threads_opening, is_beside_who_uses_types_and_spaces_for_the_first_time_or_destroys_the_node) {
     temporary_folder f;
     {

@@ -103,8 +103,8 @@ TEST(waiting, of_a_context_that_never_runs_again_is_destroyed_without_a_leak) {
         while (held.use_count() < 4) io.run_one();
         for (int k = 0; k < 20; ++k) io.poll();
     }
-    // The node is destroyed. The waiting coroutine is queued in a context that no longer runs, and is destroyed with
-    // it.
+    // The node is destroyed, but the waiting coroutine still holds `held`. It is queued in `io`, which no longer runs,
+    // and is freed only when `io` is destroyed.
     EXPECT_GT(held.use_count(), 1);
 }
 

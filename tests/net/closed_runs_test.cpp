@@ -124,7 +124,8 @@ TEST(closed_runs, count_as_seen_where_an_entry_or_a_list_names_them) {
     EXPECT_EQ(ahead.known.digest(), behind.known.digest());
 }
 
-// After a restart, a node has only this list from its file. It learns the ids of closed runs later, from the objects.
+// After a restart, a node has only the stored heads, which do not list the writers of closed runs. It meets these
+// writers later, in objects and entries, and must still recognize them as closed.
 TEST(closed_runs, are_known_from_a_list_before_anything_names_them) {
     auto old = run_of(1, 1), other = run_of(2, 1);
     known_space x, again;

@@ -1,5 +1,5 @@
-// The entries that peers have confirmed. A peer's vector grows, unless the peer sends its exact vector. The number of
-// peers is limited.
+// The entries that peers have confirmed. The version vector kept for a peer only grows, unless the peer says exactly
+// what it has. The number of peers is limited.
 #include <dunlin/net/gossip/confirmed.hpp>
 #include <gtest/gtest.h>
 
@@ -24,7 +24,7 @@ TEST(confirmed, grows_unless_the_peer_has_said_exactly_what_it_has) {
     c.hear(node_of(1), numbers({5, 0}));
     c.hear(node_of(1), numbers({3, 7}));
     EXPECT_EQ(c.peers().at(node_of(1)).has, numbers({5, 7}));
-    c.hear(node_of(1), numbers({2, 0}), true); // the peer has lost its file
+    c.hear(node_of(1), numbers({2, 0}), true); // `true`: the vector is exact; the peer has lost its file
     EXPECT_EQ(c.peers().at(node_of(1)).has, numbers({2, 0}));
 }
 

@@ -73,7 +73,8 @@ TEST(crypto, hkdf_sha256_agrees_with_wycheproof) {
             auto size = t.at("size").to_number<std::size_t>();
             ++seen;
             if (t.at("result") != "valid") {
-                EXPECT_GT(size, 255u * 32) << t.at("tcId"); // the only reason for an invalid vector
+                // Wycheproof marks a vector as invalid only if it asks for more bytes than HKDF can give.
+                EXPECT_GT(size, 255u * 32) << t.at("tcId");
                 continue;
             }
             std::vector<std::uint8_t> out(size);
@@ -99,7 +100,8 @@ TEST(crypto, x25519_agrees_with_wycheproof_and_refuses_an_all_zero_result) {
                 EXPECT_EQ(shared->bytes(), wanted) << t.at("tcId");
                 ++agreed;
             } else if (shared) {
-                EXPECT_EQ(shared->bytes(), wanted) << t.at("tcId"); // an "acceptable" vector may also be refused
+                // x25519() may refuse a vector that Wycheproof marks as "acceptable". If not, the result must be right.
+                EXPECT_EQ(shared->bytes(), wanted) << t.at("tcId");
             }
         }
     EXPECT_GT(agreed, 200);

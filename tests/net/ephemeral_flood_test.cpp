@@ -15,7 +15,8 @@ struct flood {
     };
     std::vector<std::unique_ptr<ephemeral_table>> all;
     std::vector<wire> wires;
-    std::map<std::pair<std::size_t, std::size_t>, std::deque<word::ephemerals>> on_way; // from, to
+    // The messages in transit. The key is the index of the sending table, and that of the receiving table.
+    std::map<std::pair<std::size_t, std::size_t>, std::deque<word::ephemerals>> on_way;
     std::size_t words = 0, carried = 0;
 
     explicit flood(std::size_t n) {

@@ -100,7 +100,7 @@ TEST(ephemeral_table, a_newer_value_takes_the_place_of_one_that_waits) {
     EXPECT_TRUE(t.wanting().empty());
 }
 
-// Three fields are written again before each frame. They are sent repeatedly, and all other fields are sent too.
+// Three fields are written again before each frame. They must not keep the other 97 fields from being sent.
 TEST(ephemeral_table, all_fields_of_a_link_have_their_turn) {
     ephemeral_table t({.frame_bytes = 100});
     t.peer_up(7, some_node(7));
@@ -153,7 +153,8 @@ TEST(ephemeral_table, who_is_linked_later_is_told_all_that_is_known) {
     EXPECT_EQ(all_due(t, 8).size(), 50u) << "what was on its way may be lost";
 }
 
-// An older build ignores the `ephemerals` message, and never sends one.
+// An older build ignores `ephemerals` messages, and never sends one. So the table sends only one, without values, to a
+// peer that has not sent one itself.
 TEST(ephemeral_table, who_never_says_the_word_hears_it_once) {
     ephemeral_table t;
     t.peer_up(7, some_node(7));
@@ -227,14 +228,17 @@ TEST(ephemeral_table, a_full_table_drops_the_oldest) {
     for (std::uint64_t k = 1; k <= 50; ++k)
         t.take(taken_back("gone" + std::to_string(k), 0, 1000 + k, 1), ephemeral_table::here, 1, dropped);
     EXPECT_EQ(shown(t, "p21"), "v") << "an erase costs nobody a value";
-    ephemeral_table busy({.count = 3}); // a reset value counts as only a minute older, so it can still be sent
+    // A full table drops its oldest value. A reset counts as only a minute older than it is, so that there is time to
+    // send it. So the table drops p1 here, and keeps the reset of p3.
+    ephemeral_table busy({.count = 3});
     for (std::uint64_t k = 1; k <= 3; ++k)
         busy.take(said("p" + std::to_string(k), 1, k << 16, 1, "v"), ephemeral_table::here, std::int64_t(k), dropped);
     busy.take(taken_back("p3", 1, 100'000 << 16, 1), ephemeral_table::here, 100'000, dropped);
     busy.take(said("p4", 1, 100'000 << 16, 1, "v"), ephemeral_table::here, 100'000, dropped);
     EXPECT_EQ(shown(busy, "p1"), "-") << "the oldest";
     EXPECT_TRUE(busy.find("avatar", "p3", 1));
-    // A peer whose clock is a day ahead fills the table. New local values are still kept, but its further keys are not.
+    // A peer whose clock is a day ahead fills the table. The table then refuses new keys from that peer, but still
+    // takes new local values.
     std::int64_t now_ms = 1'700'000'000'000, day_ms = 86'400'000;
     auto at = [](std::int64_t ms) { return std::uint64_t(ms) << 16; };
     ephemeral_table wild({.count = 10});

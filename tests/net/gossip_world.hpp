@@ -28,8 +28,9 @@ struct world {
     std::vector<std::unique_ptr<toy>> nodes;
     std::vector<std::unique_ptr<toy>> gone;
     std::vector<std::uint32_t> runs;
-    std::map<std::pair<std::size_t, std::size_t>, std::uint64_t> links; // the links that are up (a < b), with numbers
-    std::set<std::pair<std::size_t, std::size_t>> edges;                // the pairs of nodes that can be linked
+    // The links that are up. The key is a pair of nodes, the lower index first. The value is the number of the link.
+    std::map<std::pair<std::size_t, std::size_t>, std::uint64_t> links;
+    std::set<std::pair<std::size_t, std::size_t>> edges; // the pairs of nodes that can be linked
     std::deque<flight> wire;
     std::uint64_t last_link = 0, said_beside_digests = 0, messages = 0, alarms = 0, proofs = 0, refusals = 0;
 
@@ -55,7 +56,8 @@ struct world {
         for (std::size_t a = 0; a < nodes.size(); ++a)
             for (auto b = a + 1; b < nodes.size(); ++b) edges.insert({a, b});
     }
-    void connected_edges() { // a random tree and a few more
+    // Chooses which nodes can be linked: a random spanning tree, and a few more pairs.
+    void connected_edges() {
         for (std::size_t b = 1; b < nodes.size(); ++b) edges.insert({below(b), b});
         for (auto extra = below(nodes.size()); extra--;) {
             auto a = below(nodes.size()), b = below(nodes.size());
@@ -144,7 +146,7 @@ struct world {
         std::size_t index = 0;
         if (chance_of(bad.reorder)) {
             index = below(wire.size());
-        } else { // in order within its link
+        } else { // picks a random link, and delivers its oldest message
             auto any = below(wire.size());
             while (wire[index].from != wire[any].from || wire[index].to != wire[any].to) ++index;
         }
@@ -163,7 +165,8 @@ struct world {
         auto& n = *nodes[i];
         for (std::uint32_t s = 0; s < old->floor_.size(); ++s)
             if (old->floor_[s]) n.floor_.raise(n.table.intern(old->table.id(s)), old->floor_[s]);
-        // The node keeps its durable entries, which are a prefix of the log. Dropped entries are only in `contents`.
+        // The restarted node keeps only the entries that were on disk. `contents` has all entries, but `log` lacks the
+        // dropped ones, so the two are copied separately.
         for (auto& [dot, text] : old->contents)
             if (dot.second <= old->durable_[old->table.find(dot.first)]) n.contents[dot] = text;
         for (auto& s : old->log)

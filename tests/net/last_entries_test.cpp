@@ -65,7 +65,8 @@ TEST_F(last_entries, are_sent_again_if_their_push_was_lost) {
     EXPECT_TRUE(has_sent_all());
 }
 
-// A congested link may drop the question, which is asked only once.
+// has_sent_all() asks each peer only once whether it has the last entries. A congested link might drop that message, so
+// the node waits with it until the link is free.
 TEST_F(last_entries, are_asked_about_when_a_congested_link_is_free_again) {
     leaving.machine.congested(0, true, now, leaving.out);
     leaving.write("last");
@@ -78,10 +79,11 @@ TEST_F(last_entries, are_asked_about_when_a_congested_link_is_free_again) {
     EXPECT_TRUE(has_sent_all());
 }
 
-// A peer also sends its heads without being asked. They must not be counted as the answer to a digest, or the `same`
-// that follows would seem to answer a later digest.
+// A peer answers a digest with `heads` or `same`, but it also sends `heads` unasked. The node must not count these as
+// an answer. Otherwise it would take the `same` that follows for the answer to a later digest.
 TEST_F(last_entries, are_not_confirmed_by_the_answer_to_an_older_digest) {
-    staying.machine.receive(0, word::same{1, false}, now, staying.out); // a durable digest that it does not know
+    // This `same` has a wrong digest of the durable vector. That makes `staying` send its heads unasked.
+    staying.machine.receive(0, word::same{1, false}, now, staying.out);
     leaving.machine.tick(now, random, leaving.out);
     deliver(leaving, staying);
     std::erase_if(staying.out, [](auto& a) { return !std::holds_alternative<event::send>(a); });

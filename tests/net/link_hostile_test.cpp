@@ -21,7 +21,8 @@ TEST_F(hostile, a_first_frame_with_any_bit_changed_costs_no_key_and_gets_no_link
     auto good = good_first();
     ASSERT_EQ(good.size(), 73u);
     hear(good, false);
-    EXPECT_EQ(answered.error, net_error::timed_out); // a valid frame: the answerer waits for the next one
+    // The unchanged frame is accepted, so the answerer times out while it waits for the next one.
+    EXPECT_EQ(answered.error, net_error::timed_out);
     auto drawn = answerer_chance.drawn;
     for (std::size_t at = 0; at < good.size(); ++at)
         for (int bit = 0; bit < 8; ++bit) {
@@ -196,8 +197,8 @@ TEST_F(hostile, a_frame_changed_repeated_dropped_or_swapped_breaks_the_link) {
         [](auto& f) { f[0][2] ^= 1; },                                           // kind
         [](auto& f) { f[0][5] ^= 1; },                                           // text
         [](auto& f) { f[0][1] ^= 1; },                                           // length
-        [](auto& f) { f[0] = std::string("\0\x10", 2) + std::string(16, 'x'); }, // no room for a kind
-        [](auto& f) { f[0] = std::string(2, '\0'); },                            // nothing in it
+        [](auto& f) { f[0] = std::string("\0\x10", 2) + std::string(16, 'x'); }, // only a tag, no kind byte
+        [](auto& f) { f[0] = std::string(2, '\0'); },                            // a frame of length 0
     };
     for (auto& c : changes) {
         join_raw();
@@ -244,7 +245,8 @@ TEST_F(hostile, a_member_that_breaks_the_grammar_of_frames_is_closed) {
     run(io, send(*between.near, whole));
     EXPECT_EQ(received(*answered.link), full);
     EXPECT_EQ(after(peer.sealed("\x02")), net_error::closed);
-    join_raw(); // a goodbye inside a message: the message is not delivered
+    // The peer says goodbye (kind 2) after the first frame of a longer message. That message must not be delivered.
+    join_raw();
     auto half = peer.sealed("\x01" + full);
     half += peer.sealed("\x02");
     EXPECT_EQ(after(half), net_error::closed);
@@ -253,7 +255,8 @@ TEST_F(hostile, a_member_that_breaks_the_grammar_of_frames_is_closed) {
 TEST_F(hostile, frame_65537_opens_only_under_the_new_key) {
     for (bool rekeys : {true, false}) {
         join_raw();
-        // The answerer's `ready` frame went in the other direction, so it does not count here.
+        // Each direction changes its key after 65536 frames. The answerer's `ready` frame went in the other direction,
+        // so it does not count here.
         std::string batch;
         std::string const zero(1, '\0');
         for (int i = 0; i < 65536; ++i) batch += peer.sealed(zero);

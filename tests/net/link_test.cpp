@@ -91,7 +91,7 @@ awaitable<void> say_and_leave(dunlin::link& l, int messages) {
     co_await l.close();
 }
 
-// Closing a socket that has unread data resets the connection. The last bytes sent could then be lost.
+// Closing a socket with unread data resets the connection. close() must avoid that, or its last bytes may be lost.
 TEST_F(link_test, the_last_words_arrive_while_the_other_talks) {
     tcp_transport transport;
     machine_clock real;

@@ -168,7 +168,8 @@ TEST_F(a_lookup, of_a_forked_process_waits_for_no_thread_of_its_parent) {
     io.run();
 }
 
-// If the thread of the lookup held work for longer, it could stop a context that the program has just restarted.
+// A lookup counts as work of the io_context, and that work must end with the handler. If it ended later, on the
+// lookup's thread, it could stop a context that the program has just restarted.
 TEST_F(a_lookup, leaves_no_work_behind_when_its_handler_has_run) {
     for (int round = 0; round < 1000; ++round) {
         io.restart();

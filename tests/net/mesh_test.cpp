@@ -53,12 +53,13 @@ TEST_F(mesh_test, a_space_is_told_when_its_link_is_idle) {
     EXPECT_EQ(a.m->links()[0].unsent_bytes, 0u);
     ASSERT_TRUE(until([&] { return b.main->heard.size() == 300; }));
     EXPECT_EQ(a.main->idles.size(), 2u);
-    a.line->when_idle(77); // a link that is gone
+    a.line->when_idle(77); // no link has the number 77, as if it had been closed
     a.line->when_idle(to);
     ASSERT_TRUE(until([&] { return a.main->idles.size() == 3; }));
 }
 
-// Each space sends a large message whenever it gets idle(). The next space gets idle() only after it is sent.
+// Four spaces share one link, and each sends a large message whenever its idle() is called. The mesh must call idle()
+// of the next space only after that message has been sent.
 TEST_F(mesh_test, spaces_that_wait_for_an_idle_link_go_on_one_by_one) {
     struct talker : listener {
         mesh_test::node* at = nullptr;
@@ -304,7 +305,7 @@ TEST_F(mesh_test, a_peer_that_reads_nothing_costs_a_bounded_amount) {
 }
 
 TEST_F(mesh_test, stopping_ends_dials_and_handshakes_under_way) {
-    auto silent = net.listen(io.get_executor(), "127.0.0.1:0"); // accepts nothing
+    auto silent = net.listen(io.get_executor(), "127.0.0.1:0"); // the test never accepts a connection here
     auto& a = make({silent->local_address()});
     auto connecting = net.connect(io.get_executor(), a.address());
     auto mute = test::run(io, std::move(connecting));

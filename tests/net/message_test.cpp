@@ -242,7 +242,8 @@ TEST(message, a_tail_after_what_was_said_is_refused) {
         encoder frame, longer;
         message content;
         m.say(kind, from, frame, content);
-        for (decoder in(frame.view()); !in.done();) { // names come first, then the message
+        // The frame first defines names, and ends with the message itself. One byte is appended to that last part.
+        for (decoder in(frame.view()); !in.done();) {
             std::string one(in.bytes());
             if (in.done()) one.push_back('\0');
             longer.bytes(one);
@@ -372,7 +373,8 @@ TEST(hello, survives_its_bytes_and_lets_later_versions_append) {
     ASSERT_TRUE(back.read(bytes));
     EXPECT_EQ(h, back);
     EXPECT_TRUE(back.read(bytes + "later"));
-    auto first = bytes.substr(0, bytes.size() - 1); // a hello as the first release wrote it
+    // Without its last byte, `kinds`, this is a hello as the first release wrote it.
+    auto first = bytes.substr(0, bytes.size() - 1);
     EXPECT_TRUE(back.read(first));
     EXPECT_EQ(back.kinds, 0u);
     EXPECT_EQ(back.write(), first);

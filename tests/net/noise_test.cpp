@@ -30,7 +30,7 @@ handshake side_of(object const& v, pattern const& p, role r) {
     return handshake(p, r, bytes_at(v, (who + "prologue").c_str()), k);
 }
 
-// The caller sends the messages with an even index, during the handshake and after it.
+// Replays a test vector. The caller sends the messages with an even index, during the handshake and after it.
 void replay(object const& v, pattern const& p) {
     auto caller = side_of(v, p, role::caller), answerer = side_of(v, p, role::answerer);
     std::optional<ciphers> callers, answerers;
@@ -127,7 +127,8 @@ TEST(noise, any_flipped_bit_of_any_message_is_refused_before_the_handshake_ends)
         for (std::size_t at = 0; at < sizes[in]; ++at)
             for (int bit = 0; bit < 8; ++bit)
                 ASSERT_FALSE(completes(xx_psk3(), in, at, std::uint8_t(1 << bit))) << in << " " << at << " " << bit;
-    ASSERT_TRUE(completes(xx_psk3(), 2, sizes[2], 1)); // checks that the loop covered the whole last message
+    // completes() is true only if there is no byte at this offset. So the loop above covered the whole last message.
+    ASSERT_TRUE(completes(xx_psk3(), 2, sizes[2], 1));
 }
 
 TEST(noise, another_psk_or_prologue_does_not_get_in) {

@@ -128,7 +128,7 @@ TEST_F(tcp, no_program_that_is_started_inherits_a_socket) {
     EXPECT_EQ(sockets, 3);
 }
 
-// The child process runs the destructors of the sockets too.
+// The child process destroys its copies of the sockets. That must not shut down the connection of the parent.
 TEST_F(tcp, a_forked_process_that_ends_leaves_the_links_of_its_parent) {
     linked_pair both;
     test::run(io, link_both(transport, executor, both));
@@ -232,7 +232,7 @@ TEST_F(tcp, a_timer_called_off_by_the_handler_before_it_does_not_ring) {
         ++rung;
         a->cancel();
     });
-    io.run(); // both are due in one pass of the reactor
+    io.run(); // both timers expire together, so the first handler cancels a timer that has already expired
     EXPECT_EQ(rung, 1);
 }
 

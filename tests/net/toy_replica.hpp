@@ -36,7 +36,7 @@ struct toy : replica {
     version_vector durable_, floor_, last_dependencies;
     writer_id own;
     std::uint64_t stamp = 0;
-    std::vector<series> log; // the entries above the floor, one per series, in the order they were applied
+    std::vector<series> log; // the entries that are not dropped, one per series, in the order they were applied
     std::map<std::pair<writer_id, std::uint64_t>, std::string> contents;
     replication machine;
     actions out;
@@ -53,7 +53,7 @@ struct toy : replica {
         std::string cursor;
     };
     std::deque<request> pending;
-    std::map<std::uint64_t, std::vector<std::string>> snapshots; // by token, in chunks
+    std::map<std::uint64_t, std::vector<std::string>> snapshots; // the chunks of each sent state, by token
     std::uint64_t last_token = 0;
     std::string staged;
 

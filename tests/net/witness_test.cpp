@@ -1,4 +1,5 @@
-// A witness is a node that has our entry on disk, and had no entries of our node's other runs that we had not seen.
+// A witness of one of our entries is a node that has this entry on disk. It must also have had no entry from another
+// run of our node that we had not seen.
 #include "toy_replica.hpp"
 
 namespace dunlin {

@@ -82,7 +82,7 @@ private:
         }
         auto options = terms(true);
         auto over = co_await dial(caller_at_, address(), options);
-        std::string question(100'000, 'q'); // more than the window
+        std::string question(100'000, 'q'); // more than `window_bytes`, so the write has to wait for the reader
         co_await over->send(question);
         auto answer = co_await over->receive();
         exchanged_ += answer.size();
@@ -133,7 +133,9 @@ private:
     }
     void end() {
         go(40s);
-        bool has_no_deadline = how_ == ending::other_version; // this caller uses a raw stream, not a link
+        // With `other_version`, the caller uses a raw stream and not a link. It has no timeout, so it may wait for
+        // ever.
+        bool has_no_deadline = how_ == ending::other_version;
         if (caller_->alive() && !calls_->ended && !has_no_deadline) failure = "the caller hangs";
         door_.reset(), crowd_.clear(); // no more connections will arrive
         go(40s);

@@ -10,7 +10,7 @@ using namespace gateway_points;
 using dunlin::points::blow, dunlin::points::registry, dunlin::points::code_at, dunlin::points::instrumented;
 
 namespace {
-using lines = std::set<std::string>; // "lib/gateway/server.cpp:50"
+using lines = std::set<std::string>; // each is a file and a line, as in "lib/gateway/server.cpp:50"
 
 /// Returns the source lines at which coroutines are suspended in a run without faults.
 lines const& suspended() {

@@ -39,8 +39,8 @@ bool scene::all_ended() const {
     return true;
 }
 
-/// Triggers the event when the target wait is suspended. If that wait has ended without suspending, the next wait at
-/// the same source line becomes the target.
+/// Injects the fault once the chosen co_await (`points.target`) is suspended. If that co_await has ended without
+/// suspending, clears the target, so that the next co_await at the same source line is chosen.
 void scene::look_for_target() {
     if (look(points)) strike();
     if (!points.target || points.struck || points.target_line.empty()) return;
@@ -58,7 +58,7 @@ void scene::strike() {
     } else if (event_ == event::clients_leave) {
         for (auto& v : visits_) v->socket.close();
     } else {
-        return; // for the other events, through() in point.hpp throws when the wait ends
+        return; // the other faults are exceptions: through() in point.hpp throws them when the co_await ends
     }
     points.struck = true;
 }

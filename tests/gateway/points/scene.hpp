@@ -48,7 +48,8 @@ class scene {
     dunlin::machine_chance chance_;
     dunlin::tcp_transport transport_;
     asio::io_context io_{1};
-    struct executors { // releases the strands that the clock and the registry hold, before io_ is destroyed
+    // The clock and the registry hold strands of io_. This member's destructor releases them before io_ is destroyed.
+    struct executors {
         still_clock& clock;
         ~executors() {
             clock.forget_alarms();
@@ -60,7 +61,7 @@ class scene {
     std::vector<std::unique_ptr<visit>> visits_;
     std::vector<std::unique_ptr<dunlin::timer>> pauses_;
     std::vector<held_object> held_;
-    std::string address_; // of the gateway
+    std::string address_; // the address at which the gateway listens
     event const event_;
     long owners_ = 0; // the use count of the node's body when there is no gateway
     bool stopped_ = false;
@@ -71,7 +72,7 @@ public:
 
     explicit scene(event e) : event_(e) {}
     ~scene();
-    /// Runs all clients, and triggers the event meanwhile. Then runs new clients, which must all be served.
+    /// Runs all clients, and injects the fault `event_` meanwhile. Then runs new clients, which must all be served.
     void live();
 
 private:

@@ -17,7 +17,7 @@ class still_clock final : public dunlin::clock {
     class one final : public dunlin::timer {
         still_clock& clock_;
         dunlin::any_io_executor executor_;
-        std::shared_ptr<std::function<void()>> handler_; // the only owner
+        std::shared_ptr<std::function<void()>> handler_; // alarms_ has only a weak_ptr, so a reset cancels the alarm
 
     public:
         one(still_clock& c, dunlin::any_io_executor e) : clock_(c), executor_(std::move(e)) {}

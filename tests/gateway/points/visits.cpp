@@ -8,7 +8,8 @@ constexpr std::size_t large = 300'000; // bytes; several answers of this size do
 constexpr char const* small_target = "/v1/main/thing/small";
 std::string const small = small_target, add = R"({"op":"add","path":"/n","value":1})";
 
-/// The targets that the WebSocket client watches. The first answer does not fit into the buffers, so the others wait.
+/// The targets that the WebSocket client watches. The answer for the first target does not fit into the socket buffers,
+/// so the gateway has to hold back the other answers.
 constexpr char const* watched[] = {"/v1/main/thing/large", small_target,     "/v1/nowhere",
                                    "/v1/main/none/x",      "/v1/main/thing", "/inspector/main/thing/small"};
 
@@ -27,7 +28,7 @@ awaitable<void> scene::fill() {
     co_await std::move(making);
 }
 
-/// Runs on the executor of the space.
+/// Creates an object, and keeps it open in `held_`. Must run on the executor of the space `in`.
 awaitable<void> scene::make(dunlin::space in, std::string key) {
     dunlin::ref<thing> one = co_await in.open<thing>(key);
     one->n += 1;
@@ -109,14 +110,15 @@ awaitable<bool> scene::edits_a_text(tcp::socket& s) {
         if (from >= before.size()) to = all.find('"', from);
     }
     auto version = all.substr(from, to - from);
-    co_await send(s, request("PATCH", small + "?text=note", R"({"at":0,"erase":0,"insert":"x","version":")" + version + "\"}"));
+    co_await send(
+        s, request("PATCH", small + "?text=note", R"({"at":0,"erase":0,"insert":"x","version":")" + version + "\"}"));
     co_await read(s, "HTTP/1.1 200", 1);
     co_await send(s, request("GET", small + "?text=note&watch&since=" + version));
     co_return co_await read(s, "\"edits\":", 1);
 }
 
 awaitable<bool> scene::reads_slowly(tcp::socket& s) {
-    constexpr std::size_t count = 15; // 4.5 MB
+    constexpr std::size_t count = 15; // the 15 answers have 4.5 MB in total
     co_await connect(s);
     std::string all;
     for (std::size_t n = 0; n < count; ++n) all += request("GET", "/v1/main/thing/large");
