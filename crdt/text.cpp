@@ -39,7 +39,7 @@ std::string problem_with(std::string_view what) {
            ", does not belong to UTF-8: convert the text, or keep other bytes in a latest<std::string>";
 }
 
-// These two functions are not inlined, so that their callers stay short.
+// Both overloads of refuse() are kept out of line, so that the code of their callers stays short.
 [[noreturn, gnu::noinline]] void refuse(std::string_view what) {
     throw boost::system::system_error(crdt_errc::not_utf8, problem_with(what));
 }
@@ -91,7 +91,8 @@ void text::replace(std::size_t at, std::size_t count, std::string_view what) {
     if (count == 0 && what.empty()) return;
     touch_sequence();
     if (!body_) body_ = std::make_unique<body>();
-    auto change = [&](char const* copy) { // takes a copy, because `what` may point into this text
+    // `copy` must be a copy of `what`, because `what` may point into this text, which the lambda changes.
+    auto change = [&](char const* copy) {
         if (count) body_->erase(std::uint32_t(at), std::uint32_t(count));
         if (!what.empty()) body_->insert(std::uint32_t(at), copy, what.size());
     };
@@ -120,7 +121,8 @@ text::piece_range text::pieces(std::size_t at, std::size_t count) const {
     return {*this, at, at + std::min(count, size() - at)};
 }
 
-/// The text from `at` on that is contiguous in memory. Sets `units` to its number of code points.
+/// Returns the part of the text that begins at `at` and is contiguous in memory, but at most `most` code points. Sets
+/// `units` to the number of code points returned.
 std::string_view text::piece(std::size_t at, std::size_t most, std::size_t& units) const {
     auto place = body_->units().before(std::uint32_t(at));
     auto& content = place.at->content;
@@ -201,7 +203,8 @@ public:
         at(v).settle();
     }
     void erase(void* v) const override { at(v).clear(); }
-    void collect(void const*, removal&) const override {} // the text's own delta names the erased characters
+    /// Adds no dots to the removal: when a text is erased, its own delta names the erased characters.
+    void collect(void const*, removal&) const override {}
 
     void check(delta_validator& c) const override { text::body::check_delta(c); }
     void join_delta(void* v, delta_reader& a) const override {
@@ -210,7 +213,8 @@ public:
     }
     void drop(void*, removal const&) const override {}
     void join(void* v, void const* other, join_context const& j) const override {
-        // An empty other side has nothing to add. It frees erased text only after all nodes have erased it.
+        // If `other` is empty, nothing changes here. Its node may have freed the markers of erased characters, but only
+        // after all nodes, including this one, had erased these characters.
         if (!other || !at(other).body_) return;
         body_of(v).join(*at(other).body_, j.mine, j.table);
         free_if_vacant(v);

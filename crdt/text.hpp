@@ -79,13 +79,13 @@ public:
     enum class keeps { left, right };
     cursor hold(std::size_t at, keeps neighbour = keeps::left) const;
     /// Returns the current position of the cursor. If its character was erased, returns the position where that
-    /// character was. If the character's marker was freed too, returns the same position as the last call.
+    /// character was. If the character's marker was freed too, returns the position that the last call returned.
     std::size_t position(cursor const& c) const;
     /// Inserts at the cursor, and moves the cursor to the end of the inserted text.
     void insert(cursor& at, std::string_view what);
 
     /// Records which characters a user has seen. Use it to find out later what has changed, or to edit at positions of
-    /// that time. A version takes 12 bytes for each run of characters that were typed together.
+    /// that time. A version takes 12 bytes for each stretch of characters that were typed together.
     using version = sequence::version;
     /// At position `at`, `erased` code points were replaced by `inserted` new ones: slice(at, inserted).
     using edit = sequence::edit;
@@ -100,7 +100,7 @@ public:
     std::size_t replace(version const& in, std::size_t at, std::size_t count, std::string_view what);
     /// Returns what an editor shows after its own replace(): version `in` with that change, but without the changes of
     /// others. `at` and `count` are as given to replace(), `from` is its result, and `inserted` is the number of new
-    /// code points. Call it after the turn of that change.
+    /// code points. Call it after the turn in which replace() was called has ended.
     version seen_after(version const& in, std::size_t at, std::size_t count, std::size_t from,
                        std::size_t inserted) const {
         return in.after({at, count, inserted}, seen(), from);
@@ -121,7 +121,7 @@ public:
 private:
     friend class text_ops;
     using body = sequence::body<sequence::code_points>;
-    std::unique_ptr<body> body_; // null: nothing was ever written
+    std::unique_ptr<body> body_; // null if the text holds nothing, not even markers of erased characters
 
     static void check_utf8(std::string_view what);
     void check_place(std::size_t at, std::size_t count) const;
@@ -134,7 +134,9 @@ static_assert(sizeof(text) == 16);
 
 class text::cursor {
     friend class text;
-    dot first_; // the first entry of the character's author; none if that entry was not sealed yet
+    /// Identifies the author of the character next to the cursor, by the dot of that author's first entry. Empty if
+    /// that entry was not sealed when the cursor was made.
+    dot first_;
     std::uint32_t author_, n_;
     bool is_behind_;
     mutable std::size_t last_; // the position when it was last looked up

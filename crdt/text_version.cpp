@@ -19,8 +19,8 @@ std::size_t text::position(cursor const& c) const {
     if (!body_) return c.last_ = 0;
     sequence::unit_id beside{c.author_, c.n_};
     if (beside != sequence::edge) {
-        bool is_same = beside.author < body_->author_count() &&
-                       (!c.first_ || body_->name(beside).first == c.first_); // false if a reload renumbered authors
+        // Reloading the text may renumber its authors. Then is_same is false, and the author is found by c.first_.
+        bool is_same = beside.author < body_->author_count() && (!c.first_ || body_->name(beside).first == c.first_);
         auto found = is_same ? beside : c.first_ ? body_->find(c.first_, c.n_) : std::nullopt;
         if (!found) return c.last_ = std::min(c.last_, size());
         beside = *found;
@@ -103,7 +103,7 @@ std::size_t text::replace(version const& in, std::size_t at, std::size_t count, 
                                               " code points from position " + std::to_string(at) + " on: it has " +
                                               std::to_string(all) + " in all");
     check_utf8(what);
-    std::string const inserted(what); // `what` may be a piece of this text
+    std::string const inserted(what); // a copy, because `what` may point into this text
     auto edits = edits_since(in);
     edits.push_back({size(), 0, 0});
     std::vector<std::pair<std::size_t, std::size_t>> left; // the ranges to erase, as (position, count)

@@ -20,7 +20,8 @@ public:
     write_finder(decoder& in, std::vector<std::uint32_t> const& slots, kind_registry const& kinds, std::size_t most)
         : in_(in), slots_(slots), kinds_(kinds), most_(most) {}
 
-    /// False if the state cannot be read to its end: then the bytes after it cannot be read either.
+    /// Reads the state of a value of this kind. Returns false if it stops before the end of that state. The caller must
+    /// then stop too, because it does not know where the next value begins.
     bool read(std::string_view kind) {
         if (found.size() >= most_) return false;
         // A kind of the form <name>kind is treated as the kind that follows the name (later_kind.hpp).

@@ -4,8 +4,8 @@
 //   "Start"  by writer 3, stamp ...   the write that is shown
 //   "Home"   by writer 1, stamp ...   a concurrent write that lost
 //
-// A write that lost is known until somebody writes again. Only registers keep their writes, also inside maps. For
-// counters, sets and flags, only the writers are known.
+// The field keeps a write that lost until a later write replaces it. Only registers keep their writes, also inside
+// maps. For counters, sets and flags, only the writers are known.
 #pragma once
 #include "type/kind_registry.hpp"
 #include <string>
@@ -17,7 +17,7 @@ struct written_value {
     std::vector<std::string> path; // the map keys and member names that lead from the field to this value
     dot at;
     std::uint64_t stamp = 0; // 0 if this kind of field has no stamps
-    char kind = 0;           // of the value, see value.hpp
+    char kind = 0;           // the kind of `value` (crdt/bytes/value.hpp)
     std::string value;
     bool is_shown = false;
 };

@@ -26,7 +26,7 @@ struct books {
     std::int64_t stranded = 0; // counted in the sum, but lost to a crash: nobody can spend it
 };
 
-/// Three nodes on virtual time: the same seed repeats a run exactly.
+/// The bank: three simulated nodes on virtual time. With the same seed, exactly the same things happen.
 class house {
     static constexpr int accounts = 10;
     dunlin::sim::cluster c_;

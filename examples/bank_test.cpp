@@ -13,7 +13,7 @@ TEST(bank_example, keeps_its_sum_and_nobody_falls_below_zero) {
 TEST(bank_example, does_a_refused_transfer_when_it_is_tried_again) {
     bank::house h(1);
     h.open_accounts(1000);
-    h.cluster().advance(std::chrono::seconds(1)); // until they are linked
+    h.cluster().advance(std::chrono::seconds(1)); // gives the nodes time to connect
     auto transfer = [&] {
         return h.cluster().run(1, [](dunlin::node& node) -> dunlin::awaitable<bool> {
             dunlin::ref<bank::account> a = co_await node.open<bank::account>("account 0");

@@ -46,7 +46,7 @@ class cluster {
     board board_;
     bool cut_ = false;
     std::set<std::pair<int, int>> cut_links_; // links that were cut with the buttons of the page
-    bool script_is_over_ = false;             // the buttons of the page work only after the script
+    bool script_is_over_ = false;             // the buttons of the page work only after script() has ended
     bool playing_ = false;                    // set by the button "play", cleared by "stop"
     web web_;
 
@@ -151,7 +151,7 @@ private:
         if (!written) throw failure("cannot write " + key_file());
     }
 
-    /// The node that connects from this port; 0 if it is not one of the five.
+    /// Returns the number of the node whose process connects from this TCP port; 0 if it is none of the five nodes.
     int owner(unsigned short port) {
         auto inode = socket_inode(port);
         for (int k = 1; inode && k <= nodes; ++k)
@@ -195,7 +195,7 @@ private:
 
     bool is_cut(int a, int b) const { return (cut_ && side(a) != side(b)) || cut_links_.contains(std::minmax(a, b)); }
 
-    /// What the page shows of the processes and of the network between them.
+    /// Returns JSON for the demo's web page: which nodes are up, and which links are cut.
     std::string state() const {
         boost::json::array all, cuts;
         for (int k = 1; k <= nodes; ++k) {

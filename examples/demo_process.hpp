@@ -47,7 +47,7 @@ struct scratch {
     }
 };
 
-/// What one lobby wrote into its plain file.
+/// How many changes one lobby has attempted and confirmed, counted from the lines of its ledger file (lobby.cpp).
 struct counted {
     long attempted = 0, confirmed = 0;
     explicit counted(std::string const& file) {
@@ -114,7 +114,7 @@ private:
                                  std::vector<std::pair<std::string, std::string>> const& environment,
                                  std::string const& log, int in, int out) {
         ::prctl(PR_SET_PDEATHSIG, SIGKILL); // the child dies even if the demo itself is killed
-        ::setpgid(0, 0);                    // Ctrl-C is for the demo, which then ends its processes
+        ::setpgid(0, 0);                    // own process group: Ctrl-C reaches only the demo, not the child
         int errors = ::open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND, 0644);
         ::dup2(in, 0), ::dup2(out, 1), ::dup2(errors, 2);
         ::close_range(3, ~0u, 0); // the child must not inherit the sockets of the relays

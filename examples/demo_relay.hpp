@@ -61,7 +61,8 @@ class relay {
     };
     tcp::acceptor door_;
     unsigned short target_ = 0;
-    std::function<int(unsigned short port)> who_; // the number of the node that calls from a port; 0: a tool
+    /// Returns the number of the node that connects from this port, or 0 if the caller is not a node but a tool.
+    std::function<int(unsigned short port)> who_;
     std::function<bool(int from)> allowed_;
     std::set<std::shared_ptr<link>> links_;
 
@@ -75,7 +76,7 @@ public:
     ~relay() { close(); }
 
     std::string address() const { return "127.0.0.1:" + std::to_string(door_.local_endpoint().port()); }
-    /// Where the node really listens; 0 while it is down.
+    /// Sets the port on which the node behind this relay listens; 0 while the node is down.
     void target(unsigned short port) { target_ = port; }
     /// Closes the links that are no longer allowed.
     void enforce() {

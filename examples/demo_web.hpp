@@ -42,7 +42,8 @@ class web {
     web_controls controls_;
     bool was_visited_ = false;
 
-    struct head { // of a request
+    /// The parsed header of an HTTP request.
+    struct head {
         std::string method, target, host, origin, other;
         bool upgrades = false;
 
@@ -145,7 +146,8 @@ private:
         return answer_with(controls_.act(h.target.substr(6)) ? "204 No Content" : "409 Conflict", "");
     }
 
-    /// The files of the page are the same on each node: so the page can be loaded even if its node is down.
+    /// Returns the port of the gateway that gets this request. If `node` is down, another node serves the files of the
+    /// inspector, which are the same on all nodes. So the page still loads.
     unsigned short port_for(int node, std::string const& path) const {
         auto port = controls_.port(node);
         bool is_file = path.starts_with("/inspector/") && path.find('.') != path.npos;

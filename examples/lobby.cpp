@@ -44,8 +44,8 @@ DUNLIN_OBJECT(player, name, score, friends, bag)
 
 struct lobby {
     dunlin::counter pot;                               // one coin for each change by any node
-    dunlin::map<std::string, dunlin::counter> changes; // by node
-    dunlin::latest<std::string> notice;                // for everybody to read
+    dunlin::map<std::string, dunlin::counter> changes; // how many changes each node has made
+    dunlin::latest<std::string> notice;                // a message to all players
 };
 DUNLIN_OBJECT(lobby, pot, changes, notice)
 

@@ -29,8 +29,8 @@ TEST(top_k, never_shows_more_than_k_names_and_costs_little) {
     EXPECT_TRUE(check_type<best>(play_a_round, in_order, checks().seeds(200, 100).delta_bytes(40).state_bytes(90)));
 }
 
-// The top score is the greatest score that was written and not erased. If a write is concurrent with an erase, the
-// scores that its writer had seen survive too.
+// The top score must be the greatest score that was written and not erased. A write to a `joined` includes all scores
+// that its writer had seen. So if a write is concurrent with an erase, these scores survive too.
 TEST(top_k, shows_the_best_that_anybody_has_played) {
     auto right = [](best const& x, done<best> const& seen) {
         std::uint64_t greatest = 0;

@@ -54,7 +54,7 @@ TEST(rate_limit, lets_through_as_much_above_the_limit_as_arrives_during_the_dela
     for (auto delay : {10ms, 50ms, 200ms}) {
         cluster c(3, dunlin::sim::world::seed_from_env(1));
         set_delay(c, delay - 1ms); // a change needs slightly more than the network delay to arrive
-        c.advance(2s);             // until they are linked
+        c.advance(2s);             // gives the nodes time to connect
         int allowed = rush(c, ask, 200);
         EXPECT_GT(allowed, limit) << "a delay of " << delay.count() << " ms";
         EXPECT_LE(allowed, limit + 300 * delay / 1s)
@@ -64,7 +64,7 @@ TEST(rate_limit, lets_through_as_much_above_the_limit_as_arrives_during_the_dela
 
 TEST(rate_limit, lets_through_the_limit_on_each_side_of_a_cut_and_nothing_after_it) {
     cluster c(3, dunlin::sim::world::seed_from_env(1));
-    c.advance(2s); // until they are linked
+    c.advance(2s); // gives the nodes time to connect
     c.partition({0}, {1}, {2});
     EXPECT_EQ(rush(c, ask, 200), 3 * limit);
     c.heal();

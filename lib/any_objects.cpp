@@ -26,7 +26,8 @@ any_ref::~any_ref() {
     if (type_) space_->unpin(get());
 }
 
-/// Looks the object up on each call, because the object is recreated when the program begins to use its type.
+/// An any_ref keeps no pointer to its object, because the space replaces the object when the program first uses a
+/// struct for its type. So each call looks the object up.
 object& any_ref::get() const {
     auto o = space_->find(*type_, key_);
     require(o, "an object left the memory although a ref held it");
@@ -52,7 +53,8 @@ void any_ref::change(operation const& one) const {
     check_writable();
     auto& o = get();
     o.begin_anew();
-    // The change may use a field that the program does not declare. So describe the type in the schema again.
+    // The change may use a field that the program does not declare. Clearing this flag makes the space describe the
+    // type in the schema again when the turn is sealed.
     type_->described = false;
     dunlin::apply(o.fields(), o.value(), one, &space_->kinds());
 }

@@ -60,7 +60,8 @@ class any_ref {
 
 public:
     any_ref() = default;
-    /// Takes over one pin that the caller holds.
+    /// The caller must have pinned `o`, which keeps it in memory. The new ref takes over that pin and releases it
+    /// later.
     any_ref(std::shared_ptr<space_body> space, object& o);
     any_ref(any_ref const& other);
     any_ref(any_ref&& other) noexcept;
@@ -137,8 +138,8 @@ public:
     any_ref local(std::string_view type, std::string_view key) const;
     /// Watches all objects of a type, from now on. Throws unknown_type.
     any_type_watch watch(std::string const& type, object_watch::when w = object_watch::when::applied) const;
-    /// Returns the fields of a type, or nothing if the type is unknown. Also works for types that are only map
-    /// elements.
+    /// Returns the fields of a type, or nothing if the type is unknown. Also works for a struct that is used only as
+    /// the element of a map.
     std::vector<any_field> fields(std::string const& type) const;
 
     /// Returns one page of the keys of the live objects of a type, like space::list. Pass page_cursor() for the first

@@ -33,7 +33,7 @@ enum class node_errc {
 
 /// The category of node errors. Errors of values have crdt_category().
 boost::system::error_category const& node_category();
-/// Converts a node_errc to an error_code, also when the two are compared.
+/// Converts a node_errc to an error_code. Boost calls it implicitly, for example in `ec == node_errc::stopped`.
 inline boost::system::error_code make_error_code(node_errc e) { return {int(e), node_category()}; }
 
 } // namespace dunlin

@@ -1,7 +1,7 @@
 // Applying: carries a named operation (operation.hpp) through structs and maps to the field that it changes.
 //
 // A struct takes the next name of the path as the name of a field. A map takes it as a key. The field at the end of the
-// path chooses the operation and reads the argument. Only then does it get its own value from reach().
+// path chooses the operation and reads the argument. Only then does it call reach() to get the value that it changes.
 //
 // So everything is checked before anything is created or changed. All functions that fail throw bad_operation.
 #pragma once
@@ -48,11 +48,12 @@ public:
     bool at_end() const { return done_ == what_.path.size(); }
     /// Takes the next name of the path.
     std::string const& next() { return what_.path[done_++]; }
-    /// Goes down one level: from now on, reach() returns below(value) instead of value.
+    /// Goes down one step of the path. If reach() returned `v` before this call, it returns below(v) afterwards.
     template <class F> void go_on(F below) {
         reach_ = [above = std::move(reach_), below = std::move(below)] { return below(above()); };
     }
-    /// The value to change. Creates the elements of maps above it that are missing, so call it after all checks.
+    /// Returns the value to change. This creates the missing map elements on the path, so call it only after all
+    /// checks.
     void* reach() const { return reach_(); }
 
     /// The index of the operation's name in `names`. `type` is for the error message, such as "a counter".
@@ -64,9 +65,9 @@ public:
     /// Encodes the operation's argument as a value of this kind. The second overload encodes `from` instead.
     std::string value(char kind, value_hint const& of = {}) const { return value(kind, what_.argument, of); }
     std::string value(char kind, boost::json::value const& from, value_hint const& of) const;
-    /// An element of a set or a key of a map, in the form in which sets and maps store it.
+    /// Converts `from` to the bytes that a set stores for an element, or a map for a key.
     std::string element(char kind, boost::json::value const& from, bytes_view like) const;
-    /// A key of a map, from the name that JSON shows for it.
+    /// Converts a map key from the name that JSON shows for it to the bytes that the map stores.
     std::string key(char kind, std::string_view name) const;
 
     [[noreturn]] void fail(std::string const& problem) const;

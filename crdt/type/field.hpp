@@ -34,8 +34,8 @@ template <class U>
 concept not_a_field = !std::derived_from<U, field> && !std::derived_from<U, any_element>;
 
 /// Base of latest<T>. It forbids += and ++, because latest<T> keeps only one of two concurrent writes, so additions
-/// would be lost. The name is for the error message: g++ prints it, clang prints the line. Operators that a program
-/// defines itself are preferred to these.
+/// would be lost. The compiler's error tells the user what to do: g++ prints the name of this struct, and clang prints
+/// the line of the operator with its comment. Operators that a program defines itself are preferred to these.
 struct for_sums_use_dunlin_counter {
     struct any_number { // needs a conversion, so that the program's own operator is the better match
         template <class X> any_number(X const&);
@@ -55,7 +55,8 @@ class map_body;
 class type_ops;
 class writers;
 
-/// Restores the old value of a register when an `atomic` is rolled back. The other types undo from their marks.
+/// Restores the old value of a register when an `atomic` is rolled back. Other types need no undo_step: they mark what
+/// a turn has changed, and roll that back themselves.
 class undo_step {
 public:
     virtual ~undo_step() = default;
@@ -70,8 +71,8 @@ public:
     virtual void touched(header& of) = 0;
     /// Where to save old values; null unless an `atomic` is running.
     virtual undo_log* undo(header& of) = 0;
-    /// Fields of the struct that this program does not declare. If there are none, returns null, or an empty list
-    /// if `make` is true.
+    /// Returns the fields of the struct that this program does not declare. If there are none, returns null. With
+    /// `make`, it creates and returns an empty list instead.
     virtual undeclared_fields* unknown(header& of, bool make) = 0;
     /// Called when a bounded counter in the struct has too few rights on this node, or more than it needs. The owner
     /// should then have rights moved between nodes.
@@ -82,7 +83,7 @@ public:
     virtual map_body* outermost(header&, void const* /*inside*/, encoder& /*path*/, type_ops const*& /*child*/) {
         return nullptr;
     }
-    /// The end of the lease of the run that made this write, in milliseconds since 1970 (presence.hpp).
+    /// Returns when the lease ends for a write with this writer and stamp, in milliseconds since 1970 (presence.hpp).
     virtual std::int64_t lease_ms(header&, std::uint32_t /*writer*/, std::uint64_t /*stamp*/) {
         return std::numeric_limits<std::int64_t>::max();
     }
@@ -90,8 +91,8 @@ public:
     virtual void announced(header&) {}
     /// Milliseconds since 1970 by this node's clock; always 0 if there is no clock.
     virtual std::int64_t now_ms(header&) { return 0; }
-    /// A text or a list in the struct is about to be changed. Throws if a node of the cluster has an older release,
-    /// which would refuse the whole entry.
+    /// Called before a text or a list in the struct is changed. Throws if a node of the cluster has an older release
+    /// that cannot read these types, because that node would refuse the whole entry.
     virtual void changes_sequence(header&) {}
     /// The table that maps slots to writer ids, or null if there is none. Lists need it to name their elements.
     virtual writers const* writer_ids(header&) { return nullptr; }
@@ -109,7 +110,7 @@ struct header {
 
     owner* up = nullptr;
     /// One bit for each changed member; bit 29 stands for all members from 29 on. Bit 30: undeclared fields were
-    /// changed, or the entries so far had no room for all of them. Bit 31: the whole struct was erased.
+    /// changed, and not all of these changes are in an entry yet. Bit 31: the whole struct was erased.
     std::uint32_t dirty = 0;
     std::uint32_t place = 0; // in a map: the position of this element in the map's table
 
@@ -122,7 +123,7 @@ class field {
 
 protected:
     field() = default;
-    field(field&&) noexcept {} // a moved value is detached
+    field(field&&) noexcept {} // the new field belongs to no struct, so link_ is not copied
     field(field const&) = delete;
     field& operator=(field const&) = delete;
     ~field() = default;

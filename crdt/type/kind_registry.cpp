@@ -43,7 +43,7 @@ bool kind_registry::add(std::string_view type, std::string_view name, std::strin
     if (kind_text.size() > kind_bytes_max || name.empty()) return false;
     auto id = field_id(name, kind_text);
     if (auto known = find(type, id)) return known->name == name && known->type->kind() == kind_text;
-    // A struct cannot be a field itself, because it needs a header in front of it.
+    // A field cannot have a struct as its kind: a struct needs a header in front of it, and a field has none.
     bool is_struct = kind_text.starts_with('{');
     auto made = is_struct || lines_ == lines_max ? nullptr : kind(kind_text);
     if (!made) return false;
@@ -65,7 +65,7 @@ bool kind_registry::names(std::string_view type, std::string_view field) const {
            std::any_of(t->second.begin(), t->second.end(), [&](auto& one) { return one.second.name == field; });
 }
 
-/// The name is not parsed, so it may contain any character, even a `}`.
+/// Unlike kind(), this function does not parse `type`. So the name may contain any character, even a `}`.
 type_ops const* kind_registry::object(std::string_view type) {
     auto text = "{" + std::string(type) + "}";
     auto it = kinds_.find(text);
@@ -78,10 +78,11 @@ type_ops const* kind_registry::kind(std::string_view text) {
     fresh_.clear();
     auto made = parse(rest, 0);
     if (made && rest.empty()) return made;
+    // The kind is invalid. Erase what parse() has added, or a peer could fill the memory by sending invalid kinds.
     while (!fresh_.empty()) {
         kinds_.erase(fresh_.back());
         fresh_.pop_back();
-    } // without this, a peer could fill the memory with parts of invalid kinds
+    }
     return nullptr;
 }
 
@@ -89,10 +90,12 @@ type_ops const* kind_registry::kind(std::string_view text) {
 static type_ops const* fixed_type(std::string_view kind, unsigned depth) {
     for (auto type : {&counter::of(), &flag::of(), &disable_wins_flag::of(), &text::of(), &expiry::of()})
         if (kind.starts_with(type->kind())) return type;
-    return kind.starts_with('B') && !depth ? &bounded_counter::of() : nullptr; // not allowed below a map
+    // A bounded counter ('B') is allowed only at depth 0, that is, not inside a map or a list.
+    return kind.starts_with('B') && !depth ? &bounded_counter::of() : nullptr;
 }
 
-/// Makes a type whose parameter is a kind of value. Null if no such type has this letter.
+/// Makes the operations for a kind of two letters, such as "Ss" for a set of strings. `letter` names the type, and
+/// `value` the kind of its values. Returns null if no such type has this letter.
 static std::unique_ptr<type_ops const> make_type_of_values(char letter, char value) {
     auto undeclared = [](auto access) {
         access.is_declared = false;

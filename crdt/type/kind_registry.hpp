@@ -51,7 +51,8 @@ public:
     type_ops const* object(std::string_view type);
     type_ops const* kind(std::string_view kind);
 
-    template <class F> void each(F f) const { // f(type, name, kind), by type and id
+    /// Calls f(type, name, kind) for each field of each type, sorted by the name of the type and then by field id.
+    template <class F> void each(F f) const {
         for (auto& [type, fields] : types_)
             for (auto& [id, l] : fields) f(type, l.name, l.type->kind());
     }
@@ -60,7 +61,8 @@ private:
     std::map<std::string, std::map<std::uint32_t, line>, std::less<>> types_;
     using ops_by_kind = std::map<std::string, std::unique_ptr<type_ops const>, std::less<>>;
     ops_by_kind kinds_;
-    std::vector<ops_by_kind::iterator> fresh_; // what the running kind() call has added to kinds_; undone if it fails
+    /// The items that the running call of kind() has added to kinds_. If the call fails, it erases them again.
+    std::vector<ops_by_kind::iterator> fresh_;
     std::size_t lines_ = 0;
 
     std::unique_ptr<type_ops const> make_type(std::string_view& rest, unsigned depth);

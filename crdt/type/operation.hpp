@@ -33,8 +33,8 @@ constexpr std::size_t operations_max = 1000, path_names_max = 64;
 class type_ops;
 class kind_registry;
 
-/// Makes the change in a value of this type. `kinds`: the fields that the program does not declare. Null: there are
-/// none.
+/// Performs the operation `what` on `value`, which has the type `type`. `kinds` describes the fields that the program
+/// does not declare, and may be null if there are none.
 void apply(type_ops const& type, void* value, operation const& what, kind_registry const* kinds = nullptr);
 
 /// Reads one operation, or a list of them.

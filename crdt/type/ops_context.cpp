@@ -57,7 +57,7 @@ dot_set state_reader::dots() {
         decoder before = in;
         auto index = before.u() + 1;
         auto x = one();
-        if (index <= last) in.fail(); // canonical: ascending
+        if (index <= last) in.fail(); // the writer indices must ascend, as state_writer writes them
         last = index;
         if (in.ok()) d.put(x);
     }
@@ -70,7 +70,7 @@ bool delta_writer::put_next_part(removal& gone) {
         removed_before = 0;
         return false;
     }
-    out.u(1); // a removal, and no other change
+    out.u(1); // the head of a delta that has a removal and no other change
     out.u(full_at_writers);
     std::for_each_n(gone.begin(), full_at_writers, [this](dot d) { put(d); });
     removed_before += full_at_writers;

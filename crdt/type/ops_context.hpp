@@ -13,8 +13,8 @@
 // its author. The table of a state is sorted by writer id, so that equal states have equal bytes on all nodes.
 //
 // In a delta, removals come before additions and name only dots of earlier entries. So a writer and an entry number are
-// enough to name a dot. `self` is the slot of this node's own writer. A counter needs it, because it keeps its own part
-// separately.
+// enough to name a dot. In the contexts, `self` is the slot of this node's own writer. A counter needs it, because it
+// keeps the sum of that writer separately.
 #pragma once
 #include "../bytes/codec.hpp"
 #include "../causal/dots.hpp"
@@ -62,8 +62,9 @@ struct delta_writer {
     bool more = false;
     std::vector<ephemeral_update>* ephemerals = nullptr; // null: ephemerals are not sent
     encoder path{}; // path to the value being flushed, if that value may contain ephemerals (type_ops.hpp)
-    std::size_t removed_before = 0; // dots that put_part_of() has written already; carried over to the next entry
-    std::size_t tombstones = 0;     // how many tombstones the counters have made
+    /// How many dots of a large removal put_part_of() has written so far. The count is carried over to the next entry.
+    std::size_t removed_before = 0;
+    std::size_t tombstones = 0; // how many tombstones the counters have made
 
     // Without a constructor, g++ first clears the whole struct with `rep stos`. That slows down every turn.
     delta_writer(encoder& to, entry_writers& named, dot made_at, std::uint64_t made_stamp)
@@ -119,7 +120,7 @@ struct delta_reader {
     std::uint64_t stamp;
     std::uint32_t self;
     kind_registry const* kinds = nullptr;
-    writers const* table = nullptr;    // maps slots to writer ids; only texts and folded runs need it
+    writers const* table = nullptr;    // maps slots to writer ids; used by texts, lists and counters
     std::size_t* tombstones = nullptr; // counters add the number of tombstones that they make
 
     dot pair() {
@@ -172,7 +173,7 @@ struct join_context {
     version_vector const& mine;
     version_vector const& theirs;
     std::uint32_t self;
-    writers const* table = nullptr; // maps slots to writer ids; needed to join texts
+    writers const* table = nullptr; // maps slots to writer ids; needed to join texts and lists
 };
 
 /// A set of slots, such as those that a value uses. The table of writers of a state is made from it.
@@ -191,15 +192,17 @@ public:
     }
 };
 
-/// The closed runs to fold. Folding means that a counter replaces their additions by one sum for each node. This is
-/// safe because a node that resets the counter from now on has seen either all of these runs or nothing of them.
+/// The runs to fold, which are all closed. Folding means that a counter replaces the additions of these runs by one sum
+/// for each node. This is safe because a node that resets the counter from now on has seen either all of these runs or
+/// nothing of them.
 struct folded_runs {
     slot_set runs;
     writers const& table;
 };
 
 /// One of the two walks that free the tombstones of counters. The first walk marks tombstones. The second frees each
-/// tombstone that is still marked, if its writer has seen it: that writer will never add to the cancelled sum again.
+/// tombstone that is still marked, if its writer is in `seen_by`. Such a writer knows that its sum was cancelled, so it
+/// will never add to that sum again.
 struct tombstone_walk {
     slot_set const* seen_by = nullptr; // the writers that have seen the marked tombstones; null in the first walk
     std::size_t found = 0;             // how many tombstones were marked or freed

@@ -46,7 +46,7 @@ enum class register_view : char {
     presence = 'P'
 };
 
-/// How a register reaches a value whose type it does not know.
+/// The functions through which a register handles a value without knowing its C++ type.
 struct value_access {
     char kind;
     std::size_t size;
@@ -55,9 +55,9 @@ struct value_access {
     void (*put)(void const* v, encoder& out);
     fit (*get)(void* v, bytes_view bytes); // decodes the bytes into the value; empty bytes give T()
     void (*reset)(void* v);
-    /// Only for `joined`: true if this program can decode these bytes without loss. This node's next write then
-    /// includes their value, so it may replace their write. If `holds` is null, a write replaces all writes that it has
-    /// seen.
+    /// Only for `joined`: returns true if this program can decode these bytes without loss. Only then does this node's
+    /// next write include their value, and may replace the write that they came from. If `holds` is null, a write
+    /// replaces all writes that it has seen.
     bool (*holds)(bytes_view bytes) = nullptr;
     void (*join)(void* v, bytes_view bytes) = nullptr; // for `joined`: joins a value to the present one
     bool is_declared = true;                           // false: a raw_value, of a type that this program does not know
@@ -79,7 +79,9 @@ class register_body : public field {
         bool near = false;
         std::shared_ptr<void const> together{}; // for `joined`: the cached join of all writes
     };
-    enum class change : std::uint32_t { none, written, added, erased }; // some CPUs store a single byte more slowly
+    /// What the running turn has done to the register. It has 32 bits, because some CPUs store a single byte more
+    /// slowly.
+    enum class change : std::uint32_t { none, written, added, erased };
     change change_ = change::none;
     dot at_; // the dot of the shown write; empty if the register is empty
     union {  // few registers need a kept_beside, so the pointer shares its memory with the stamp
@@ -112,8 +114,8 @@ protected:
     ~register_body() { drop_beside(); }
 
     bool pending() const { return change_ != change::none; }
-    /// For a presence. If the run that made the shown write has no lease any more, returns the latest value from a run
-    /// that still has one. In all other cases the result is empty.
+    /// Used by `presence`. If the run that made the shown write has no lease any more, returns the latest value from a
+    /// run that still has one. In all other cases the result is empty.
     std::optional<bytes_view> shown_by_lease() const;
     std::int64_t lease_ms(dot of, std::uint64_t stamp) const {
         return is_attached() ? head().up->lease_ms(head(), of.slot(), stamp) : never_ms;
@@ -134,8 +136,8 @@ protected:
         value = std::move(with);
         change_ = change::written;
     }
-    /// Like write_to, but does not replace the writes that this program could not decode completely. If the register
-    /// was reset in this turn, they are replaced too.
+    /// Like write_to, but does not replace the writes that this program could not decode completely. Exception: after a
+    /// reset or a write_to in the same turn, those writes are replaced too.
     template <class T> void add_to(T& value, T&& with) {
         bool adds = change_ == change::none || change_ == change::added;
         write_to(value, std::move(with));

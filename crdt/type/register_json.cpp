@@ -59,7 +59,8 @@ void register_ops::apply(applying& a) const {
         write(v, value);
 }
 
-/// Like register_body::write_to, but takes the value as bytes. The register's C++ type must be able to represent it.
+/// Like register_body::write_to, but takes the value as bytes. The register's C++ type must be able to represent that
+/// value.
 void register_ops::write(void* v, bytes_view value) const {
     auto& x = at(v);
     if (x.touch())

@@ -85,8 +85,8 @@ void register_ops::check(delta_validator& c) const {
 void register_ops::join_delta(void* v, delta_reader& a) const {
     auto head = a.in.u();
     auto r = a.pairs(head / 2);
-    // A write replaces its author's older write. If a malicious delta repeats a key, the replaced write
-    // may be one of this entry.
+    // A write replaces its author's older write, so add the delta's own dot to the removal. That also covers a write of
+    // this same entry, which exists if a malicious delta has the same map key twice.
     if (head & 1) r.add(a.at);
     drop(v, r);
     if (!(head & 1)) return;
@@ -99,7 +99,8 @@ void register_ops::drop(void* v, removal const& r) const {
     keep(v, [&](dot d) { return !r.covers(d); });
 }
 
-/// Joins by dots, in linear time: there may be as many writes as writers.
+/// Keeps each write that both sides hold, or that the other side has not seen yet. A hash set makes this take linear
+/// time, which matters because there may be as many writes as writers.
 void register_ops::join(void* v, void const* other, join_context const& j) const {
     boost::unordered_flat_set<std::uint64_t> held;
     auto number = [](dot d) { return std::uint64_t(d.slot()) << 44 | d.number(); };
@@ -167,8 +168,8 @@ std::size_t register_ops::heap_bytes(void const* v) const {
     return n;
 }
 
-/// For `joined`: removes and returns the writes of other writers that this program could not decode completely. The new
-/// write does not include their data, so it must not replace them.
+/// For `joined`: removes and returns the writes of other writers that this program could not decode completely. The
+/// write that this turn makes does not include their data, so it must not replace them.
 std::vector<register_body::write> register_ops::not_held(body& x, std::uint32_t self) const {
     std::vector<body::write> all;
     auto stays = [&](dot d, bytes_view value) { return d.slot() != self && access_.holds && !access_.holds(value); };
@@ -207,7 +208,7 @@ bool register_ops::check_bytes(bytes_view value) const {
     bool ordered = view_ == register_view::maximum || view_ == register_view::minimum;
     if (ordered && access_.kind == 'd' && value.size() == 8 && std::isnan(bits_double(decoder(value).u64())))
         return false;
-    if (view_ == register_view::expiry && decoder(value).i() < 0) return false; // before 1970
+    if (view_ == register_view::expiry && decoder(value).i() < 0) return false; // a deadline before 1970 is invalid
     return check_value(access_.kind, value);
 }
 

@@ -133,7 +133,8 @@ private:
                 if (as_late(l.at)) return true;
         return false;
     }
-    /// The write with the greatest (stamp, bytes) is shown; in a minimum, the one with the least bytes.
+    /// True if the write (stamp, value) is to be shown instead of the write (shown_stamp, shown). The greater pair
+    /// wins. In a minimum, the lesser bytes win.
     bool beats(std::uint64_t stamp, bytes_view value, std::uint64_t shown_stamp, bytes_view shown) const {
         if (view_ == register_view::minimum) return value < shown;
         return std::pair(stamp, value) > std::pair(shown_stamp, shown);

@@ -12,7 +12,8 @@ struct_ops::struct_ops(std::string name, std::size_t size, void (*maker)(void*),
     std::sort(members_.begin(), members_.end(), [](auto& a, auto& b) { return a.id < b.id; });
     for (std::size_t k = 1; k < members_.size(); ++k)
         require(members_[k - 1].id != members_[k].id, "two fields of one struct have the same 32-bit id; rename one");
-    // may_end_ covers only the declared members. Each value is checked for undeclared fields later.
+    // may_end_ covers only the declared members. An undeclared field may be a deadline too, so deadline_ms(), shows()
+    // and flush() also check whether the value has undeclared fields.
     may_end_ = false;
     may_forget_ = members_.empty();
     for (auto& m : members_) {
@@ -89,8 +90,8 @@ void struct_ops::end(void* v, expiry_walk& e) const {
 
 void struct_ops::begin_anew(void* v) const {
     erase(v);
-    // Erasing the deadline is not enough: a node on which it has not passed yet may write it again. never() beats that
-    // write, because the greatest deadline wins.
+    // Erasing the deadline is not enough: a node whose clock has not reached the deadline may write it again. So also
+    // write never(), which beats such a write because the greatest deadline wins.
     each(v, [](type_ops const& p, void* x) {
         if (is_deadline(p)) static_cast<expiry*>(x)->never();
     });
@@ -268,7 +269,8 @@ void struct_ops::check(delta_validator& c) const {
         auto known = find(id);
         auto line = known || !c.kinds ? nullptr : c.kinds->find(name_, id);
         auto type = known ? known->type : line ? line->type : nullptr;
-        // A valid sender puts a field into the schema before it sends deltas of it. So an unknown field is an error.
+        // A valid sender puts a field into the schema before it sends deltas of it. So a field that is not in the
+        // schema makes the delta invalid.
         if (!type) return c.in.fail();
         decoder in(delta);
         delta_validator inner{in, c.writers, c.number, c.depth + 1, c.kinds, c.seen};

@@ -35,7 +35,7 @@ public:
                std::vector<member> members);
 
     std::string const& name() const { return name_; }
-    std::vector<member> const& members() const { return members_; } // by id
+    std::vector<member> const& members() const { return members_; } // sorted by id
     /// The member at this offset.
     member const& at_offset(std::size_t offset) const;
     unsigned number_at(std::size_t offset) const { return at_offset(offset).number; }
@@ -77,7 +77,8 @@ public:
     void apply(applying& a) const override;
     std::size_t heap_bytes(void const* v) const override;
 
-    /// The bit of a member in the masks for watches. Members from number 62 on share one bit.
+    /// Watches are told which members have changed by a mask of bits. Returns the bit of the member with this number.
+    /// Members from number 62 on share one bit.
     static std::uint64_t bit(unsigned number) { return std::uint64_t(1) << (number < 62 ? number : 62); }
     std::uint64_t touched_by(bytes_view delta) const;
     /// The bits of header::dirty that only ephemerals can set.
@@ -106,7 +107,8 @@ private:
     std::uint64_t ephemeral_members_ = 0;
 
     member const* find(std::uint32_t id) const;
-    template <class F> void each(void const* v, F f) const; // f(operations, value) over members and undeclared fields
+    /// Calls f(operations, value) for each declared member and each undeclared field.
+    template <class F> void each(void const* v, F f) const;
     static header& head(void const* v) { return const_cast<header*>(static_cast<header const*>(v))[-1]; }
     static undeclared_fields* unknown(void const* v, bool make = false) {
         auto& h = head(v);

@@ -10,7 +10,8 @@ std::uint64_t mix(std::uint64_t a, std::uint64_t b) {
     auto product = static_cast<wide>(a) * b;
     return std::uint64_t(product) ^ std::uint64_t(product >> 64);
 }
-/// Up to 8 bytes as a number, the first byte lowest. Reads that overlap are faster than a copy of n bytes.
+/// Reads n bytes, at most 8, as a little-endian number. It uses loads of a fixed size that may overlap, because that is
+/// faster than copying n bytes.
 inline std::uint64_t load(char const* from, std::size_t n) {
     auto p = reinterpret_cast<unsigned char const*>(from);
     auto one = [p](std::size_t at) { return std::uint64_t(p[at]) << 8 * at; };
@@ -22,7 +23,7 @@ inline std::uint64_t load(char const* from, std::size_t n) {
 constexpr std::uint64_t first = 0x9E3779B97F4A7C15u, second = 0xC2B2AE3D27D4EB4Fu;
 } // namespace
 
-// A multiply-and-fold hash; it decides where a row lies in memory and nothing else.
+// A fast hash that is not cryptographic. Each step multiplies two words to 128 bits and XORs the two halves.
 std::uint64_t hash_bytes(bytes_view b) {
     auto p = b.data();
     auto n = b.size();

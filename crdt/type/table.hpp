@@ -77,12 +77,12 @@ public:
     std::size_t heap_bytes() const { return is_long() ? view().size() + 16 : 0; }
 };
 
-/// The bytes of a value, with 0.0 in place of each -0.0 at any depth. Both are one number, so keys and elements are
-/// stored in this form.
+/// The bytes of a value, with 0.0 in place of each -0.0 at any depth. 0.0 and -0.0 are the same number, so map keys and
+/// set elements are stored in this form.
 std::string with_plain_zeros(char kind, bytes_view value);
 
-/// The keys that contain a -0.0. Older releases have stored such keys, and they stay unchanged. A look-up of the same
-/// key with 0.0 finds them.
+/// Lists the keys of a table that contain a -0.0. Older releases have stored such keys, and they stay unchanged. With
+/// this list, a look-up finds such a key when it is given the same key with 0.0.
 class minus_zeros {
     char kind_; // the kind of the keys (crdt/bytes/value.hpp)
     std::map<std::string, std::set<std::string>, std::less<>> by_plain_;
@@ -106,7 +106,7 @@ inline void drop_positions(std::vector<std::uint32_t>& changed, std::size_t n) {
         changed.erase(changed.begin(), changed.begin() + std::ptrdiff_t(n));
 }
 
-/// A Payload must not point into itself (row_array.hpp).
+/// A Payload must not point into itself, because row_array moves rows by copying their bytes.
 template <class Payload> class table {
 public:
     struct row {
@@ -163,7 +163,8 @@ public:
         if (zeros_) zeros_->erase(rows_[at].key.view());
         index_.erase(index_.find(rows_[at].key.view()));
         if (at != last) {
-            // The new position stands for the same key, so its place in the index stays right.
+            // The last row moves to `at`. Its item in index_ can be overwritten in place, because the item's hash is
+            // that of the row's key, which stays the same.
             const_cast<std::uint32_t&>(*index_.find(rows_[last].key.view())) = at;
             std::swap(rows_[at], rows_[last]);
         }

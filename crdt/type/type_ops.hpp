@@ -55,7 +55,8 @@ class ephemeral_ops;
 /// No deadline.
 constexpr std::int64_t never_ms = std::numeric_limits<std::int64_t>::max();
 
-/// The dots of all writes that have set one deadline. With the full list, every node chooses the same one of them.
+/// The dots of all writes that have set the same deadline. The expiry sweeper chooses one of their writers to do the
+/// erase. It needs the full list, so that every node makes the same choice.
 using deadline_setters = std::vector<dot>;
 
 /// A walk over the elements of maps and lists that have deadlines (expiry.hpp). An element that is due is removed by an
@@ -74,7 +75,8 @@ struct expiry_walk {
         std::numeric_limits<std::int64_t>::min(); // a lease that ends earlier is treated as ending at this time
 };
 
-/// How much of a type consists of ephemerals. A map of ephemerals is `all`; a struct is at most `some`.
+/// How much of a type consists of ephemerals. For a map of ephemerals it is `all`. For a struct it is never `all`, even
+/// if the struct has only ephemerals.
 enum class ephemerals_in : std::uint8_t { nothing, some, all };
 
 /// The state of one ephemeral, which the space passes down to the field. If `value` is empty, the ephemeral was reset
@@ -90,8 +92,8 @@ class type_ops {
 public:
     virtual ~type_ops() = default;
 
-    /// A described struct returns itself. A map or a list returns the described struct below it, at any depth. Null if
-    /// there is no such struct.
+    /// Returns the operations of a user's struct: those of this type if it is a struct, or those of the struct that a
+    /// map or a list contains at any depth. Null if there is no such struct.
     virtual struct_ops const* nested() const { return nullptr; }
 
     ephemerals_in ephemerals() const { return ephemerals_in_; }
@@ -141,10 +143,10 @@ public:
     virtual void rollback(void* v) const = 0;
     /// Erases the value, as a change of the running turn. Only the writes that this node has seen are removed.
     virtual void erase(void* v) const = 0;
-    /// False if something in the value cannot be erased, because other nodes may have rights to spend it.
+    /// False if the value must not be erased, because it has a bounded counter whose rights other nodes may spend.
     virtual bool may_erase(void const*) const { return true; }
     /// Adds to `r` all dots from before this turn, also those of tombstones, so that `r` removes everything. Counters
-    /// add no dots, because they cancel sums instead.
+    /// add no dots: when a counter is erased, its own delta cancels the sums of its writers.
     virtual void collect(void const* v, removal& r) const = 0;
 
     /// Reads one delta and changes nothing. c.in fails if the delta is malformed.
@@ -171,7 +173,8 @@ public:
     virtual bool may_forget() const { return false; }
     /// Frees markers that no node needs any more, between two turns. Afterwards the value may be vacant. `stable`: the
     /// entries that have reached all nodes that can still write. `settled`: the entries that each of these nodes has
-    /// announced as stable, after its earlier entries.
+    /// announced as stable. An announcement counts only when the entries that its node made before it have arrived
+    /// here.
     virtual void forget(void*, version_vector const& /*stable*/, version_vector const& /*settled*/) const {}
 
     virtual void each_slot(void const* v, slot_set& s) const = 0;
@@ -248,7 +251,8 @@ template <int = 0> std::ostream& operator<<(std::ostream& out, shown_field const
     return out;
 }
 
-/// An upper limit for the bytes of a removal of everything that the value held before this turn: one dot per writer.
+/// An upper limit for the size in bytes of a removal that erases everything the value held before this turn. Such a
+/// removal has one dot for each writer.
 inline std::size_t removal_bytes(type_ops const& p, void const* v) {
     slot_set used;
     p.each_slot(v, used);

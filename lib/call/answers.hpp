@@ -35,10 +35,11 @@ public:
                 if (!host_.stopped()) f(std::move(answer)...);
                 return;
             }
-            // Copy the function, because the host may be destroyed before the call below returns.
+            // Call a copy of on_executor_, because the host, and this object with it, may be destroyed during the call.
             auto there = on_executor_;
             auto kept = std::make_shared<std::tuple<decltype(answer)...>>(std::move(answer)...);
-            // The function holds a reference to the host, so that the host is destroyed on its own executor.
+            // The lambda takes over `alive`. If that is the last owner of the host, the host is then destroyed on its
+            // own executor.
             there([this, f = std::move(f), kept, alive = std::move(alive)]() mutable {
                 if (!host_.stopped()) std::apply([&](auto&... a) { f(std::move(a)...); }, *kept);
             });

@@ -48,8 +48,9 @@ template <class Value> typename any_handler_of<Value>::type handler_of(std::uniq
     auto one = std::make_shared<single_answer<Value>>(std::move(who));
     typename any_handler_of<Value>::type handler(
         boost::asio::bind_cancellation_slot(slot, any_handler_of<Value>::answer(one)));
-    // When the call is cancelled, answer with operation_aborted. The callback is put into the slot of `handler` itself.
-    // A class that keeps many waiting handlers may replace it, to remove a cancelled handler from its list.
+    // When the call is cancelled, answer with operation_aborted. The callback for this goes into the cancellation slot
+    // of `handler`. So a class that keeps a list of waiting handlers can replace the callback with its own, which
+    // removes the cancelled handler from the list.
     if (auto own = boost::asio::get_associated_cancellation_slot(handler); own.is_connected())
         own.assign([weak = std::weak_ptr(one)](boost::asio::cancellation_type type) {
             auto o = weak.lock();

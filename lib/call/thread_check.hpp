@@ -25,7 +25,8 @@ class thread_check {
     }
 
 public:
-    /// Stops the program if another thread is inside the node. Unlike a `scope`, it sets no mark, so it is cheaper.
+    /// Stops the program if another thread is inside the node. Unlike a `scope`, it only reads inside_, so it is
+    /// cheaper.
     void look() const {
         auto other = inside_.load(std::memory_order_relaxed);
         if (other && other != this_thread()) [[unlikely]]

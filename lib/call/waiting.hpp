@@ -48,8 +48,8 @@ struct answered_waiter {
     void operator()() { who->call(); }
 };
 
-/// A waiter whose answer has a value besides the error. If the handler takes another type, that type is constructed
-/// from the value.
+/// A waiter whose answer has a value besides the error. If the handler's parameter has a type other than Value, it is
+/// constructed from `value`.
 template <class Value> class waiter_for : public waiter {
 public:
     Value value{};
@@ -83,7 +83,8 @@ public:
 /// A function that starts a call. The waiter that is passed to it receives the answer.
 template <class Value> using call_start = std::function<void(std::unique_ptr<waiter_for<Value>>)>;
 
-/// A call that has not started. All calls with the same signature have the same type, so they are compiled once.
+/// A call that has not started. All calls with the same Signature and Value share this type, so the code that Asio
+/// instantiates for them is compiled only once.
 template <class Signature, class Value> struct waiting_call;
 template <class... Result, class Value> struct waiting_call<void(boost::system::error_code, Result...), Value> {
     call_start<Value> start;

@@ -39,7 +39,8 @@ void entry_log::reopened(std::vector<file_row> const& rows) {
         for (auto& x : r.spans) held.raise(x.slot, x.last);
     }
     while (!row_of_.empty() && row_of_.back().position >= first_position_) row_of_.pop_back();
-    // The entries before this position still count as saved, even if their rows were deleted since.
+    // Entries at positions below `before` were saved earlier. They still count as saved, even if their rows were
+    // deleted since.
     auto const before = saved_;
     saved_ = first_position_;
     unsaved_bytes_ = tail_bytes_;
@@ -107,7 +108,7 @@ std::uint64_t entry_log::first_row_above(version_vector const& have) const {
     return 0;
 }
 
-/// Looks at the latest entries first: usually a peer lacks only a few of them.
+/// Searches the tail from its newest entry backwards, because a peer usually lacks only the last few entries.
 std::uint64_t entry_log::oldest_stamp_above(version_vector const& have, std::uint64_t lacking) const {
     std::uint64_t oldest = 0;
     for (auto e = tail_.rbegin(); lacking && e != tail_.rend(); ++e) {

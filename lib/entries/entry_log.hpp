@@ -35,8 +35,8 @@ public:
     item const& at(std::uint64_t position) const { return tail_[position - first_position_]; }
 
     // ---- with a file
-    /// row_found() notes a log row that was found in the file at start. saved() notes the row in which the next unsaved
-    /// entry was saved.
+    /// row_found() records a log row that was found in the file at start. saved() records that the entry at `position`,
+    /// which must be the oldest unsaved one, is now saved in `row`.
     void row_found(std::uint64_t row, std::vector<span> const& spans);
     item const& saved(std::uint64_t position, std::uint64_t row);
     struct file_row {
@@ -60,9 +60,9 @@ public:
     /// The stamp of the first entry that `have` lacks, given how many entries it lacks. Stamps are not known for rows
     /// that were found at start: for an entry in these rows, returns the stamp of the first entry after them.
     std::uint64_t oldest_stamp_above(version_vector const& have, std::uint64_t lacking) const;
-    /// Called at start, after row_found() for all rows. `heads`: the last applied entry of each writer. Later entries
-    /// in the rows follow a gap and are ignored. For each writer, only the last range of entries without a gap is kept:
-    /// earlier entries count as dropped.
+    /// Called at start, after row_found() for all rows. `heads`: the last applied entry of each writer. The rows may
+    /// have entries above `heads`. These are ignored, because an entry before them is missing. For each writer, only
+    /// the last range of entries without a gap is kept: earlier entries count as dropped.
     void begin(version_vector const& heads);
     std::uint64_t last_row() const { return rows_.empty() ? 0 : rows_.back().id; }
 
@@ -78,7 +78,8 @@ public:
     static void add(std::vector<series>& out, writer_id const& w, item const& e);
 
     version_vector const& last_dropped() const { return last_dropped_; }
-    /// Counts a writer's entries up to `number` as dropped. Used after joining a state, whose entries are not logged.
+    /// Counts a writer's entries up to `number` as dropped. Called after a peer's state was joined, because the entries
+    /// that the state includes are not in the log.
     void raise_last_dropped(std::uint32_t slot, std::uint64_t number) { last_dropped_.raise(slot, number); }
     std::size_t tail_bytes() const { return tail_bytes_; }
     std::size_t unsaved_bytes() const { return unsaved_bytes_; }
@@ -94,7 +95,7 @@ private:
         std::uint64_t position, row;
     };
     std::deque<item> tail_;
-    std::uint64_t first_position_ = 1; // of tail_.front()
+    std::uint64_t first_position_ = 1; // the position of tail_.front()
     std::uint64_t saved_ = 1;
     std::size_t tail_bytes_ = 0, unsaved_bytes_ = 0;
     std::deque<row> rows_;
@@ -108,7 +109,7 @@ private:
     struct numbers_held {
         std::uint64_t first = 0, last = 0;
     };
-    /// For each slot, the last range of numbers that the rows have without a gap.
+    /// For each slot, returns the last range of consecutive entry numbers that the rows of the file hold.
     std::vector<numbers_held> held_by_rows() const;
     static std::size_t cost(item const& i) { return i.body.size() + sizeof(item); }
     void pop_front();

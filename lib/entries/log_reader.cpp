@@ -27,7 +27,8 @@ void log_reader::collect(id_vector const& have, std::size_t budget_bytes, std::f
     read_(row, budget_bytes, std::move(rows_read));
 }
 
-/// Returns the entries of these rows that `have` lacks. If no further row has to be read, adds those of the tail.
+/// Returns the entries of these rows that `have` lacks. If no further row has to be read, also adds the entries that
+/// `have` lacks from the log's tail in memory.
 log_range log_reader::in_rows(std::uint64_t from, std::vector<log_row> const& rows, version_vector& have,
                               std::size_t budget) {
     log_range range;
@@ -45,7 +46,8 @@ log_range log_reader::in_rows(std::uint64_t from, std::vector<log_row> const& ro
     return range;
 }
 
-/// Notes which of the requested rows are damaged or missing. Peers that need them are sent the state.
+/// Tells the log which of the requested rows are damaged or missing. Their entries then count as dropped, so a peer
+/// that needs them gets the state of the space instead.
 void log_reader::note_lost(std::uint64_t from, std::vector<log_row> const& read) {
     for (auto& r : read) {
         if (from < r.row) log_.lost(from, r.row - 1);

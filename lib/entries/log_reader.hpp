@@ -15,7 +15,8 @@ public:
 
     /// `read` is empty if there is no file.
     log_reader(entry_log& log, heads const& known, read_rows read) : log_(log), known_(known), read_(std::move(read)) {}
-    /// The number of the space in the file. Rows have entries of other spaces too.
+    /// Sets the number by which the file names this space. The reader needs it to skip the entries of other spaces,
+    /// which are in the same rows.
     void set_space(std::uint32_t n) { space_ = n; }
 
     /// Collects entries above `have`. Calls `answer` at once if no row has to be read.

@@ -156,7 +156,8 @@ bool rights::settle(account& a) {
         ~scope() { on = false; }
     } stepping(stepping_);
     a.missed = std::max(a.missed, c.take_missed());
-    // If a refused spend exceeds the value of the counter, all nodes together cannot cover it. So it is forgotten.
+    // `missed` is the largest refused spend. If it exceeds the value of the counter, the rights of all nodes together
+    // cannot cover it. So do not try to get rights for it.
     if (a.missed > c.value()) a.missed = 0;
     check_move(a);
     serve(a);
@@ -168,7 +169,8 @@ bool rights::settle(account& a) {
     give(a);
     bool quiet =
         now >= a.touched + quiet_after && a.spenders.empty() && !a.under_way.amount && a.wish_seen == instant{};
-    // Right after a start this node does not know its witnesses yet, so it waits before it puts rights back.
+    // Right after a start, this node does not know yet which members can witness a move. So it keeps an idle account,
+    // for at most early_max, to return the rights of the pocket to the reserve once it knows them.
     a.early = quiet && host_.has_file() && !witnesses_.knows_witnesses() && now < a.touched + early_max;
     if (quiet) rest(a);
     c.set_low(a.level / 4);

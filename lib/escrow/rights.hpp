@@ -17,9 +17,9 @@
 // copy of the file was restored, or if two processes start from one copy. So a move counts only when it is on disk here
 // and at more than half of the other members. At that moment none of these members may have entries of other runs of
 // this node that the move had not seen. Two majorities share a member, and a member reports all runs of a node as of
-// one moment. So one of two such runs has seen the move of the other. Without a majority a run can spend only what is
-// in its pocket. A node without a file has a new identity in each run, so its moves count at once. Gifts to other nodes
-// come out of the pocket, so they are as safe as a spend.
+// one moment. So if the moves of two runs both count, one of the runs had seen the move of the other. Without a
+// majority a run can spend only what is in its pocket. A node without a file has a new identity in each run, so its
+// moves count at once. Gifts to other nodes come out of the pocket, so they are as safe as a spend.
 //
 // A node that needs rights writes a request, called a wish, into an entry. The node with the most rights gives first.
 // The others give later, if the wish is still open.
@@ -59,7 +59,8 @@
 
 namespace dunlin {
 
-/// Receives the dot of the entry that records the spend. A null dot without an error: the counter is too low.
+/// Receives the dot of the entry that records the spend. If the dot is empty and there is no error, nothing was spent
+/// because the value of the counter is too low.
 using spend_handler = boost::asio::any_completion_handler<void(boost::system::error_code, dot)>;
 
 /// What the rights need from their space.
@@ -83,14 +84,15 @@ protected:
     ~rights_host() = default;
 };
 
-/// The other members, which must have a move from the reserve to the pocket on disk before its rights can be spent.
-/// Only a node with a file needs such witnesses.
+/// The witnesses of a move of rights from the reserve to the pocket. They are other members, which must have the move
+/// on disk before its rights can be spent. Only a node with a file needs witnesses.
 class move_witnesses {
 public:
     virtual bool knows_witnesses() const = 0;
     /// True if enough witnesses are linked, so that rights in the reserve can be moved out again.
     virtual bool reaches_witnesses() const = 0;
-    /// True if enough witnesses have this move on disk. Then no other run of this node can move the same rights.
+    /// True if enough witnesses have the move in our entry `number` on disk. Then no other run of this node can move
+    /// the same rights. `seen` has, for each other run of this node, the last entry known when the move began.
     virtual bool is_witnessed(std::uint64_t number,
                               std::vector<std::pair<std::uint32_t, std::uint64_t>> const& seen) const = 0;
     /// True if this node may give rights to `node`.
@@ -124,8 +126,8 @@ public:
     void stop();
 
     std::size_t accounts() const { return accounts_.size(); }
-    /// Rights in the pockets of earlier runs, which later runs of the same node have replaced. value() includes them,
-    /// but nobody can spend them.
+    /// Returns the rights left in the pockets of runs whose node has started again since. The counter's value()
+    /// includes these rights, but nobody can spend them.
     std::int64_t stranded(bounded_counter const& c) const;
     /// True if a delta for an object that is not in memory contains a wish for rights.
     static bool wishes(object_type const& type, kind_registry const& kinds, bytes_view delta);
@@ -135,7 +137,8 @@ public:
 
 private:
     using instant = std::chrono::nanoseconds;
-    static constexpr std::chrono::milliseconds rank_pause{200}; // a node delays its gift by this much per richer node
+    /// Before a node gives rights, it waits this long for each other node that has more rights than it has.
+    static constexpr std::chrono::milliseconds rank_pause{200};
     struct spender {
         std::int64_t amount;
         std::shared_ptr<spend_handler> handler;
@@ -145,7 +148,8 @@ private:
         std::int64_t amount = 0; // the rights being moved from the reserve to the pocket; 0: no move is pending
         bool own = false;        // this node needs the rights itself, not only to give them away
         std::uint64_t number = 0;
-        std::vector<std::pair<std::uint32_t, std::uint64_t>> seen; // last entries of our other runs when the move began
+        /// For each other run of this node: its slot, and the number of its last entry here when the move began.
+        std::vector<std::pair<std::uint32_t, std::uint64_t>> seen;
     };
     /// Identifies a counter. Sorted by type name and key, not by address, so that the order is deterministic.
     struct counter_name {
@@ -166,8 +170,9 @@ private:
         bool busy = false;       // the account is in busy_
         bool has_wished = false; // this run has a wish that it has not withdrawn
         bool early = false;      // idle, but rights cannot go back to the reserve until the witnesses are known
-        /// The times of the last use by the program, the last settle() and our last wish; the earliest time for the
-        /// next move; the time when an open wish of another node was first seen. 0: not set.
+        /// `touched`: when the program last used the counter. `settled`: when settle() last ran. `wished`: when this
+        /// run last wished. `retry`: the earliest time for the next move. `wish_seen`: when an open wish of another
+        /// node was first seen. 0 means not set.
         instant touched{}, settled{}, wished{}, retry{}, wish_seen{};
         std::chrono::milliseconds pause{0}; // how long to wait after a wish before the next one
     };
@@ -187,7 +192,8 @@ private:
     std::unique_ptr<timer> timer_;
     instant timer_at_ = instant::max(); // when the timer fires
     bool posted_ = false, stopped_ = false, stepping_ = false;
-    std::shared_ptr<void> alive_ = std::make_shared<int>(); // tells a cancellation whether this object still exists
+    /// The cancellation callback of a spend() holds a weak_ptr to alive_, to check that this object still exists.
+    std::shared_ptr<void> alive_ = std::make_shared<int>();
 
     template <class F> static void each_counter(object& o, F f); // f(counter, place)
     account* find_or_make(object& o, bounded_counter& c, std::uint64_t place);

@@ -23,7 +23,8 @@ std::int64_t rights::greatest_wish(bounded_counter const& c) const {
 void rights::wish(account& a, std::int64_t lacking) {
     auto& c = *a.counter;
     auto here = wide_int(std::max<std::int64_t>(0, reserve(a))) + a.under_way.amount;
-    // `elsewhere` also counts the rights in the pockets of runs that have ended.
+    // `elsewhere` estimates what other nodes could give. It may be too high, because it includes the rights in the
+    // pockets of runs that have ended.
     auto elsewhere = wide_int(c.value()) - c.available() - here;
     auto more = saturated(std::min<wide_int>(lacking - here, elsewhere));
     auto now = time_.steady_now();
@@ -34,7 +35,8 @@ void rights::wish(account& a, std::int64_t lacking) {
         if (s.at.slot() == self_) wanted = s.wanted;
         received = saturated(wide_int(received) + s.given_to(self_));
     }
-    // If an earlier wish already asks for enough, it is repeated, because perhaps no node has received it.
+    // If an earlier wish already asks for enough, perhaps no node has received it. Then wish for just 1 more, so that a
+    // new entry repeats the wish.
     bool again = wide_int(wanted) - received >= more;
     c.want(again ? 1 : saturated(wide_int(more) + received - wanted));
     a.wished = now;
@@ -56,7 +58,8 @@ bool rights::is_wished(bounded_counter const& c, bounded_counter::share const& s
     return witnesses_.is_near(table_.id(s.at.slot()).node) && wished_by(c, s) > 0;
 }
 
-/// How many other nodes hold more rights than this one: they must give first.
+/// Returns how many nodes, apart from the wisher's, hold more rights than this node. Those nodes give first, so give()
+/// waits longer the higher this number is.
 unsigned rights::rank(account const& a, std::uint32_t wisher) const {
     std::map<node_id, wide_int> held;
     for (auto& s : a.counter->shares()) {
@@ -96,8 +99,8 @@ void rights::give(account& a) {
     auto now = time_.steady_now();
     bool open = false;
     std::vector<std::pair<std::uint32_t, std::int64_t>> gifts;
-    // `kept` is what our own waiting spends need. Only a node with a smaller id gets these rights too, so that two
-    // nodes never wait for each other.
+    // `kept` is what our largest waiting spend needs. We hold these rights back, except from a node with a smaller id.
+    // Without that exception, two nodes could each wait for the rights of the other.
     std::int64_t left = c.available(), kept = 0;
     for (auto& s : a.spenders) kept = std::max(kept, s.amount);
     for (auto& s : c.shares()) {
@@ -113,8 +116,8 @@ void rights::give(account& a) {
         if (n > 0) gifts.emplace_back(s.at.slot(), n);
     }
     for (auto& [to, n] : gifts) c.give(to, n);
-    // A gift does not count as a use of the counter (a.touched). Otherwise two nodes that need the same rights would
-    // pass them back and forth for ever.
+    // a.touched is not updated here, because a gift must not count as a use of the counter. Otherwise two nodes that
+    // need the same rights would pass them back and forth for ever.
     if (!gifts.empty()) {
         a.level = std::min(a.level, c.available());
         host_.seal();

@@ -36,8 +36,9 @@ bool rights::is_confirmed(move const& m) const {
     return !host_.has_file() || witnesses_.is_witnessed(m.number, m.seen);
 }
 
-/// Confirms the pending move if is_confirmed() is true. Otherwise gives the move up, if new entries of other runs of
-/// this node have arrived since it was made. The next step makes a new one.
+/// Confirms the pending move if is_confirmed() is true. Otherwise gives the move up if entries of other runs of this
+/// node have arrived since the move began, because those runs may have taken the same rights. begin_move() can then
+/// begin a new move.
 void rights::check_move(account& a) {
     auto& m = a.under_way;
     if (!m.amount) return;

@@ -24,7 +24,8 @@ std::int64_t later(std::int64_t at, std::int64_t by) { return at > never_ms - by
 std::int64_t expiry_sweeper::first_deadline_ms(object const& o) {
     if (!o.type->may_end) return 0;
     expiry_walk e{0, std::numeric_limits<std::int64_t>::min(), {}, 0};
-    // Leases are normally renewed. To avoid needless loads, assume that each lasts at least blind_ms from now.
+    // A presence expires with its lease, but leases are normally renewed. So treat each lease as lasting at least
+    // blind_ms from now. Otherwise the object would be loaded needlessly whenever a lease seems to end.
     e.leases_from_ms = o.now_ms() + blind_ms;
     o.fields().end(const_cast<object&>(o).value(), e);
     auto first = std::min(o.fields().deadline_ms(o.value()), e.next_ms);
@@ -100,7 +101,8 @@ void expiry_sweeper::contact_changed() {
     note_contact();
 }
 
-/// Records the time if this node has no contact with its peers. Called before erasing, and when a link changes.
+/// Sets deaf_ to the present time if this node has no contact with its peers. Called before erasing, and when a link
+/// changes.
 void expiry_sweeper::note_contact() {
     if (!contacts_.hears_somebody()) deaf_ = time_.steady_now();
 }
@@ -123,7 +125,8 @@ void expiry_sweeper::cold_waits() {
     }
 }
 
-/// The first sweep begins at once. If it finds no deadlines, no timer is set.
+/// With a file, the first search of the file for expired objects begins at once. If it finds no deadlines, no timer is
+/// set.
 void expiry_sweeper::start(bool waits) {
     contact_changed();
     if (waits) cold_ms_ = now_ms();
@@ -146,7 +149,8 @@ void expiry_sweeper::stop() {
     due_.clear();
 }
 
-/// `at_ms` is wall time. The wall clock may be set while the timer runs, so the timer runs for a minute at most.
+/// Makes step() run at the wall time `at_ms` or earlier. The timer runs for a minute at most, because somebody may
+/// change the wall clock meanwhile.
 void expiry_sweeper::wake_at(std::int64_t at_ms) {
     auto steady = time_.steady_now();
     auto in = std::clamp<std::int64_t>(at_ms - now_ms(), 1, std::chrono::milliseconds(sleeps_at_most).count());
@@ -192,7 +196,8 @@ void expiry_sweeper::look_at(object& o) {
     } catch (boost::system::system_error const&) {} // the space is overloaded; the object stays due for a later check
 }
 
-/// Checks one object. Afterwards it is due later than now, or not at all.
+/// Checks one object and its elements, and erases what may be erased now. Then schedules the object's next check for a
+/// time after `now`, if it needs one.
 void expiry_sweeper::visit(object& o, std::int64_t now) {
     if (o.in_turn) host_.end_running_turn();
     auto it = all_.find(&o);
@@ -207,7 +212,8 @@ void expiry_sweeper::visit(object& o, std::int64_t now) {
     }
     if (!std::exchange(x.expired, true)) host_.notify_expired(o);
     auto goes = goes_at(o, deadline, set_by, false, now);
-    // Schedule another check. If the erase succeeds, sealing it removes the object from due_ before then.
+    // Try to erase the object if its time has come, and schedule another check in any case. If the erase succeeds,
+    // sealing the turn removes the object from due_, so that check never runs.
     if (goes <= now) goes = take_away(o) ? now + 1'000 : now + 60'000;
     set_due(o, x, goes);
 }
@@ -249,8 +255,8 @@ writer_id const& expiry_sweeper::whose(deadline_setters const& set_by) const {
 /// element that ended with the lease of a run is not erased before all members are reached: if the run still exists,
 /// nobody would announce the element again.
 std::int64_t expiry_sweeper::free_at(object const& o, std::int64_t deadline, bool by_lease, std::int64_t now) const {
-    auto first = later(
-        deadline, grace_ms + (host_.is_runs(o) ? day_ms : 0)); // a lease must outlast the elements that depend on it
+    // An expired lease is kept for a day longer, because it must outlast the elements that depend on it.
+    auto first = later(deadline, grace_ms + (host_.is_runs(o) ? day_ms : 0));
     auto steady = time_.steady_now();
     auto ago = [&](std::chrono::nanoseconds since) {
         return now - std::chrono::duration_cast<std::chrono::milliseconds>(steady - since).count();
@@ -259,7 +265,8 @@ std::int64_t expiry_sweeper::free_at(object const& o, std::int64_t deadline, boo
     if (contacts_.reaches_members()) return std::max<std::int64_t>(first, ago(contact_) + contact_settles_ms);
     if ((by_lease && contacts_.has_members()) || !contacts_.hears_somebody()) return std::max(first, wait);
     auto at = std::max<std::int64_t>(ago(deaf_), first) + patience_ms;
-    // If all other nodes are without a file, one of them may connect before `at`. So check again soon.
+    // If no other member has a file, a single link is enough for reaches_members(), and it may come before `at`. So
+    // check again soon.
     return at > now && !contacts_.has_members() ? std::max(first, wait) : at;
 }
 
@@ -269,8 +276,9 @@ std::int64_t expiry_sweeper::goes_at(object const& o, std::int64_t deadline, dea
     auto& who = whose(set_by).node;
     auto& us = table_.id(self_).node;
     if (who == us) return at;
-    // Each of the other nodes waits for a different time, given by its rank. The rank depends only on the two node ids,
-    // so the same node takes over all objects whose deadline `who` has set.
+    // `who` has set the deadline and should erase. In case it does not, each other node erases after its own delay,
+    // given by `rank`. The rank depends only on the two node ids, so the same node takes over all objects whose
+    // deadline `who` has set.
     encoder names;
     names.raw(view_of(us));
     names.raw(view_of(who));
@@ -340,7 +348,8 @@ void expiry_sweeper::swept(std::vector<due_item> const& page) {
         host_.load_due(item, one_less);
     }
     if (!ends) return one_less();
-    // The pass ends here. The extra count keeps one_loaded() from continuing it when the loads finish.
+    // The pass ends here. Add one to `waiting`, so that it never reaches 0 and one_loaded() does not continue the pass
+    // when the loads finish.
     ++*waiting;
     end_pass(next);
 }

@@ -34,7 +34,8 @@
 
 namespace dunlin {
 
-/// Which members this node is in contact with. Any other member may have extended a deadline unnoticed.
+/// Tells the sweeper which members this node is in contact with. A member without contact may have extended a deadline,
+/// and this node would not know of it.
 class member_contact {
 public:
     /// The greatest number of nodes that may erase expired objects, this one included.
@@ -58,13 +59,13 @@ public:
     /// True if the space would accept a change now.
     virtual bool may_change() const = 0;
     virtual void end_running_turn() = 0;
-    /// Makes one entry of the changes of a step, and notifies watches.
+    /// Seals the erases that the sweeper has just made into one entry, and notifies watches.
     virtual void end_step() = 0;
     virtual void erase(object& o) = 0;
     /// Notifies watches that the object, or something in it, has expired or is visible again.
     virtual void notify_expired(object& o) = 0;
-    /// Checks whether this process was suspended. If so, its links may have missed data and are reconnected. Nothing is
-    /// erased until then.
+    /// Checks whether this process was suspended. If so, its links may have missed data, and the space reconnects them.
+    /// The sweeper erases nothing until they are connected again.
     virtual void look_whether_awake() = 0;
     /// True if `o` is the object that holds the leases of runs.
     virtual bool is_runs(object const& o) const = 0;
@@ -86,7 +87,8 @@ protected:
 
 class expiry_sweeper {
 public:
-    /// Deltas for a cold object are not decoded, but may set a deadline. So the object is checked after this time.
+    /// A delta for a cold object is not decoded, so the sweeper cannot see whether it sets a deadline. The sweeper
+    /// therefore loads and checks the object this many milliseconds after the delta came.
     static constexpr std::int64_t blind_ms = 3'600'000;
 
     /// The earliest deadline in the object, to be stored in its row; 0: none.

@@ -17,7 +17,8 @@ void leases::start(object& runs) {
 
 std::int64_t leases::of(std::uint32_t slot, std::uint64_t stamp) const {
     if (slot == self_ && !ended_) return never_ms;
-    // While the leases cannot be read, no announcement may expire.
+    // The object with the leases is not loaded yet, or its row is damaged. Until it can be read, no announcement
+    // expires.
     if (!runs_ || host_.is_unknown(*runs_)) return never_ms;
     return std::max<std::int64_t>(line(slot), std::int64_t(stamp >> 16) + (line(slot) ? 0 : length.count()));
 }

@@ -5,7 +5,8 @@
 //
 // A run gets a lease when it first announces something. The lease lasts 90 seconds and is renewed every 20 seconds, so
 // it is valid on every node whose clock differs by less than a minute. The run ends its lease when its node stops. The
-// lease of an ended run is erased after a day. A lease that ends too far in the future counts for 150 seconds.
+// lease of an ended run is erased after a day. A lease that ends more than 150 seconds ahead is treated as ending
+// after 150 seconds.
 //
 // If a run has no lease yet, its announcements last 90 seconds from their own stamp. A run treats its own announcements
 // as valid until it stops.
@@ -52,9 +53,9 @@ public:
 
     /// Sets the writer slot of this run.
     void own(std::uint32_t self) { self_ = self; }
-    /// `runs` is the object with the leases. It must be pinned. From now on the leases are known.
+    /// Called when `runs`, the object with the leases, has been loaded. The caller must keep it pinned in memory.
     void start(object& runs);
-    /// This run announces something in the running turn. Renews its lease if necessary.
+    /// Called when this run announces a value in the running turn. Creates or renews the run's lease if necessary.
     void announced();
     struct news {
         std::int64_t ended_ms = never_ms; // a lease ended early, at this time; never_ms: no lease did

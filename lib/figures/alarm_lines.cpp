@@ -58,7 +58,8 @@ alarm_lines::cause& alarm_lines::seen(std::string const& what, nanoseconds now) 
     return c;
 }
 
-/// Limits the lines of each severity in a minute. Alarms that do not fit are only counted.
+/// Counts one more line of this severity in the current minute. If there are lines_a_minute already, counts the alarm
+/// in left_out_ instead and returns false.
 bool alarm_lines::has_room(severity s, nanoseconds now) {
     if (now - minute_began_ >= minutes(1)) {
         minute_began_ = now;

@@ -16,10 +16,11 @@
 
 namespace dunlin {
 
-/// How long the changes of this node wait until they are on the disk. State: 16 bytes for each waiting change.
+/// Measures how long the changes of this node wait until they are on the disk. It needs 16 bytes of memory for each
+/// change that waits.
 class save_times {
     struct change {
-        std::uint64_t position; // in the log of the space
+        std::uint64_t position; // the position of the change's entry in the log of the space
         std::chrono::nanoseconds made;
     };
     std::deque<change> waiting_;

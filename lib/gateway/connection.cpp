@@ -42,7 +42,7 @@ void connection::look(std::uint64_t second) {
     auto const passed = second - since_;
     switch (phase_) {
     case phase::answering:
-    case phase::upgraded: // Beast handles the timeouts
+    case phase::upgraded: // Beast handles the timeouts of a WebSocket
         break;
     case phase::watching:
         if (passed < beat) break;
@@ -69,7 +69,8 @@ void connection::finish() {
     if (phase_ != phase::answering && phase_ != phase::sending) close();
 }
 
-/// A failure of one connection, such as a lack of memory, must not affect the program or its other clients.
+/// Catches exceptions and closes the socket. So a failure of one connection, such as a lack of memory, does not affect
+/// the program or its other clients.
 awaitable<void> connection::run() {
     try {
         co_await answer_all();
@@ -208,7 +209,8 @@ awaitable<bool> connection::send() {
     co_return true;
 }
 
-/// The timeout of a request starts with its first byte. Later bytes do not restart it.
+/// Sets the phase before a read. enter() restarts the timeout, so it is not called again while a request is being
+/// received: the timeout of a request counts from its first byte.
 void connection::enter_reading() {
     if (input_.bytes().empty())
         enter(phase::idle);

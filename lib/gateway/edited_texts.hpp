@@ -58,7 +58,8 @@ public:
     /// Appends the text and its version. `place` must be made from `path`. A watch passes the same `place` each time.
     void show(object const& o, std::string const& path, text_place& place, std::string& out);
 
-    /// The version that a client has. A watch keeps it, so it stays valid when this class forgets old versions.
+    /// The version that a client has. A watch keeps this copy, so it can go on even after edited_texts has forgotten
+    /// that version.
     struct client_version {
         std::string name;
         shown text;
@@ -69,8 +70,8 @@ public:
     void show_edits(object const& o, client_version& has, std::string& out);
 
     /// Makes an edit, and appends the version that its author sees. Call it in an atomic. If the atomic succeeds, call
-    /// `edited` immediately. A version refers to characters by id, and some new characters get their ids only when the
-    /// atomic ends.
+    /// `edited` immediately, which stores that version. edit() cannot store it, because a version refers to characters
+    /// by id, and some new characters get their ids only when the atomic ends.
     void edit(object& o, std::string const& path, std::string_view request, std::string& out);
     void edited(object const& o);
 };

@@ -54,11 +54,11 @@ awaitable<void> connection::write_events(feed& from) {
             }
             enter(phase::sending);
             co_await stream_.async_wait(stream::socket::wait_write, as_result);
-            if (last_) co_return; // the gateway stops
+            if (last_) co_return; // the gateway is stopping
             enter(phase::watching);
             bool changed = co_await from.changed();
             if (!changed) co_return;
-            phase_ = phase::answering; // the server writes no heartbeat now
+            phase_ = phase::answering; // so that look() writes no heartbeat into output_ meanwhile
             output_ = "data: ";
             co_await from.read(output_);
             output_ += "\n\n";

@@ -30,7 +30,8 @@ class type_feed final : public feed {
         keys_.assign(keys.begin(), keys.end());
         listed_ = next;
     }
-    /// The watch could not remember all changed keys. Listing again finds the objects, except for erased ones.
+    /// Called when more objects have changed than the watch can remember. Lists all objects again. A listing cannot
+    /// report erased objects, so this throws if any object was erased.
     void list_again(change_record const& change) {
         if (change.erased)
             throw boost::system::system_error(reworded(make_error_code(node_errc::overloaded),
@@ -42,7 +43,8 @@ class type_feed final : public feed {
 public:
     type_feed(any_objects in, std::string type) : in_(std::move(in)), type_(std::move(type)) {}
 
-    /// Begins to watch before the first page is read, so that no change is missed.
+    /// The listing here only checks that the type exists, and its result is discarded. changed() lists the objects
+    /// again after the watch has begun, so no change is missed.
     awaitable<void> begin() override {
         co_await list_more(); // throws if there is no such type
         auto& body = in_.space().body();

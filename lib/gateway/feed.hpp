@@ -9,8 +9,8 @@ namespace dunlin::web {
 class feed {
 public:
     virtual ~feed() = default;
-    /// Throws if there is nothing to watch, for example because the type is not known. If begin() was not called,
-    /// changed() throws instead.
+    /// Starts the watch. Throws if there is nothing to watch, for example because the type is not known. If you skip
+    /// this call, the first changed() starts the watch and throws instead.
     virtual awaitable<void> begin() { co_return; }
     /// Waits until there is something new. The first time, that is the present state. False: the node has stopped.
     virtual awaitable<bool> changed() = 0;

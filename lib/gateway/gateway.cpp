@@ -47,7 +47,7 @@ web::request parsed(gateway::request const& q) {
 /// Copies the header fields to `into`. If a name occurs twice, its values are joined with a comma.
 void read_headers(std::string_view header, gateway_request& into) {
     while (true) {
-        header.remove_prefix(std::min(header.find("\r\n") + 2, header.size())); // the first line is the request line
+        header.remove_prefix(std::min(header.find("\r\n") + 2, header.size())); // first drops the request line
         auto line = header.substr(0, header.find("\r\n"));
         auto colon = line.find(':');
         if (colon == line.npos) return; // the empty line at the end

@@ -56,8 +56,9 @@ public:
 
     /// Adds a page: `write` answers GET requests for this path. It runs on the node's executor and must not wait.
     void page(std::string path, std::function<void(gateway_page&)> write) const;
-    /// Adds a page whose function receives the request and may wait. The function also gets requests that change
-    /// something. A path that ends with a slash covers all paths below it. `for_all`: clients need no token.
+    /// Adds a page whose function receives the request and may wait. The function gets not only GET requests, but also
+    /// POST, PATCH and others. A path that ends with a slash covers all paths below it. `for_all`: clients need no
+    /// token.
     using answer_function = std::function<awaitable<void>(gateway_request const&, gateway_page&)>;
     void page(std::string path, answer_function answer, bool for_all = false) const;
 

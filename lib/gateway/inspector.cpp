@@ -11,7 +11,8 @@ namespace dunlin::web {
 namespace json = boost::json;
 
 namespace {
-/// The page loads nothing from elsewhere, runs no scripts but its own files, and cannot be put into another page.
+/// The Content-Security-Policy of the inspector. Its page may load nothing from other sites, may run only its own
+/// script files, and cannot be shown in a frame of another page.
 constexpr char const* page_policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
                                     "img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 

@@ -26,7 +26,8 @@ class inspected_object final : public object_feed {
         auto& path = out["path"].emplace_array();
         for (auto& name : w.path) path.push_back(json::string(json_name(name)));
         value_to_json(w.kind, w.value, out["value"]);
-        out["time"] = w.stamp ? json::value(w.stamp >> 16) : json::value(); // milliseconds, see stamp.hpp
+        // A stamp without its low 16 bits is a time in milliseconds since 1970.
+        out["time"] = w.stamp ? json::value(w.stamp >> 16) : json::value();
         out["shown"] = w.is_shown;
         return out;
     }
@@ -61,7 +62,8 @@ public:
 
     awaitable<void> read(std::string& out) override {
         auto& body = *in_.space().body();
-        body.end_turn_before_a_look(); // a change has no writer until its turn ends
+        // End the running turn, because a field records the writer of a change only when the turn ends.
+        body.end_turn_before_a_look();
         auto o = body.find(*body.find_type(type_), key_);
         bool exists = o && o->shows();
         out += "{\"value\":" + (exists ? object_json(*o) : "null");

@@ -49,8 +49,8 @@ awaitable<reply_keeper> reply_keeper::open(space in, request const& q) {
     co_return out;
 }
 
-/// Incrementing `repeats` makes an entry that follows the original change. So every node that has this entry also has
-/// the change.
+/// Increments `repeats` to get a new entry, and a receipt for it. That entry depends on the original change, so when
+/// the receipt confirms it on a node, that node has the original change too.
 receipt reply_keeper::repeat(space const& in, response& a) const {
     if (kept_->request.value() != request_) {
         a.problem(422, "This Idempotency-Key was used for another request. Each request needs its own.");

@@ -50,7 +50,8 @@ public:
     bool has_answer() const { return kept_.exists(); }
     /// Copies the stored answer into `a`. Waiting on the returned receipt also waits for the original change.
     receipt repeat(space const& in, response& a) const;
-    /// Keeps the answer, but removes a body that is too large. Call it in the atomic that makes the change.
+    /// Stores the answer `a`. If its body exceeds body_max, first changes `a` to status 204 without a body. Call it in
+    /// the atomic that makes the change.
     void keep(response& a) const;
     /// About how many bytes a kept answer takes.
     static std::size_t size_of(response const& a) { return 200 + a.body.size(); }

@@ -51,7 +51,8 @@ std::vector<operation> operations_of(request const& q) {
 }
 } // namespace
 
-/// Changes an object that is in memory. The answer waits for the disk together with the other requests of this turn.
+/// The fast path for a change of an object that is in memory. If the answer has to wait for the disk, it shares one
+/// save with other requests (shared_save.hpp). Requests that cannot use this path are left to change().
 outcome objects::change_now(served_space& s, request const& q, target& t, response& a) const {
     confirmation wanted(t);
     if (t.why()) return a.problem(t.why()), outcome::answered;
@@ -72,7 +73,8 @@ outcome objects::change_now(served_space& s, request const& q, target& t, respon
     return wanted.saved ? outcome::waits : outcome::answered;
 }
 
-/// With an Idempotency-Key, the atomic that makes the change also keeps the answer.
+/// Changes or erases an object, and loads it first if necessary. If the request has an Idempotency-Key, the atomic that
+/// makes the change also stores the answer, for repetitions of the request.
 awaitable<void> objects::change(served_space& s, request const& q, target& t, response& a) const {
     auto const text = t.take("text"); // for a text edit: the path of the text
     if (text && q.method == verb::delete_) t.refuse("DELETE erases an object, not a text: leave out 'text'.");
@@ -109,7 +111,8 @@ awaitable<void> objects::change(served_space& s, request const& q, target& t, re
         });
         if (text) s.texts->edited(found);
     } catch (boost::system::system_error const& e) {
-        // Store only a too_few_rights error as the answer. Other errors recur anyway if the request is repeated.
+        // With an Idempotency-Key, store a too_few_rights error as the answer, so that a repeated request gets it too.
+        // Other errors are not stored: they recur anyway if the request is repeated.
         if (!keeps || e.code() != crdt_errc::too_few_rights) throw;
         a.problem(e);
         made = space.atomic([&] { kept.keep(a); });

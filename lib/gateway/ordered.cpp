@@ -20,7 +20,8 @@ class ordered_feed final : public feed {
 public:
     ordered_feed(ordered_list list, query_body what) : list_(std::move(list)), what_(std::move(what)) {}
 
-    /// Reads once, so that the client gets an error if the index cannot be made.
+    /// Runs the query once and discards the rows. This throws if the index cannot be built, so the client gets an error
+    /// before the watch begins.
     awaitable<void> begin() override {
         co_await wait_for<void(boost::system::error_code, index_page)>(asio::use_awaitable, what_.reading());
     }

@@ -71,7 +71,8 @@ private:
     }
     void on_field_impl(http::field f, beast_text name, beast_text value, error_code& ec) override {
         if (!into) return; // trailer fields are ignored
-        // The parser copies a value that spans several lines into its own memory. RFC 9112 allows us to refuse it.
+        // Refuse a value that spans several lines, as RFC 9112 allows. The parser copies such a value into its own
+        // memory, so it is recognized by lying outside `header`.
         bool is_folded = value.data() < header.data() || value.data() > header.data() + header.size();
         if (is_folded && !value.empty()) return refuse("a header field goes over several lines", ec);
         if (f == http::field::transfer_encoding && !boost::beast::iequals(value, "chunked"))

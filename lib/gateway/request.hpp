@@ -27,7 +27,7 @@ struct request {
     std::string_view body;
     unsigned version = 11;
     bool keep_alive = true;
-    bool is_forwarded = false; // a proxy has passed it on
+    bool is_forwarded = false; // a header field shows that the request came through a proxy
 };
 
 /// Whether the request can change something.

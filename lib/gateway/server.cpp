@@ -17,7 +17,7 @@ constexpr std::chrono::seconds last_answers{5}; // how long stop() waits for run
 constexpr int backlog = 1024;
 constexpr std::size_t handshakes_least = 10; // lowest limit for TLS handshakes per second and address
 
-/// Programs that this process starts must not inherit its sockets. Asio does not set this flag.
+/// Sets FD_CLOEXEC, so that programs that this process starts do not inherit the socket. Asio does not set this flag.
 void keep_from_programs(int socket) { ::fcntl(socket, F_SETFD, FD_CLOEXEC); }
 
 bool is_lack_of_room(error_code const& ec) {

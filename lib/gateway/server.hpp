@@ -36,7 +36,8 @@ public:
     std::chrono::milliseconds now() const { return clock_.wall_now(); }
     std::uint64_t second() const { return second_; }
     any_io_executor const& executor() const { return executor_; }
-    std::size_t arriving_bytes = 0, unsent_bytes = 0; // totals over all connections: requests, and answers
+    /// The memory that all connections together use for requests that are still arriving, and for unsent answers.
+    std::size_t arriving_bytes = 0, unsent_bytes = 0;
     /// True if an answer of this size may stay in memory until the client reads it. Always true for a small answer.
     bool has_room(std::size_t bytes) const {
         return bytes <= 16 << 10 || unsent_bytes + bytes <= options_.unsent_max();

@@ -20,7 +20,7 @@ awaitable<void> shared_save::wait() {
 }
 
 /// Seals the turn, and answers the waiting requests when this node's latest entry is saved. The receipt of
-/// space::seal() is not used, because the turn may have been sealed earlier.
+/// space::seal() is not used, because the changes of these requests may be in an entry that was sealed earlier.
 void shared_save::seal() {
     space_.seal();
     auto& body = space_.body();

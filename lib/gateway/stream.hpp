@@ -20,7 +20,7 @@ public:
     ~stream() { close(); }
 
     executor_type get_executor() { return socket_.get_executor(); }
-    socket& next_layer() { return socket_; } // Beast closes it when a client is silent
+    socket& next_layer() { return socket_; } // Beast uses this to close the socket when a WebSocket times out
     /// False until the client has ended its handshake.
     bool is_ready() const { return !tls_ || tls_->is_ready(); }
 

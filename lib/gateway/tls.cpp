@@ -63,7 +63,7 @@ int choose_protocol(SSL*, unsigned char const** out, unsigned char* out_size, un
     return found == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
-int no_password(char*, int, int, void*) { return 0; } // otherwise OpenSSL asks for one on the terminal
+int no_password(char*, int, int, void*) { return 0; } // keeps OpenSSL from asking on the terminal
 
 std::shared_ptr<SSL_CTX> new_context() {
     std::shared_ptr<SSL_CTX> made(SSL_CTX_new(TLS_server_method()), SSL_CTX_free);
@@ -94,7 +94,8 @@ certificate::certificate(std::string chain_file, std::string key_file)
         throw boost::system::system_error(reworded(make_error_code(node_errc::bad_option), problem_));
 }
 
-/// A stamp of the two files. It changes when either file is replaced or written again.
+/// Returns the inode, size and modification time of the certificate file and of the key file. The result changes when
+/// either file is replaced or written again.
 certificate::stamp certificate::now() const {
     stamp all{};
     auto at = all.begin();
@@ -168,7 +169,8 @@ std::size_t tls::read_some(asio::mutable_buffer to, error_code& ec) {
     std::size_t n = 0;
     ec = {};
     if (to.size() == 0) return 0;
-    ERR_clear_error(); // errors left by other users of OpenSSL in this thread
+    // Discard errors that other users of OpenSSL have left in this thread, so that why() does not read them.
+    ERR_clear_error();
     auto result = SSL_read_ex(ssl_.get(), to.data(), to.size(), &n);
     if (result != 1) ec = why(result);
     return n;

@@ -55,7 +55,8 @@ class many_watches : public std::enable_shared_from_this<many_watches> {
     std::shared_ptr<request_counter> requests_; // the counter for the client's address
     stream& stream_;
     beast::websocket::stream<stream&> to_;
-    any_io_executor executor_;    // the node's; a socket from the program's own server may have another one
+    /// The executor of the node. The socket may have a different executor, if it came from the program's own server.
+    any_io_executor executor_;
     turns sending_{executor_, 1}; // a channel used as a lock: it is full while a message is being sent
     std::map<std::string, std::shared_ptr<subscription>> all_;
 
@@ -73,7 +74,8 @@ class many_watches : public std::enable_shared_from_this<many_watches> {
         if (ec) close();
     }
 
-    /// The right to send a message: one at a time.
+    /// Holds the lock `sending_`, and releases it in the destructor. Only the holder may send a message. This class has
+    /// nothing to do with the turns of a space.
     class turn {
         many_watches* of_;
 

@@ -41,13 +41,13 @@ public:
     ~object_index();
 
     /// Adds or updates the row of an object. If `surely` is true, the object expires at `ends_ms`. Otherwise it may
-    /// cease to exist at that time, and must be checked again. `held`: the indexed field is live, so changes to other
-    /// fields cannot make the object vanish. Returns true if the row is new or has moved.
+    /// cease to exist at that time, and must be checked again. `held` is true if the indexed field has a value, so that
+    /// changes to other fields cannot make the object vanish. Returns true if the row is new or has moved.
     bool put(bytes_view key, bytes_view value, std::int64_t ends_ms, bool surely, bool held);
     bool erase(bytes_view key);
     void clear();
-    /// True if the object is in the index and its indexed field is live. Changes to other fields then cannot make it
-    /// vanish.
+    /// True if the object is in the index and its indexed field has a value. Changes to other fields then cannot make
+    /// it vanish.
     bool is_held(bytes_view key) const;
     bool ends_surely(bytes_view key) const;
     /// The rows whose `ends_ms` has passed: that time, and the key.

@@ -6,8 +6,10 @@ namespace dunlin {
 
 struct indexes::question {
     index_range range;
-    std::uint64_t version; // the version that a watch reported last; the answer must have another version. 0: any
-    std::uint64_t until;   // the number of the last load that was queued when the question was asked
+    /// For a watch: the version of the index that it reported last. The question waits for a later version. 0 for a
+    /// query that accepts any version.
+    std::uint64_t version;
+    std::uint64_t until; // the number of the last load that was queued when the question was asked
     page_handler handler;
     bool given_up = false;
     bool looks_anyway = false;                    // `version` was already old when asked: any row may have moved

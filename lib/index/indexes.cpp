@@ -88,7 +88,8 @@ void indexes::give_up_memory(one& x) {
     refuse(*victim, host_.memory_full(), true);
 }
 
-/// Removes the rows of expired objects. Rows that may have changed with time are computed again.
+/// Removes the rows of expired objects. If an object may still exist after the time in its row, its row is computed
+/// again.
 void indexes::look_at_ends(one& x) {
     if (x.is == one::none) return;
     auto now = time_.wall_now().count();
@@ -122,7 +123,8 @@ void indexes::changed(object const& o) {
 
 // ---- reading all objects of a type
 
-/// Starts to read all objects. The first page is posted, because the caller may be in the middle of a change.
+/// Starts to build the index by reading all objects of its type. The read of the first page is posted, because the
+/// caller may be in the middle of a change.
 void indexes::begin(one& x) {
     x.is = one::reading;
     x.lacks = false;
@@ -142,8 +144,9 @@ void indexes::read_on(one& x, std::int64_t after) {
     host_.each_object(&x.of.type, after, page_objects, while_alive(host_.life(), arrived));
 }
 
-/// Adds a page of objects to the index that is being built. If an object has changed since the page was read from the
-/// file, the page has the version from memory, or the object is already queued for loading.
+/// Adds a page of objects to the index that is being built. An object may have changed since the page was read from the
+/// file, but the index does not miss that change: either the page has the object from memory, or the object is already
+/// queued for loading.
 void indexes::page_arrived(one& x, boost::system::error_code ec, std::vector<std::shared_ptr<object>> const& objects,
                            std::int64_t last, bool end) {
     auto const round = x.round;
@@ -186,7 +189,7 @@ void indexes::unknown(object_type& type) {
             x->all_moved();
             moved_ = true;
         }
-    // notify() normally runs after an entry. This change comes without an entry, so notify() is posted.
+    // The space calls notify() after each entry. But no entry is involved here, so post a call of notify().
     notify_soon();
 }
 

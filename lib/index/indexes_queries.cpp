@@ -123,7 +123,8 @@ void indexes::notify_soon() {
     if (moved_) host_.later([this] { notify(); });
 }
 
-/// Sets the timer for the waiting questions: rows also change when a deadline passes, without an entry.
+/// Sets the timer to the earliest deadline in the indexes that have waiting queries. An object that expires leaves its
+/// index without an entry, so only this timer makes these queries notice.
 void indexes::wake() {
     auto first = never_ms;
     for (auto& t : all_)
