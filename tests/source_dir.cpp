@@ -1,4 +1,5 @@
-// Only this file is compiled with the path, so a compiler cache can share all other objects between checkouts.
+// Only this file is compiled with the path of the checkout. So a compiler cache can share all other object files
+// between checkouts.
 #include "source_dir.hpp"
 
 std::string const& source_dir() {

@@ -1,4 +1,4 @@
-// A scene with two nodes and a tool in virtual time. Every run has the same steps: start, listen, dial, handshake,
+// A scene with two nodes and a tool in virtual time. It always has the same steps: start, listen, dial, handshake,
 // gossip, state transfer, open from memory and from the file, list, digest, saved, copies, watch, ask, stop. The test
 // injects a fault at one wait (point.hpp). Then the nodes must continue or restart, and converge.
 #pragma once
@@ -53,7 +53,7 @@ struct host {
     std::uint64_t runs = 0;
     sim::process *run = nullptr, *user = nullptr;
     std::unique_ptr<dunlin::node> node;
-    std::vector<std::unique_ptr<root>> roots; // of this run
+    std::vector<std::unique_ptr<root>> roots; // the user's coroutines on this host
     bool stopping = false, stopped = false;
     long attempted = 0, confirmed = 0;
 
@@ -63,7 +63,7 @@ struct host {
 class scene {
 public:
     registry& points = registry::now();
-    std::size_t escaped = 0; // planted errors that came out of the executor
+    std::size_t escaped = 0; // the number of injected errors that the executor threw
     std::string failure;
 
 private:
@@ -342,7 +342,7 @@ public:
         for (auto h : {&a_, &b_}) h->node.reset();
     }
 
-    /// Runs the main part of the scene. Only the injected fault differs between runs.
+    /// Runs the main part of the scene. Only the injected fault differs from one call to the next.
     void live() {
         start(a_);
         spawn(a_, fills(a_));

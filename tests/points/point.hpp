@@ -36,7 +36,7 @@ struct registry {
         bool suspended = false;
     };
     std::vector<wait> waits;   // by number
-    std::vector<point*> fresh; // points that were created since the last look()
+    std::vector<point*> fresh; // points that were created since the last call of look()
     std::set<point*> alive;
     std::size_t target = 0;  // the number of the wait to strike, plus 1
     std::string target_line; // if `target` is 0, the first wait at this line is struck

@@ -2,8 +2,8 @@
 // cancelled or throws. Afterwards no coroutine may hang or remain, all confirmed changes must be present, and the nodes
 // must converge. ASan finds the leaks.
 //
-// By default, only the first wait of each line gets a fault, at each node and at each side of each meeting. With
-// DUNLIN_POINTS=all, every wait gets one.
+// By default, the test injects a fault only the first time that a process waits at a source line. It does so in the
+// scene of nodes.hpp and in each meeting of two hosts. With DUNLIN_POINTS=all, it injects a fault at every wait.
 #include "../source_dir.hpp"
 #include "meetings.hpp"
 #include "places.hpp"
@@ -150,7 +150,8 @@ std::set<std::string> in_the_sources() {
         }
     return all;
 }
-/// A co_await that is never struck, with the reason. It is identified by its code, because line numbers often change.
+/// A co_await at which the test never injects a fault, with the reason. It is identified by its code, because line
+/// numbers often change.
 struct exception {
     std::string file, code, why;
     bool is_at(std::string const& where) const { return where.starts_with(file + ":") && code_at(where) == code; }
@@ -170,7 +171,7 @@ TEST(points, are_all_co_awaits_of_the_library_and_each_is_suspended_in_some_run)
     auto found = instrumented();
     for (auto& line : in_the_sources()) {
         bool drives_the_simulator = line.starts_with("lib/sim/world.cpp") || line.starts_with("lib/sim/cluster.");
-        bool is_of_another_library = line.starts_with("lib/gateway/"); // dunlin::gateway
+        bool is_of_another_library = line.starts_with("lib/gateway/"); // the separate library dunlin::gateway
         EXPECT_TRUE(found.contains(line) || drives_the_simulator || is_of_another_library)
             << line << " is not compiled with a point";
     }

@@ -18,7 +18,7 @@ TEST(announce, is_the_address_that_others_are_told_and_dial) {
             ++n;
         }
     }(*door, knocks));
-    c.wire().block("n1", "n2"); // so that node 2 must dial
+    c.wire().block("n1", "n2"); // node 1 cannot dial node 2, so node 2 must dial "door:9"
     c.advance(30s);
     for (std::size_t i : {0, 1, 2}) {
         auto status = c.node(i).status();
@@ -28,10 +28,11 @@ TEST(announce, is_the_address_that_others_are_told_and_dial) {
     EXPECT_EQ(c.node(1).address(), "n1:1");
     EXPECT_GT(knocks, 0);
     c.time().kill(process);
-    ASSERT_SETTLES(c); // through node 0
+    ASSERT_SETTLES(c); // nodes 1 and 2 exchange their changes through node 0
 }
 
-// A node without a file has a new id at each start. For a while, its peers tell each other the old id with its address.
+// A node without a file has a new id at each start. For a while, its peers still tell each other that the old id is at
+// this address. That must not make them dial the address again and again.
 TEST(announce, an_address_that_another_node_had_before_is_not_dialled_again_and_again) {
     for (std::uint64_t s = 1; s <= 8; ++s) {
         cluster c(5, seed(s), [](std::size_t i, dunlin::options& o) {

@@ -108,7 +108,8 @@ TEST(asleep, and_cut_off_when_it_wakes_it_waits) {
     }
 }
 
-// No node is a member with a file. So only its links tell a node whether another node might extend the deadline.
+// No node has a file, so the cluster has no members. Then only its links can tell a node that another node may have
+// extended the deadline. A node without links must therefore not erase the objects.
 TEST(asleep, and_cut_off_where_no_node_has_a_file_it_waits) {
     for (bool sleeps : {true, false}) {
         cluster c(2, seed(7900 + sleeps), [](std::size_t, dunlin::options& o) { o.data(""); });

@@ -139,7 +139,8 @@ struct bank {
             check();
         }
         c.heal();
-        if (c.size() > nodes && c.running(nodes)) c.kill(nodes); // else the two processes take turns for ever
+        // Kills the second process of the copied node. Otherwise the two would take over each other's links for ever.
+        if (c.size() > nodes && c.running(nodes)) c.kill(nodes);
         for (std::size_t k = 0; k < nodes; ++k)
             if (!c.running(k)) c.restart(k);
         c.advance(90s);

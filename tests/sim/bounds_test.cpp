@@ -1,9 +1,9 @@
 // Memory stays within the configured limits. The cases: a slow or full disk under unlimited writes, watchers and peers
 // that never read, and very many refs.
 //
-// The tests measure the heap, including the overhead of malloc, so they do this only in release builds. A simulated
-// disk stores its bytes on the same heap. So if the disk is written to during a test, the test uses the byte counts of
-// the space instead.
+// The tests measure the heap, including the overhead of malloc, so they measure only in release builds. A simulated
+// disk stores its bytes on the same heap. So a test that writes to the disk checks the bytes that the space counts, and
+// not the heap.
 #include "../heap_bytes.hpp"
 #include "enemy.hpp"
 
@@ -201,7 +201,7 @@ TEST(heavy_bounds, of_refs_of_more_objects_than_memory_may_hold) {
         EXPECT_GT(all.size(), 10'000u);
         all.clear();
         auto p = co_await n.open<player>("one more");
-        co_await n.ready(); // the released objects are still being written to disk
+        co_await n.ready(); // waits while the objects that clear() released are written to disk
         p->score += 1;
         auto r = n.seal();
         co_await r.saved();

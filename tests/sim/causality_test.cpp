@@ -56,7 +56,7 @@ TEST(cluster, makes_one_entry_of_an_atomic) {
             dunlin::ref<player> p = co_await n.open<player>("p" + std::to_string(k));
             all.push_back(std::move(p));
         }
-        all[0]->score += 1; // the schema of the type goes out with the first change
+        all[0]->score += 1; // the first change also writes the type's schema, so it is not counted
         n.seal();
         auto before = made();
         n.atomic([&] {

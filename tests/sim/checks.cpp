@@ -42,7 +42,8 @@ std::string history::run(int steps) {
         if (promised.failure().empty()) check_end();
         if (promised.failure().empty()) check_told();
         if (promised.failure().empty()) check_silence();
-    } catch (boost::system::system_error const& e) { // some nodes have very little memory, and refs hold all of it
+    } catch (boost::system::system_error const& e) {
+        // A history may give its nodes so little memory that the open objects fill it. So memory_full is no failure.
         if (e.code() != dunlin::node_errc::memory_full)
             promised.fail(e.what());
         else
@@ -133,7 +134,7 @@ void history::check_bounds(std::size_t i) {
             fail(name_of(i) + " has " + std::to_string(is) + " bytes of " + of + ", at most " + std::to_string(most));
     };
     for (auto& [name, s] : c.node(i).body()->spaces()) {
-        // The margin is needed because refs hold the books, and unsaved objects cannot leave memory.
+        // The margins are needed because open objects, such as `books`, and unsaved objects cannot leave memory.
         over("objects", s->resident_bytes(), what.memory + (1 << 20));
         over("waiting deltas", s->pending_bytes(), what.memory / 4 + (8 << 20));
         over("waiting entries", s->machine().waiting_bytes(), std::size_t(1) << 20);
@@ -227,7 +228,8 @@ bool history::compare_told() {
     return partly;
 }
 
-/// Checks that an ephemeral write of each node reaches all nodes, unless values may have been dropped (`partly`).
+/// Checks that an ephemeral write of each node reaches all nodes. If `partly` is true, some node may have dropped
+/// values from its full table, so a missing value is accepted.
 void history::check_last_words(bool partly) {
     for (std::size_t i = 0; i < what.nodes; ++i) {
         auto last = std::int64_t(2'000'000 + i);
@@ -241,7 +243,8 @@ void history::check_last_words(bool partly) {
                 dunlin::ref<one::last_word> w = co_await n.open<one::last_word>("w");
                 co_return w->said.value();
             });
-            // An almost full table drops new values if it was filled while the node's clock was a day ahead.
+            // A table that was filled while the node's clock was a day ahead treats new values as the oldest ones. If
+            // it is almost full, it drops them. So with `partly`, the value may be missing.
             if (seen != last && !partly) fail(name_of(k) + " does not show the last that " + name_of(i) + " said");
         }
     }
@@ -266,13 +269,13 @@ void history::heal() {
         if (c.running(i) && c.held(i)) c.release(i);
         if (c.running(i) && (all_anew || c.disk(i).dead())) c.disk(i).dead() ? c.crash(i) : c.kill(i);
         start(i);
-        if (!c.running(i)) start(i); // its damaged file was moved aside
+        if (!c.running(i)) start(i); // the first start may only have moved a damaged file aside
         if (!c.running(i)) fail(name_of(i) + " does not start on a disk that is good");
     }
     auto healed = c.time().now();
     bool one = c.settle(settle_limit / 2);
-    // No peer can restore data that only the victim had and that bit rot destroyed. So the operator moves the file
-    // aside.
+    // If the nodes have not converged, bit rot may have destroyed data that only the node menu::victim had. No peer can
+    // restore that data. So the test moves the victim's file aside, as an operator would.
     if (!one) compare();
     if (!one && what.rot) {
         ++given_up;
@@ -286,7 +289,7 @@ void history::heal() {
     healed_in = c.time().now() - healed;
 }
 
-/// Checks that the index and the objects agree at one moment.
+/// Checks that the index on stay::uses has exactly the existing objects, each with its present value.
 awaitable<void> history::check_order(dunlin::node& n, std::size_t i) {
     std::map<std::string, dunlin::ref<stay>> all;
     for (dunlin::page_cursor cursor; !cursor.end;) {
@@ -336,7 +339,7 @@ void history::check_end() {
             try {
                 co_await check_order(n, i);
             } catch (boost::system::system_error const& e) {
-                if (e.code() != dunlin::node_errc::memory_full) throw; // some nodes have very little memory
+                if (e.code() != dunlin::node_errc::memory_full) throw; // expected if the node has little memory
             }
         });
     }

@@ -66,7 +66,7 @@ TEST(clone, stops_nobody_else) {
     w.c.advance(30s);
     EXPECT_EQ(score(w.c, 3, "by one"), 1) << w.c.describe();
     EXPECT_EQ(score(w.c, 1, "by three"), 3) << w.c.describe();
-    // No node has a mixture: each has the objects of only one of the two branches.
+    // No node mixes the two histories: none has both the original's object "a0" and the copy's object "b0".
     for (std::size_t i = 1; i < 4; ++i) EXPECT_FALSE(exists(w.c, i, "a0") && exists(w.c, i, "b0")) << w.c.describe();
 }
 
@@ -79,7 +79,7 @@ TEST(clone, that_is_started_from_the_file_later_is_another_writer) {
         change(c, 0, "a", [](player& p) { p.score += 1; }, true);
         change(c, copy, "a", [](player& p) { p.score += 10; }, true);
     }
-    c.advance(60s); // the two processes take turns on the links of their node
+    c.advance(60s); // the two processes have one node id, so they keep taking over each other's links
     c.kill(copy);
     ASSERT_SETTLES(c);
     EXPECT_EQ(score(c, 1, "a"), 34);

@@ -202,7 +202,8 @@ TEST(closing, asks_a_new_node_that_only_one_member_has_met) {
     }
 }
 
-// The old copy has missed at least two closings. No peer can tell any more which entries of closed runs it lacks.
+// Node 0 restarts from an old copy of its file that has missed at least two closings. No peer can tell any more which
+// entries of closed runs the copy lacks, so node 0 must refuse to use it.
 TEST(closing, stops_an_old_copy_of_a_file_and_leaves_the_others_alone) {
     restarting c(3, seed(806));
     change(c, 0, "alice", one_more, true);
@@ -243,7 +244,7 @@ TEST(closing, stops_an_old_copy_of_a_file_and_leaves_the_others_alone) {
     EXPECT_EQ(score(c, 2, "alice"), before + 2) << "it is the same node, with a new file";
 }
 
-// A node with last night's backup is treated like a node that has been away since last night.
+// The restored copy has missed only one closing. So node 0 catches up, as if it had been away since the copy was made.
 TEST(closing, takes_a_copy_that_has_missed_one_closing) {
     restarting c(3, seed(807));
     for (int k = 0; k < 9; ++k) {

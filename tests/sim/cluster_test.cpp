@@ -229,7 +229,7 @@ TEST(cluster, tells_watch_saved_only_what_is_on_disk) {
 TEST(cluster, has_two_copies_only_when_two_disks_have_them) {
     cluster c(3, seed(15));
     ASSERT_SETTLES(c);
-    c.advance(5s); // all are in the roster
+    c.advance(5s); // waits until the roster lists all nodes
     auto copies = [](dunlin::node& n) -> awaitable<bool> {
         dunlin::ref<player> a = co_await n.open<player>("a");
         a->score += 1;
@@ -274,7 +274,7 @@ TEST(cluster, brings_who_fell_below_the_log_up_to_date_by_state) {
     ASSERT_SETTLES(c);
     EXPECT_FALSE(look(c, 2, "alice", [](player& p) { return p.friends.contains("gone"); }));
     EXPECT_EQ(score(c, 2, "p3"), 20);
-    // Node 2 got the state from node 0. While node 0 is away, node 2 can still send entries from its log to node 1.
+    // Node 2 has caught up by receiving a state. It must still be able to send its own new entries to node 1.
     c.crash(0);
     change(c, 2, "alice", [](player& p) { p.score += 1; });
     ASSERT_SETTLES(c);

@@ -12,7 +12,7 @@ std::size_t resident(cluster& c) { return c.node(0).space("main").body()->reside
 TEST(cold_listing, tells_what_rows_and_the_log_hold_together_without_loading_it) {
     cluster c(1, seed(86), [](std::size_t, dunlin::options& o) { o.memory(64 << 10); });
     std::set<std::string> keys;
-    for (int k = 0; k < 300; ++k) { // most of them have rows
+    for (int k = 0; k < 300; ++k) { // memory is small, so most of these objects are written to rows
         change(c, 0, key_of(k), [](player& p) { p.score += 1; }, k % 50 == 49);
         keys.insert(key_of(k));
     }
@@ -35,7 +35,7 @@ TEST(cold_listing, tells_what_rows_and_the_log_hold_together_without_loading_it)
     for (int round = 0; round < 2; ++round) {
         c.kill(0);
         c.restart(0);
-        c.advance(1s); // objects that were only in the log get rows
+        c.advance(1s); // the node writes rows for the objects that were only in the log
         auto loaded = resident(c);
         auto found = listed(c, 0);
         EXPECT_EQ(found.size(), keys.size());

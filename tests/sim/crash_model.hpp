@@ -56,7 +56,7 @@ inline awaitable<std::uint64_t> make_change(dunlin::node& node, int w, int n, st
     dunlin::ref<player> extra = co_await node.open<player>("extra" + std::to_string(w));
     attempted();
     auto who = std::to_string(w);
-    total->bag[who] += 1; // comes first: if this is refused, nothing has changed
+    total->bag[who] += 1; // the first write of the turn: if it throws, nothing has changed
     p->score += n;
     p->friends.insert(mark_of(w, n));
     p->name = std::string(400 + n % 500, char('a' + n % 26));

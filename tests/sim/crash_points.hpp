@@ -21,7 +21,7 @@ struct recorded_run {
     std::uint64_t seed;
     sim::recording disk;
     sim::image other;                     // the disk of node 0 at the end
-    std::vector<std::uint64_t> number[2]; // by writer: the entry number of change n, with n from 1
+    std::vector<std::uint64_t> number[2]; // number[w][n] is the entry number of change n of writer w; n >= 1
     std::string writer[2];                // the names of the writers in a version vector
     int changes[2] = {0, 0};
 
@@ -96,7 +96,7 @@ private:
 // ---- the checks after a cut
 
 struct finding {
-    int looked = 0, reopened = 0, again = 0, faults = 0, reunited = 0; // points of each kind
+    int looked = 0, reopened = 0, again = 0, faults = 0, reunited = 0; // how often each check was made
     int lost = 0, broken = 0;
     std::string first;
 
@@ -228,7 +228,9 @@ class cutter {
     void check(cluster& c, std::string const& where) {
         int m[2];
         try {
-            count_by_total(c, 1, m); // opening waits for an interrupted join to finish; the vector does not
+            // The result of this call is not used. It opens an object, and so waits until the node has finished an
+            // interrupted join. Only then is the version vector up to date.
+            count_by_total(c, 1, m);
             count_by_vector(c, 1, run_, m);
             if (auto wrong = compare(c, 1, m); !wrong.empty()) return found_.bad(found_.broken, where + ": " + wrong);
         } catch (boost::system::system_error const& e) { return found_.bad(found_.broken, where + ": " + e.what()); }
@@ -319,7 +321,8 @@ public:
     cutter(recorded_run const& run, finding& found, int reopen_every)
         : run_(run), found_(found), chance_(run.seed, "cuts"), reopen_every_(reopen_every) {}
 
-    /// `honoured(n)` says whether the disk really performed event n. Stops at the first problem, unless `all` is set.
+    /// Tries a power cut after every `step`-th disk event. If `honoured(n)` is false, the disk ignores event n. Stops
+    /// at the first problem, unless `all` is set.
     void cut_everywhere(std::function<bool(std::size_t)> const& honoured = {}, bool all = false, std::size_t step = 1) {
         auto disk_model = run_.disk.start;
         for (std::size_t k = 0; k < run_.disk.events.size() && (all || found_.clean()); ++k) {

@@ -11,7 +11,8 @@ void report(finding const& f) {
     testing::Test::RecordProperty("points", f.points());
 }
 
-std::size_t of_the_wal(recorded_run const& run) { // the file number of the WAL
+/// The number by which the recorded disk events refer to the WAL file.
+std::size_t of_the_wal(recorded_run const& run) {
     std::size_t files = run.disk.start.next_file();
     for (auto& e : run.disk.events) {
         if (e.what != sim::disk_op::create) continue;

@@ -16,8 +16,8 @@ TEST(disk_model, each_sector_holds_any_content_it_had_and_no_other) {
     p.apply({sim::disk_op::create, false, 0, 0, "f"});
     p.apply(write(0, 0, std::string(1024, 'a')));
     p.apply({sim::disk_op::sync, true, 0, 0, {}});
-    p.apply(write(0, 500, std::string(24, 'b'))); // both sectors
-    p.apply(write(0, 0, std::string(10, 'c')));   // the first
+    p.apply(write(0, 500, std::string(24, 'b'))); // changes both sectors of 512 bytes
+    p.apply(write(0, 0, std::string(10, 'c')));   // changes only the first sector
     std::set<std::string> seen;
     sim::generator chance(1);
     for (int i = 0; i < 500; ++i) {

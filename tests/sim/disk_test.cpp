@@ -50,7 +50,7 @@ std::string insert(std::uint64_t n) {
     return "INSERT INTO t VALUES(" + std::to_string(n) + ", '" + value_of(n) + "');";
 }
 
-// Sets the mark 2n before commit n is attempted, and the mark 2n + 1 when it is confirmed.
+// Makes `count` commits. Puts the mark 2n into the disk's recording before commit n, and 2n + 1 when it has succeeded.
 void commits(connection& c, sim::disk& d, std::uint64_t count) {
     for (std::uint64_t n = 1; n <= count; ++n) {
         d.mark(2 * n);
@@ -220,7 +220,7 @@ TEST(disk, a_failed_sync_fails_the_commit_whose_outcome_is_unknown_and_keeps_the
                     }
                     confirmed = i;
                 }
-                d.leave(); // stop, and let the connection close without effect
+                d.leave(); // like a killed process: closing the connection no longer changes the files
             }
             EXPECT_TRUE(code == SQLITE_OK || code == SQLITE_IOERR_FSYNC) << code;
             fired += int(d.counts.fired);

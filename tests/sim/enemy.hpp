@@ -76,7 +76,7 @@ public:
     dunlin::cluster_key key;
     dunlin::identity own;
     writer_id writer;
-    std::uint64_t kinds = dunlin::kinds_known; // 0: acts like a node of the first release
+    std::uint64_t kinds = dunlin::kinds_known; // the field kinds that it claims to read; 0 is the first release
 
     explicit enemy(cluster& c, std::string name = "enemy")
         : c_(c), name_(name), process_(c.time().make_process(name)), host_(c.wire().attach(name)),

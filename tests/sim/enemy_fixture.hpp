@@ -51,7 +51,8 @@ struct besieged {
     }
 };
 
-inline std::string erasing(std::uint64_t writer, std::uint64_t number) { // for a set; the other types follow
+/// A set's delta that erases "x" as `writer` inserted it up to entry `number`. removals() has deltas for other types.
+inline std::string erasing(std::uint64_t writer, std::uint64_t number) {
     encoder e;
     e.u(2);
     e.bytes("x");

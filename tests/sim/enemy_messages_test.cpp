@@ -15,7 +15,7 @@ template <class Put> std::string framed(std::uint8_t kind, Put put) {
     frame.bytes(body.view());
     return frame.take();
 }
-/// The same, after a message that declares the space `main` as number 0.
+/// Like framed(), but preceded by a message that declares the space `main` as number 0.
 template <class Put> std::string in_main(std::uint8_t kind, Put put) {
     auto declaration = framed(1, [](encoder& e) {
         e.u(0);
@@ -33,7 +33,7 @@ std::vector<std::string> wrong_frames_and_declarations() {
                [](encoder& e) {
                    e.u(1);
                    e.bytes("main");
-               }), // not the next number
+               }), // declares space number 1, but the next free number is 0
         framed(2,
                [](encoder& e) {
                    e.u(0);
@@ -57,7 +57,7 @@ std::vector<std::string> wrong_digests() {
                     e.u64(1);
                     e.u64(1);
                     e.u8(2);
-                }), // a flag of 2
+                }), // the last byte is a flag, so 2 is invalid
         in_main(16,
                 [](encoder& e) {
                     e.u(0);
@@ -179,7 +179,8 @@ std::vector<std::string> wrong_messages() {
     return all;
 }
 
-/// A well-formed message. Its vector names some of the `known` writers, and its entry is the first of `author`.
+/// A random well-formed message. If it has a version vector, that names some of the `known` writers. If it has an
+/// entry, that is the first entry of `author`.
 dunlin::space_message random_message(dunlin::sim::generator& r, std::vector<writer_id> const& known,
                                      writer_id const& author) {
     dunlin::id_vector v;

@@ -20,7 +20,7 @@ struct lagging {
         EXPECT_SETTLES(c);
         c.wire().block("n0", "n1");
         c.wire().block("n1", "n0");
-        c.advance(100s); // the link is given up
+        c.advance(100s); // long enough for both nodes to close the blocked link
         for (int k = 0; k < 20; ++k) change(c, 0, "p", [](player& p) { p.score += 1; });
     }
     bool caught_up(std::chrono::seconds within) {

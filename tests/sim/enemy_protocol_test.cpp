@@ -4,7 +4,8 @@
 
 namespace enemy_protocol_tests {
 
-// An unanswered pull holds its slot for five seconds. A peer that never answers is not asked again at once.
+// A node makes one pull at a time, and waits five seconds for the answer. So it must not ask the silent enemies again
+// and again, or it would never ask node 0.
 TEST(enemy_protocol, that_promises_entries_and_never_gives_any_keeps_no_peer_from_giving_them) {
     lagging l(421);
     std::deque<enemy> many;

@@ -156,7 +156,7 @@ TEST(enemy, harms_only_its_own_entries_by_saying_one_thing_here_and_another_ther
     b.c.advance(10s);
     for (std::size_t i : {0, 1, 2}) {
         EXPECT_EQ(score(b.c, i, "after"), 3) << i;
-        // Nodes 1 and 2 get the entry from node 0 before they get the enemy's other version.
+        // Nodes 1 and 2 get the version of node 0 first. So the enemy's own version makes them raise an alarm.
         if (i) { EXPECT_TRUE(told(b.c, i, "two contents of one entry") || told(b.c, i, "cloned")) << i; }
         for (std::size_t k : {0, 1, 2})
             EXPECT_EQ(head_of(b.c, i, writer_at(b.c, k)).number, head_of(b.c, k, writer_at(b.c, k)).number);
@@ -176,7 +176,8 @@ TEST(enemy, of_the_year_9999_and_of_the_end_of_time_decides_nothing_for_ever) {
             EXPECT_EQ(look(b.c, i, "p", [](player& p) { return p.name.value(); }), "9999")
                 << "no entry is refused for its clock";
         EXPECT_TRUE(told(b.c, 1, "more than a minute ahead"));
-        change(b.c, 2, "p", [](player& p) { p.name = "present"; }); // replaces the value that node 2 has seen
+        // This write wins despite its earlier stamp, because node 2 has seen the value "9999".
+        change(b.c, 2, "p", [](player& p) { p.name = "present"; });
         change(b.c, 0, "q", [](player& p) { p.name = "present"; });
         ASSERT_SETTLES(b.c);
         auto bound = dunlin::hybrid_clock::of(b.c.clock(0).wall_now() + dunlin::hybrid_clock::ahead_max) + (1 << 16);
@@ -184,7 +185,7 @@ TEST(enemy, of_the_year_9999_and_of_the_end_of_time_decides_nothing_for_ever) {
             EXPECT_EQ(look(b.c, i, "p", [](player& p) { return p.name.value(); }), "present") << i;
             EXPECT_LT(head_of(b.c, i, writer_at(b.c, 0)).stamp, bound) << "nobody's clock went along";
         }
-        // The enemy's own writer can continue, as far as its time stamps allow.
+        // The enemy's writer can still make entries, as long as their stamps do not go back.
         auto at = head_of(b.c, 1, b.bad.writer);
         b.bad.say(line,
                   word::push{b.seen(b.bad.writer).says("player", "q", "score", "C", adding(1)).made(at, at.stamp)});
@@ -226,13 +227,14 @@ TEST(enemy, at_the_end_of_64_bits_makes_sums_saturate_the_same_everywhere) {
 TEST(enemy, at_the_last_number_of_a_writer_is_refused_and_stops_only_that_writer) {
     besieged b(413);
     auto& line = b.bad.call(1);
-    head last; // no node has the earlier entries, so this entry waits and is then dropped
+    // No node has the entries before this one. So node 1 keeps it waiting for a while, and then drops it.
+    head last;
     last.number = far_number - 1;
     last.stamp = 7;
     b.bad.say(line, word::push{b.seen(b.bad.writer).says("player", "p", "score", "C", adding(1)).made(last, 8)});
     b.c.advance(30s);
     EXPECT_EQ(main_of(b.c, 1).machine().waiting_entries(), 0u);
-    last.number = far_number; // no larger number exists
+    last.number = far_number; // the entry after `last` would exceed the largest number
     b.bad.say(line, word::push{b.seen(b.bad.writer).says("player", "p", "score", "C", adding(1)).made(last, 8)});
     b.c.advance(1s);
     EXPECT_TRUE(line.ended);
@@ -284,7 +286,8 @@ TEST(enemy, that_nests_deeply_is_refused) {
     };
     std::uint32_t run = 20;
     auto push = [&](std::string const& kind, std::string const& delta) {
-        encoder row, lines; // a line of the schema, then an object that needs it
+        // The entry first adds the field to the schema, and then changes that field of an object.
+        encoder row, lines;
         row.bytes("deep");
         row.u8(0);
         row.raw("f");
@@ -327,7 +330,8 @@ TEST(enemy, may_call_types_and_keys_what_it_likes) {
         lines.bytes(text);
         lines.u(1);
         w.nonce = 9;
-        auto& again = b.bad.call(1); // after a refusal, the node ignores this sender on the old link
+        // A new link is needed. On the old one, the node ignores this writer since it refused its entry.
+        auto& again = b.bad.call(1);
         b.bad.say(again, word::push{b.seen(w)
                                         .says("dunlin.schema", "schema", "lines", "Ss", lines.view())
                                         .says(name, name, "score", "C", adding(1))

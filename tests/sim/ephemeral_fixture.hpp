@@ -20,7 +20,7 @@ struct roamer {
 };
 DUNLIN_OBJECT(roamer, name, at, score, place)
 
-namespace older { // which has no ephemerals
+namespace older { // an older version of the struct, without ephemeral fields
 struct roamer {
     dunlin::latest<std::string> name;
     dunlin::counter score;

@@ -67,8 +67,8 @@ TEST(ephemeral, is_told_to_who_joins_later) {
     EXPECT_EQ(table(c, 2).size(), 200u);
 }
 
-// The program of the middle node lacks the ephemeral fields. The node still forwards them, and shows them by the
-// schema.
+// The struct of node 1 lacks the ephemeral fields. Node 1 still forwards their values from node 0 to node 2. It also
+// shows them in JSON, because it knows the fields from the schema.
 TEST(ephemeral, that_a_program_does_not_have_is_told_on_and_shown) {
     cluster c(3, seed(926));
     auto use = [&](std::size_t i) {

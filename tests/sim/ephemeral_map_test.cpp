@@ -154,8 +154,8 @@ TEST(ephemeral_map, is_told_to_watches_and_copied_by_snapshots) {
     }));
 }
 
-// The program of the middle node lacks the maps and the element's field. The node still forwards the values, and shows
-// the maps by the schema.
+// The structs of node 1 lack the ephemeral maps and the field guest::at. Node 1 still forwards their values from node 0
+// to node 2. It also shows the maps in JSON, because it knows them from the schema.
 TEST(ephemeral_map, that_a_program_does_not_have_is_told_on_and_shown) {
     cluster c(3, seed(947));
     EXPECT_EQ(json<before_maps::lobby>(c, 1), R"({"title":null,"guests":{}})");
@@ -181,7 +181,8 @@ TEST(ephemeral_map, that_a_program_does_not_have_is_told_on_and_shown) {
     EXPECT_EQ(json<before_maps::lobby>(c, 1), R"({"title":"Hall","guests":{},"cursors":{"eve":4}})");
 }
 
-// The ephemeral table overflows. The map drops an evicted key only after the turn that changes the map has ended.
+// The ephemeral table overflows and drops its oldest values. The map must lose their keys too. If the running turn has
+// changed the map, that happens when the turn ends.
 TEST(ephemeral_map, is_bounded_with_all_others) {
     cluster c(2, seed(948), [](std::size_t, dunlin::options& o) { o.memory(16 << 20); });
     use(c, 0, [](lobby& l) { l.title = "Hall"; });

@@ -194,7 +194,8 @@ TEST(ephemeral, has_an_age) {
         EXPECT_GE(age, 2900ms);
         EXPECT_LE(age, 3500ms);
     }
-    c.clock(1).skew(10 * std::chrono::hours(24)); // far ahead: its values must not look new for ten days
+    // The clock of node 1 is ten days ahead. Node 0 must still count the age of its value from the time of arrival.
+    c.clock(1).skew(10 * std::chrono::hours(24));
     move_to(c, 1, 2);
     c.advance(5s);
     EXPECT_EQ(position(c, 0), 2);

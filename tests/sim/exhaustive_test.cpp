@@ -15,7 +15,8 @@ using namespace small_world;
 
 namespace {
 
-/// The state of a node that got only entries. It is cached by heads, because equal heads mean equal entries.
+/// Computes the expected state of a node: that of a new node that gets the same entries, but no state transfer. Results
+/// are cached by heads, because equal heads mean equal entries.
 struct entries_alone {
     std::unordered_map<std::uint64_t, std::string> known;
 
@@ -95,7 +96,7 @@ struct walk {
         ranges += r.ranges;
         if (!failure.empty()) return;
         if (replays % 16 && !r.enabled().empty())
-            return; // gossip delivers the rest; that is checked only in some replays
+            return; // most replays that end early skip the convergence check below
         if (!r.settle()) fail("they do not meet");
         compare(r);
     }

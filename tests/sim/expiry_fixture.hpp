@@ -23,7 +23,7 @@ struct shop {
 };
 DUNLIN_OBJECT(shop, carts, online)
 
-namespace endless { // before they could end
+namespace endless { // older versions of the structs, without deadlines
 struct cart {
     dunlin::set<std::string> items;
 };

@@ -93,7 +93,8 @@ TEST(expiry, of_a_node_that_is_gone_is_taken_away_by_about_one_of_the_others) {
     EXPECT_LE(entries(c, 1), made + 30) << "20 sessions, and six nodes who could";
 }
 
-// Each node repeats the deadline with its change. So all nodes count as setters, but only about one erases the object.
+// Each change of an object writes its deadline again. Here all nodes change the object, so all have set the deadline.
+// Still, only about one of them may erase the object.
 TEST(expiry, that_all_nodes_have_said_is_taken_away_by_about_one) {
     cluster c(6, seed(511));
     c.advance(5s);
@@ -117,7 +118,7 @@ TEST(expiry, that_all_nodes_have_said_is_taken_away_by_about_one) {
     }
 }
 
-// Node 0 comes back with the old deadlines, which the others have extended in the meantime.
+// Node 0 comes back with old deadlines, which node 1 has extended meanwhile. Node 0 must not erase the objects.
 TEST(expiry, that_was_put_off_while_its_node_was_away_goes_on) {
     cluster c(3, seed(512), [](std::size_t, dunlin::options& o) { o.memory(256 << 10); });
     c.advance(5s);

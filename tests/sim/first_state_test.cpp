@@ -149,8 +149,8 @@ TEST(heavy_first_state, comes_though_the_power_is_cut_twice) {
     EXPECT_GT(pairs, 40u);
 }
 
-// If a write fails, the commit has not happened. If the sync fails, it may have happened. The node reopens the file and
-// writes the missing data.
+// One write or one sync fails during the transfer. After a failed write, the commit has not happened; after a failed
+// sync, it may have. In both cases the node must reopen the file and write the missing data.
 TEST(first_state, comes_though_the_disk_fails_meanwhile) {
     disks_of_givers from;
     int failed = 0;
@@ -177,7 +177,7 @@ TEST(first_state, comes_though_the_disk_fails_meanwhile) {
                     }
                     co_await made->saved();
                     saved = true;
-                } catch (boost::system::system_error const&) {} // the file is closed
+                } catch (boost::system::system_error const&) {} // the file is closed after the fault; try again
                 co_await c.time().sleep(1s);
             }
         });

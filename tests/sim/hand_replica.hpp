@@ -55,7 +55,7 @@ struct member {
     dunlin::object_type* type = nullptr;
     std::vector<std::pair<dunlin::peer_number, dunlin::space_message>> said;
     std::optional<dunlin::watch<thing>> changes; // watches the object x
-    bool told = false;                           // the watch has fired since this was last reset
+    bool told = false;                           // set when the watch reports a change; the test resets it
 
     member(sim::executor on, std::uint8_t number, std::size_t log_bytes = std::size_t(1) << 20) {
         writer.node[0] = std::uint8_t(number + 1), writer.run = 1, writer.nonce = 7;

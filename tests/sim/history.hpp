@@ -4,10 +4,11 @@
 //   menu.hpp      which faults, how often               things.hpp     the random changes
 //   promises.hpp  the promises that must hold           trouble.cpp    injects the faults
 //
-// Phases   1. --steps steps with faults, each from some hundred milliseconds to some seconds long.
+// Phases   1. run(steps) takes that many steps with faults. Each lasts from some hundred milliseconds to some seconds.
 //          2. All faults end, stopped nodes start (or all restart), and nobody writes. Within settle_limit, all nodes
 //          must have the same vector, the same digest and every confirmed change. Then they must be idle.
-// Threads  one.  Errors  run() returns the first broken promise, with seed and step.
+// Threads  Everything runs on one thread.
+// Errors   run() returns the first broken promise, with seed and step.
 #pragma once
 #include "menu.hpp"
 #include "promises.hpp"
@@ -25,9 +26,9 @@ struct history {
     promises promised;
     int steps_done = 0;
     nanoseconds healed_in{};
-    long lost = 0, refused = 0;        // changes lost in crashes; errors that a user saw
-    std::size_t told_and_not_kept = 0; // ephemeral values known at the end
-    int given_up = 0;                  // files given up because bit rot destroyed data that no peer had
+    long lost = 0, refused = 0;        // counts of changes lost in crashes, and of tolerated errors
+    std::size_t told_and_not_kept = 0; // the number of ephemeral values known at the end
+    int given_up = 0;                  // the number of files moved aside because bit rot prevented convergence
     std::uint64_t idle_bytes_per_s = 0;
 
     history(std::uint64_t s, scenario const* only = nullptr, std::size_t nodes = 0);

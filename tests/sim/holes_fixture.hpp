@@ -12,8 +12,8 @@ inline bool told(cluster& c, std::size_t i, char const* text) {
     return false;
 }
 
-/// Writes 12 players at node i, and then makes one commit fail. Each player is in a log row above the checkpoint row
-/// or, after the failed commit, covered by the stored heads.
+/// Writes 12 players at node i, each in a log row of its own. Then makes one commit fail. The node reopens its file and
+/// stores its heads, which then include the entries of these rows.
 inline void write_rows(cluster& c, std::size_t i) {
     for (int k = 0; k < 12; ++k) {
         auto write = [k](player& p) {

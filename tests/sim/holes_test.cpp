@@ -24,8 +24,8 @@ TEST(holes, in_the_log_are_filled_by_a_peers_state) {
     ASSERT_SETTLES(c);
 }
 
-// Until the file records the join, the rows of the received state are the only copy of the data. So they must survive a
-// failure of the file at that moment.
+// Node 1 repairs its damaged log with a peer's state. Until the file records the join, the rows of that state are its
+// only copy of the lost data. So these rows must survive if the file fails during the repair.
 TEST(holes, in_the_log_are_filled_though_the_file_fails_meanwhile) {
     std::uint64_t nth = 1;
     for (bool fired = true; fired; ++nth) {
@@ -60,7 +60,8 @@ TEST(holes, in_the_log_are_filled_though_the_file_fails_meanwhile) {
     EXPECT_GT(nth, 20u);
 }
 
-// A row may be misread once, and read correctly at the next start. Then the node has more data than a peer's state.
+// Log rows of node 1 are unreadable at one start, and readable at the next. Node 1 then has more data than the state of
+// node 0, so it must not repair its objects from that older state.
 TEST(holes, that_are_gone_again_do_not_let_an_older_state_in) {
     cluster c(3, seed(48));
     auto add_one = [&](int keys) {
@@ -69,7 +70,8 @@ TEST(holes, that_are_gone_again_do_not_let_an_older_state_in) {
     add_one(5);
     ASSERT_SETTLES(c);
     c.kill(1);
-    change_file(c, 1, "CREATE TABLE known AS SELECT max(id) AS id FROM log"); // node 0 gets no later rows
+    // Remembers the last log row whose entries node 0 has. Node 0 is cut off before any more are written.
+    change_file(c, 1, "CREATE TABLE known AS SELECT max(id) AS id FROM log");
     c.restart(1);
     c.partition({0}, {1, 2});
     add_one(12);
@@ -106,7 +108,8 @@ TEST(holes, that_are_gone_again_do_not_let_an_older_state_in) {
     for (std::size_t i = 0; i < 3; ++i) EXPECT_EQ(scores_at(i), whole) << "node " << i;
 }
 
-// The listing has both the quarantined row of an object and the new row that the object has got since then.
+// The object "p3" was damaged and repaired, so it has an old row in `quarantine` and a good row in `object`. When node
+// 1 joins a state, the old row must not make it lose the object.
 TEST(holes, that_were_mended_do_not_take_an_object_away_when_a_state_comes) {
     cluster c(3, seed(49), [](std::size_t, dunlin::options& o) { o.log_budget(32 << 10); });
     for (int k = 0; k < 5; ++k) change(c, 0, "p" + std::to_string(k), [](player& p) { p.score += 7; }, true);
@@ -136,7 +139,7 @@ TEST(holes, in_the_log_of_a_node_that_is_alone_are_told_and_left) {
     change(c, 0, "p11", [](player& p) { p.score += 1; }, true);
     c.kill(0);
     c.restart(0);
-    c.advance(5s); // the node checks again that it has no peers
+    c.advance(5s); // after each start, the node first has to find that it has no peers
     EXPECT_EQ(score(c, 0, "p11"), 13);
 }
 
@@ -150,7 +153,8 @@ TEST(holes, in_the_log_of_a_node_without_links_are_left) {
     EXPECT_EQ(score(c, 0, "p11"), 12);
 }
 
-// The entries after the hole lack their predecessors, so the node does not use them to answer a pull.
+// Node 1 has a damaged log row with entries that no peer has. The entries after that row lack their predecessors, so
+// node 1 must not send them when node 0 pulls. New changes must still reach node 0.
 TEST(holes, in_what_no_peer_has_do_not_end_pulling) {
     cluster c(2, seed(50));
     change(c, 0, "shared", [](player& p) { p.score += 1; }, true);
@@ -199,7 +203,8 @@ TEST(holes, in_the_last_row_are_not_found_again) {
     EXPECT_EQ(found(), before);
 }
 
-// The space of the damaged row is unknown, so the roster counts as damaged too.
+// The damaged column says to which spaces the log row belongs. So the roster may be damaged too, and the node cannot be
+// sure that it is alone. It waits about a minute for a peer before it uses its objects.
 TEST(holes, of_no_name_are_left_by_a_node_that_is_alone) {
     cluster c(1, seed(47));
     write_rows(c, 0);
@@ -229,8 +234,8 @@ TEST(holes, that_were_filled_are_not_found_again) {
     EXPECT_EQ(score(c, 1, "p4"), 5) << "it has all, and needs nobody";
 }
 
-// If a type lost its name, its objects would be read as absent. An object that was seen and is absent counts as
-// removed.
+// The row with the name of a type is damaged, so the objects of that type would be read as absent. Peers would take
+// them for removed, because the version vector covers them. So the node must move the file aside.
 TEST(holes, in_the_names_of_a_file_delete_nothing) {
     cluster c(3, seed(49));
     write_rows(c, 1);
@@ -245,7 +250,7 @@ TEST(holes, in_the_names_of_a_file_delete_nothing) {
             EXPECT_EQ(score(c, i, "p" + std::to_string(k)), k + 1) << "p" << k << " at node " << i;
 }
 
-// A name that was only misread is correct when the node reads it again.
+// The disk flips a bit in one read, which may hit a name. A second read is correct, so the node must keep its file.
 TEST(holes, in_names_that_were_read_wrongly_move_no_file) {
     cluster c(2, seed(52));
     for (int k = 0; k < 3; ++k) change(c, 1, "p" + std::to_string(k), fill_player, true);
@@ -301,7 +306,8 @@ TEST(holes, that_a_joined_state_left_are_not_filled_from_the_log) {
     expect_no_replay_after_a_join([](cluster& c) { c.crash(1); }, [](cluster& c) { c.restart(1); });
 }
 
-// A start makes a checkpoint. Without one, the old entries are still above the checkpoint row after the join.
+// Here node 1 is cut off and not restarted, because a start makes a checkpoint. So its old entries are still above the
+// checkpoint row after the join.
 TEST(holes, that_a_joined_state_left_are_not_filled_from_rows_of_the_same_run) {
     auto cut_off = [](cluster& c) {
         c.partition({0}, {1});
@@ -310,8 +316,8 @@ TEST(holes, that_a_joined_state_left_are_not_filled_from_rows_of_the_same_run) {
     expect_no_replay_after_a_join(cut_off, [](cluster& c) { c.heal(); });
 }
 
-// The damaged file is older than the changes that the node has already sent. If the node continued from the file, it
-// would undo changes that its peers know.
+// A bit flip cuts the WAL short, so the reopened file lacks changes that the node has already sent. If the node
+// continued from that file, it would undo changes that its peers know. So it must refuse to open objects.
 TEST(holes, at_the_end_of_the_file_are_not_taken_for_what_was_saved) {
     cluster c(3, seed(45), little_memory);
     change(c, 1, "alice", [](player& p) { p.score += 1; }, true);
@@ -335,7 +341,8 @@ TEST(holes, at_the_end_of_the_file_are_not_taken_for_what_was_saved) {
     EXPECT_EQ(score(c, 1, "alice"), 11);
 }
 
-// SQLite reads a WAL only up to the first damaged frame. The running node remembers how many frames were confirmed.
+// SQLite reads a WAL only up to the first damaged frame. The running node remembers how much it had saved. So it
+// notices the loss when it reopens the file, and asks for a restart.
 TEST(holes, at_the_end_of_the_file_end_the_saving_until_a_restart) {
     cluster c(3, seed(44));
     change(c, 1, "early", [](player& p) { p.score += 1; }, true);

@@ -73,7 +73,9 @@ void come_to_the_same(cluster& c, std::string const& how) {
     EXPECT_TRUE(c.node(2).space("main").body()->staging_is_empty()) << how;
 }
 
-/// Returns false if the disk had fewer than `after` changes. If `again` is not 0, the power is cut a second time.
+/// Interrupts node 2 after `after` changes of its disk, and checks its recovery. False if there were fewer changes. If
+/// `meanwhile` is not 0, node `meanwhile - 1` writes while node 2 is down. If `again` is not 0, the power is cut a
+/// second time, after that many changes.
 bool interrupted(images const& from, std::uint64_t after, int meanwhile, bool power, std::uint64_t again = 0) {
     cluster c(3, images::seed, images::small_log, false);
     for (std::size_t i = 0; i < 3; ++i) c.disk(i).load(from.disks[i]);

@@ -96,7 +96,8 @@ TEST(join, that_was_cut_off_is_finished_before_any_entry_meets_its_rows) {
     EXPECT_GT(tried, 10);
 }
 
-// A file that never had an object gets its first state in another way; see first_state_test.cpp.
+// Node 2 first saves an object of its own. A file without objects would get the state in place, without a join;
+// first_state_test.cpp tests that case.
 TEST(join, of_a_node_that_knew_next_to_nothing_and_was_cut_off_is_finished_alone) {
     int finished = 0;
     for (int cut = 40; cut < 400; cut += 4) {
@@ -125,7 +126,7 @@ TEST(join, of_a_node_that_knew_next_to_nothing_and_was_cut_off_is_finished_alone
         if (!join_has_begun(c)) continue;
         ++finished;
         c.heal();
-        c.partition({0}, {1}, {2}); // node 2 knows players only from the state that it received
+        c.partition({0}, {1}, {2}); // node 2 is alone, so it must finish the join from its own file
         c.restart(2);
         c.advance(10s);
         auto here = c.vector(2);
@@ -139,7 +140,8 @@ TEST(join, of_a_node_that_knew_next_to_nothing_and_was_cut_off_is_finished_alone
 
 TEST(join, has_what_was_in_memory_in_the_file_before_the_vector_that_says_so) {
     int tried = 0;
-    for (std::uint64_t n = 1; n < 200; n += 2) { // a failed write means no commit; after a failed sync it is uncertain
+    // The n-th write fails, and not a sync, because only then is it certain that the commit has not happened.
+    for (std::uint64_t n = 1; n < 200; n += 2) {
         counters f;
         auto& c = f.c;
         c.heal();
@@ -275,7 +277,8 @@ TEST(heavy_join, that_becomes_possible_while_the_file_is_read_again_does_not_end
         });
         c.advance(40s);
         auto is_open = [](std::string const& a) { return a.find("open again: what it lacked") != a.npos; };
-        if (std::none_of(c.alarms(1).begin(), c.alarms(1).end(), is_open)) continue; // the fault hit something else
+        // Skips this timing if the fault did not make node 1 reopen its file.
+        if (std::none_of(c.alarms(1).begin(), c.alarms(1).end(), is_open)) continue;
         ++tried;
         auto ec = save_one_change(c);
         ASSERT_FALSE(ec) << "run " << n << ": " << ec.message();

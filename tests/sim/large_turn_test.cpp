@@ -109,7 +109,8 @@ TEST(large_turn, of_an_atomic_of_described_values_is_refused_and_undone) {
 }
 
 TEST(large_object, is_saved_by_its_changes_and_not_as_a_whole) {
-    for (std::size_t memory : {std::size_t(64) << 20, std::size_t(64) << 10}) { // resident, or often evicted
+    // With 64 MiB the object stays in memory. With 64 KiB it is often evicted.
+    for (std::size_t memory : {std::size_t(64) << 20, std::size_t(64) << 10}) {
         cluster c(2, seed(53), [=](std::size_t, dunlin::options& o) { o.log_budget(64 << 10).memory(memory); });
         change(
             c, 0, "large",

@@ -90,7 +90,7 @@ TEST(later_kinds, pass_through_an_earlier_program_its_restart_and_its_cut_log) {
     expect_all(second);
     c.stop(second);
     c.stop(old);
-    c.restart(old); // upgraded: the newer program runs alone on the file of the older one
+    c.restart(old); // an upgrade: from now on this node uses the newer structs, on the same file
     expect_all(old);
     c.restart(first);
     c.restart(second);

@@ -95,7 +95,7 @@ awaitable<void> history::writes(dunlin::node& n, std::size_t i, run_record& mine
     }
 }
 
-/// Changes the books in one turn, and sometimes waits until the turn is saved.
+/// Changes the `books` object in one turn, and sometimes waits until the turn is saved.
 awaitable<void> history::turn(dunlin::node& n, std::size_t i, run_record& mine, ref<books> b) {
     promised.observe(mine, *b);
     written w;
@@ -106,7 +106,7 @@ awaitable<void> history::turn(dunlin::node& n, std::size_t i, run_record& mine, 
     if (!waits) co_return;
     auto patience = std::chrono::seconds(1 + chance.below(20));
     try {
-        // Changes that are only on the victim's disk may be lost, so the victim waits for a second copy.
+        // Unless is_safe(i), the faults may destroy the node's file. Then the node must wait for a second copy.
         if (!is_safe(i) || chance.happens(what.copies_p))
             co_await r->copies(2, patience);
         else
@@ -119,7 +119,7 @@ awaitable<void> history::turn(dunlin::node& n, std::size_t i, run_record& mine, 
 
 std::optional<dunlin::receipt> history::write(dunlin::node& n, run_record& mine, books& b, written& w) {
     try {
-        b.made[mine.key] += 1; // the first change of the turn: if it is refused, nothing has changed
+        b.made[mine.key] += 1; // the first write of the turn: if it throws, nothing has changed
     } catch (boost::system::system_error const& e) {
         tolerate(e.code());
         return std::nullopt;

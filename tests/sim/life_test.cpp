@@ -15,7 +15,8 @@ struct visitor {
 };
 DUNLIN_OBJECT(visitor, visits)
 
-/// Runs store steps and delivers their answers only when the test says so. They can be as late as those of a thread.
+/// Runs the steps of the store, and delivers their results, only when the test says so. So the test can delay the
+/// results as a real store thread might.
 struct hand_runner final : dunlin::store_runner {
     step work;
     std::vector<std::function<void()>> due;
@@ -168,10 +169,11 @@ TEST(life, of_a_file_may_be_longer_than_that_of_its_node) {
     l.disk.add(sim::disk_fault(sim::on_sync | sim::on_write, 1));
     l.call([](dunlin::node& n) { n.local<player>("alice")->score += 1; });
     l.world.run_until_idle();
-    while (l.hand->due.empty()) l.hand->work(); // the file fails
+    while (l.hand->due.empty()) l.hand->work(); // steps the store until it has a result: the failed commit
     EXPECT_EQ(l.disk.counts.fired, 1u);
     auto due = std::exchange(l.hand->due, {});
-    l.node.reset(); // the other executor does not know this yet, and its space still holds the file
+    // The space "shop" runs on another executor. It has not yet learned that the node is gone, and keeps the file open.
+    l.node.reset();
     for (auto& d : due) d();
     l.world.run_until_idle();
 }

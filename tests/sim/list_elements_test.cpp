@@ -108,7 +108,7 @@ TEST(list_elements, that_expire_while_all_nodes_are_down_are_erased_when_they_ar
     c.advance(10min);
     for (std::size_t i : {0, 1}) c.restart(i);
     for (std::size_t i : {0, 1}) c.run(i, [](dunlin::node& n) -> awaitable<void> { co_await n.open<ferry>("two"); });
-    c.advance(5min); // nobody opens the first ferry, but its row records when to check it
+    c.advance(5min); // nobody opens ferry "one", but its row records when a seat expires
     ASSERT_SETTLES(c);
     EXPECT_EQ(everywhere(c, "b c "), "b c ");
 }
@@ -199,7 +199,7 @@ TEST(list_elements, have_ephemerals_that_later_nodes_and_loaded_objects_show) {
         x.seats[0].weight = 80;
         x.seats[2].weight = 90;
     });
-    fill_log(c, 0); // so the whole state is sent
+    fill_log(c, 0); // node 0 drops old entries, so node 2 needs a whole state
     c.restart(2);
     c.run(2, [](dunlin::node& n) -> awaitable<void> { co_await n.open<ferry>("one"); });
     c.advance(30s);

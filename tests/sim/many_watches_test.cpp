@@ -51,7 +51,9 @@ TEST(many_watches, are_told_each_change_once_whether_they_ask_early_or_late) {
         EXPECT_EQ(who.told, 0) << "nobody is told inside of what the user does";
         co_await c.time().sleep(1ms);
         EXPECT_EQ(who.told, 100);
-        for (int k = 0; k < 300; ++k) { // more changes than are kept for a watch that does not call next()
+        // Makes more changes than the node keeps for a watch that does not call next(). The watches must still report
+        // all touched fields.
+        for (int k = 0; k < 300; ++k) {
             who.of->score += 1;
             if (k == 200) who.of->name = "N";
             n.seal();

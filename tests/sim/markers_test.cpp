@@ -65,7 +65,7 @@ struct typing : desks {
 /// Restores an old copy of node 1's file 20 times. Each copy has missed one closing. `change` makes a random change.
 template <class F> void put_old_copies_back(std::uint64_t seed, F change) {
     desks c(3, seed);
-    c.wire().set_faults({}); // so all nodes know a closing long before the next one
+    c.wire().set_faults({}); // no delays, so all nodes learn of a closing long before the next one
     auto chance = c.time().chance("editor");
     auto changes = [&](papers& p) {
         for (auto n = 0; n < 3; ++n) change(p, chance);
@@ -97,7 +97,7 @@ template <class F> void put_old_copies_back(std::uint64_t seed, F change) {
 TEST(markers, go_while_everybody_types) {
     for (auto s : {821, 822}) {
         typing c(3, seed(s));
-        c.advance(61s); // nodes that have just started close nothing
+        c.advance(61s); // if no run has ended, closings begin a minute after the start
         for (auto k = 0; k < 40; ++k) {
             c.resting = false;
             c.advance(1s + k * 10ms);
@@ -142,7 +142,8 @@ TEST(markers, of_a_node_that_is_alone_go_after_many_changes) {
     EXPECT_LT(c.bytes(0), 50'000u);
 }
 
-// The old copy does not know what the others have written and erased since then, and types at those positions.
+// A node restarts from an old copy of its file, and types next to letters that the others have erased since. So the
+// others must still have the markers of those letters.
 TEST(markers, stay_for_an_old_copy_of_a_file_that_has_missed_one_closing) {
     put_old_copies_back(seed(823), [](papers& p, dunlin::sim::generator& c) { change_text(p.note, c); });
 }
@@ -162,7 +163,7 @@ TEST(markers, of_a_note_that_nobody_reads_go_when_it_is_loaded) {
         p->note.erase(1);
     });
     ASSERT_SETTLES(c);
-    // A crash would leave the note in the log, which is read at the start.
+    // The nodes stop cleanly. After a crash, the start would replay the log and so load the object "desk".
     for (std::size_t i = 0; i < c.size(); ++i) c.stop(i);
     for (std::size_t i = 0; i < c.size(); ++i) {
         c.restart(i);

@@ -116,7 +116,8 @@ std::size_t alarms_of_links(named& c, std::size_t i) {
     return std::size_t(std::count_if(all.begin(), all.end(), [](auto& a) { return a.starts_with("link "); }));
 }
 
-// The name is unknown at first, which raises an alarm. A later outage is a different fault and needs its own alarm.
+// The host name does not resolve at first, which raises an alarm. When the peer fails later, the node must raise a
+// second alarm, because that is a different fault.
 TEST(names, that_were_unknown_at_first_hide_no_outage) {
     named c(2, seed(9));
     c.restart(0);

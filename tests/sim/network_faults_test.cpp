@@ -210,7 +210,7 @@ awaitable<void> client(sim::world& w, dunlin::transport& t, sim::process& p, sim
     }
 }
 
-/// Disturbs the links between the hosts a and b, or heals the network. `what` is below 7.
+/// Disturbs the links between the hosts a and b, or heals the network. `what`, from 0 to 6, selects the action.
 void disturb_links(sim::network& net, std::uint64_t what, std::string const& a, std::string const& b) {
     switch (what) {
     case 0:

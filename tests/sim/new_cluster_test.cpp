@@ -41,7 +41,7 @@ TEST(new_cluster, shares_its_first_change_at_once) {
     for (std::size_t nodes : {2, 3, 5, 20}) EXPECT_LT(first_change(nodes, s, 0s), 100ms) << nodes << " nodes";
 }
 
-// In the first second, a node cannot know whether other nodes with data exist.
+// In its first second, a node cannot know whether other nodes have data. So open() waits for at least that long.
 TEST(new_cluster, is_synced_soon_after_the_first_second) {
     auto const s = seed(341);
     for (std::size_t nodes : {2, 3, 5, 20}) EXPECT_LT(first_change(nodes, s, 10s), 2500ms) << nodes << " nodes";

@@ -99,7 +99,8 @@ TEST(newcomer, hears_of_every_object_that_a_state_brings) {
     }
 }
 
-// The newcomer counts as a copy only when the roster lists it as a member. That takes equally long with entries.
+// The newcomer counts for copies() only when the roster lists it as a member. This must happen as soon when it catches
+// up by a state as when it catches up by entries.
 TEST(newcomer, counts_as_a_copy_as_soon_with_a_state_as_with_entries) {
     std::chrono::nanoseconds took[2];
     for (int as_state = 0; as_state < 2; ++as_state) {
@@ -153,8 +154,8 @@ TEST(newcomer, brings_what_it_wrote_before_the_state_came) {
     }
 }
 
-// The log of the newcomer begins at the state that it received. A node that lacks only a few entries gets them from
-// another node, whose log still has them.
+// The newcomer's log has no entries from before the state that it received. Node 1 lacks a few of these entries. It
+// must get them from the log of node 0, and not take a whole state from the newcomer.
 TEST(newcomer, makes_nobody_take_a_state_who_lacks_little) {
     for (std::uint64_t s = 330; s < 342; ++s) {
         old_space f(s);

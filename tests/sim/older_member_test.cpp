@@ -65,7 +65,7 @@ std::string draft_after(cluster& c, std::size_t i, void (*change)(dunlin::ref<dr
 }
 } // namespace
 
-// An erase changes all fields. So if one field is a text, the erase is refused and all fields stay.
+// An erase changes all fields of an object. The node refuses to change the text, so it must leave the other fields too.
 TEST(older_member, leaves_nothing_half_erased) {
     cluster c(2, seed(832));
     auto const whole = draft_after(c, 0, [](dunlin::ref<draft>& d) {
@@ -85,7 +85,7 @@ TEST(older_member, leaves_nothing_half_erased) {
 }
 
 TEST(older_member, does_not_keep_other_objects_from_their_end) {
-    cluster c(1, seed(833)); // so no other node can erase the objects
+    cluster c(1, seed(833)); // only one node, so no other node can erase the objects
     draft_after(c, 0, [](dunlin::ref<draft>& d) {
         d->body = "Body";
         d->until(10s);
@@ -104,7 +104,8 @@ TEST(older_member, does_not_keep_other_objects_from_their_end) {
     old.call(0);
     c.advance(1s);
     auto const before = entries(c, 0);
-    c.advance(5h); // the sweeper waits for a missing member; see expiry_sweeper::free_at
+    // The old node may have extended the deadlines, so the sweeper waits before it erases (expiry_sweeper::free_at).
+    c.advance(5h);
     EXPECT_EQ(entries(c, 0), before + 1) << "not exactly the ticket is erased";
 }
 
@@ -124,7 +125,8 @@ TEST(older_member, prevents_changes_of_texts_and_lists_and_is_named) {
         EXPECT_EQ(refusal(c, 0, [](papers& p) { p.chapters.clear(); }).find("older_member"), 12u);
     }
     c.advance(5s);
-    all_changes_give(c, 1, "dunlin.node.older_member: enemy"); // the old node may come back
+    // The old node has gone, but it may come back. So the changes are still refused.
+    all_changes_give(c, 1, "dunlin.node.older_member: enemy");
     change(c, 1, "alice", [](player& p) { p.score += 1; });
     ASSERT_SETTLES(c);
     c.run(0, [id](dunlin::node& n) -> awaitable<void> { co_await n.remove(id); });

@@ -191,7 +191,8 @@ TEST(overload, lasts_as_long_as_the_disk_is_full) {
     busy b;
     auto& disk = b.c.disk(0);
     disk.timing.sync = 1ms;
-    b.c.stop(0); // without a restart, the old WAL file would still have free space
+    // Without this restart, the node could still write into the unused part of its WAL file on the full disk.
+    b.c.stop(0);
     b.c.restart(0);
     disk.set_room(disk.used_bytes());
     bool told = false;

@@ -88,8 +88,8 @@ TEST(presence, is_gone_when_the_node_fails_and_nothing_is_left_of_it) {
     for (std::size_t i : {0, 1, 2, 3}) EXPECT_EQ(held(c, i), 2u) << "taken away by the next run";
 }
 
-// If a member is only away, nobody would announce its names again. So the other nodes only hide them, and the member's
-// next run erases them.
+// A member that is only away does not announce its names again when it returns. So the other nodes hide these names but
+// do not erase them. The member's next run erases them.
 TEST(presence, of_a_member_waits_for_it_and_of_a_node_without_a_file_goes) {
     cluster c(4, seed(553), [](std::size_t i, dunlin::options& o) {
         if (i == 3) o.data({});
@@ -160,7 +160,8 @@ TEST(presence, in_an_atomic_that_is_undone_leaves_nothing) {
     EXPECT_LE(entries(c, 0), before + 1);
 }
 
-// The names do not fit into one entry. No part of them may be mistaken for names that have no lease.
+// The names do not fit into one entry, so the turn becomes several entries. A node that has only some of these entries
+// must not take the names for names without a lease, and erase them.
 TEST(presence, of_a_large_turn) {
     cluster c(2, seed(563));
     c.run(1, [](dunlin::node& n) -> awaitable<void> {

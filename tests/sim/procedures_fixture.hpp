@@ -89,7 +89,7 @@ struct fault_kind {
     char const* name;
     disk_fault fault;
     char const* says; // text of the expected alarm, if the fault hits the file
-    int most;         // the fault is tried at calls up to this number
+    int most;         // the fault is injected at the n-th disk call, for n up to this number
 };
 
 inline std::vector<fault_kind> all_faults() {

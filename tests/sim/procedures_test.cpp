@@ -10,7 +10,7 @@ namespace {
 bool start_needs_second_try(cluster& c, std::string const& when) {
     try {
         c.restart(1);
-    } catch (boost::system::system_error const& e) { // the damage was found too late for this start
+    } catch (boost::system::system_error const& e) { // this start moved the damaged file aside, and then failed
         EXPECT_NE(std::string(e.what()).find("was moved to"), std::string::npos) << when << ": " << e.what();
         c.kill(1);
         c.restart(1);
@@ -49,7 +49,8 @@ TEST(procedures, of_calls_that_fail_lose_nothing) {
     EXPECT_GT(struck, 5);
 }
 
-// SQLite truncates a file only while creating it. Later the WAL keeps its size, and the database keeps its free pages.
+// SQLite truncates a file only while it creates the database, so the fault is injected at the first start. Later the
+// WAL keeps its size, and the database keeps its free pages.
 TEST(procedures, of_a_truncate_that_fails_refuse_to_start_and_start_when_it_works) {
     cluster c(2, seed(71), narrow, false);
     c.restart(0);

@@ -18,15 +18,15 @@
 namespace clusters {
 
 struct run_record {
-    std::string key; // "n0/2"
+    std::string key; // node and run, such as "n0/2"
     long attempted = 0, accepted = 0, confirmed = 0;
-    // what this run has seen
+    // What this run has seen in the `books` object.
     std::set<std::string, std::less<>> present, gone;
     std::set<std::string> overwritten;
     std::string last;
     std::map<std::string, long> made;
     std::map<std::string, std::map<std::string, std::uint64_t>> vectors, floors; // by space
-    // the state of the run's watch, and the sum that it saw last
+    // Whether the run watches the `books` object, and the sum of books::made when the watch last reported a change.
     bool watching = false;
     long told = 0;
 };
@@ -42,7 +42,7 @@ class promises {
 public:
     std::map<std::string, run_record> runs;
     std::map<std::string, line_record, std::less<>> lines;
-    bool may_fork = false; // a running machine was copied
+    bool may_fork = false; // if true, two contents of one entry are accepted
 
     std::string const& failure() const { return failure_; }
     void fail(std::string const& what) {
@@ -69,7 +69,7 @@ public:
         for (auto& [name, space] : n.body()->spaces()) look_at(who + " " + name, run, name, *space);
     }
 
-    /// Checks the books at the end, when no more changes can arrive.
+    /// Checks the `books` object at the end, when no more changes can arrive.
     void settled(std::string const& who, books& b) {
         for (auto& [key, run] : runs) {
             auto found = b.made.find(key);

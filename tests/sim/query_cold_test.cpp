@@ -101,7 +101,8 @@ TEST(query, does_not_load_what_cannot_have_moved) {
     fill(c, 0, 300);
     ASSERT_SETTLES(c);
     by_index(c, 1);
-    for (int k = 0; k < 300; ++k) // some of the least recently used objects are cold
+    // Changes a field that the query does not order by. Node 1 need not load its cold objects for that.
+    for (int k = 0; k < 300; ++k)
         c.run(0, [=](dunlin::node& n) -> awaitable<void> {
             dunlin::ref<runner> r = co_await n.open<runner>(key_of(k));
             r->team = "red";
@@ -299,7 +300,7 @@ TEST(query, shows_an_atomic_whole_or_not_at_all) {
     EXPECT_EQ(by_index(c, 1), by_hand(c, 0));
 }
 
-// The expiring objects are cold, and nothing else looks at them in time.
+// The expiring objects are cold, and nobody opens or erases them. The watch must still report that they have expired.
 TEST(query, tells_a_watch_of_what_is_over_though_no_entry_says_so) {
     cluster c(1, seed(620), little);
     for (int k = 0; k < 30; ++k)

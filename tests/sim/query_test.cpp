@@ -128,7 +128,8 @@ TEST(query, tells_a_watch_the_rows_that_it_asked_for_and_then_only_others) {
     EXPECT_EQ(told.size(), before);
     c.stop(1);
     c.advance(1s);
-    if (told.back() == "end") told.pop_back(); // the coroutine may have ended with the node, before it wrote "end"
+    // Ignores the "end" that follow() appends when the watch ends. The node may have ended the coroutine before that.
+    if (told.back() == "end") told.pop_back();
     EXPECT_EQ(told.size(), before);
 }
 
@@ -170,7 +171,7 @@ TEST(query, tells_a_watch_of_rows_that_leave_its_bounds) {
     follow(c, 1, high, [](dunlin::node& n) { return top(n).at_most(55).limit(2); });
     follow(c, 1, later, [=](dunlin::node& n) { return up(n).at_least(25).skip(2).limit(2); });
     c.advance(1s);
-    set(c, 0, "p3", -7); // the rows leave the bounds without changing the order
+    set(c, 0, "p3", -7); // p3 falls to 23: below the bound of 25, but in the same place in the order
     c.advance(1s);
     EXPECT_EQ(low.back(), "p4:40 p5:50 ");
     EXPECT_EQ(later.back(), "p6:60 p7:70 ");
@@ -232,7 +233,7 @@ TEST(query, ends_its_waits_with_the_node) {
     };
     c.spawn(0, [&](dunlin::node& n) -> awaitable<void> {
         auto ec = co_await read(n);
-        read_ended = !ec || ec == node_errc::stopped; // whichever came first
+        read_ended = !ec || ec == node_errc::stopped; // the read may finish before the node stops
     });
     c.run(0, [](dunlin::node& n) -> awaitable<void> { co_await n.stop(); });
     c.advance(1s);
@@ -267,7 +268,7 @@ TEST(query, shows_nothing_that_is_over) {
     start("put off", 1, 60s);
     c.advance(11s);
     for (std::size_t i : {0, 1}) EXPECT_EQ(visits(i), "long:2 put off:4 ");
-    start("short", 9, 40s); // the expired object starts empty
+    start("short", 9, 40s); // "short" has expired, so it starts again from 0
     c.advance(1s);
     for (std::size_t i : {0, 1}) EXPECT_EQ(visits(i), "long:2 put off:4 short:9 ");
     c.advance(10min);

@@ -45,7 +45,8 @@ TEST(quiet_space, has_nothing_twice_when_the_file_is_opened_again_after_its_rows
     ASSERT_SETTLES(c);
     write_elsewhere(c, 2, 600);
     c.advance(5s);
-    for (int k = 0; k < 20; ++k) exists(c, 2, "z" + std::to_string(k)); // p leaves memory
+    // Opens other objects, so that "p" is evicted.
+    for (int k = 0; k < 20; ++k) exists(c, 2, "z" + std::to_string(k));
     c.advance(1s);
     auto saved = c.node(2).space("main").body()->log().saved_position();
     c.disk(2).add(disk_fault(dunlin::sim::on_sync, 1));

@@ -1,4 +1,4 @@
-// Which changes the receipt of seal() stands for.
+// Tests which changes are covered by the receipt that seal() returns.
 #include <dunlin/dunlin.hpp>
 #include <dunlin/lib/sim/cluster.hpp>
 #include <gtest/gtest.h>
@@ -15,7 +15,7 @@ DUNLIN_OBJECT(purse, coins)
 struct sealed_changes : testing::Test {
     dunlin::sim::cluster c{1, 1};
 
-    /// Changes a purse, calls `between`, and expects that the next receipt still stands for the change.
+    /// Changes a purse, calls `between`, and checks that the next receipt still covers the change.
     template <class F> void expect_covered_after(F between) {
         c.run(0, [&](dunlin::node& n) -> awaitable<void> {
             dunlin::ref<purse> ann = co_await n.open<purse>("ann");

@@ -3,7 +3,8 @@
 
 using namespace clusters;
 
-// A row has lost its name. So the objects cannot be listed until a peer has sent all of them.
+// A damaged row has lost its key, so the node cannot tell which object it held. So listings fail until a peer has sent
+// its state.
 TEST(recovery, lists_objects_again_after_a_row_without_a_name) {
     cluster c(2, seed(834), little_memory);
     stop_with_alice(c);
@@ -16,8 +17,8 @@ TEST(recovery, lists_objects_again_after_a_row_without_a_name) {
     EXPECT_EQ(listed(c, 1), listed(c, 0));
 }
 
-// The row of an object may be newer than the log rows before it, because a peer's state removed an element. The log row
-// that inserted the element is replayed at the start. The object's row records that it already includes that log row.
+// A peer's state removes an element, so the object's row is newer than the log row that inserted the element. The start
+// replays that log row. It must not insert the element again, because the object's row records that it includes it.
 TEST(recovery, does_not_bring_back_what_a_state_took) {
     cluster c(2, seed(31), [](std::size_t i, dunlin::options& o) {
         if (i == 0) o.log_budget(64 << 10);
@@ -49,8 +50,8 @@ TEST(recovery, does_not_bring_back_what_a_state_took) {
     EXPECT_EQ(score(c, 1, "alice"), 1);
 }
 
-// The node is alone, and the log row that removed an element is damaged. The log row that inserted the element is
-// replayed. The row of the object already includes both changes.
+// The node is alone, and the log row that removed an element is damaged. The start replays the log row that inserted
+// the element. The element must not come back, because the object's row already includes both changes.
 TEST(recovery, does_not_add_again_what_a_row_holds) {
     cluster c(1, seed(37), [](std::size_t, dunlin::options& o) { o.memory(8 << 10).log_budget(4 << 20); });
     for (int k = 0; k < 40; ++k) change(c, 0, "m" + std::to_string(k), fill_player, true);
@@ -75,8 +76,9 @@ TEST(recovery, does_not_add_again_what_a_row_holds) {
     EXPECT_FALSE(look(c, 0, "alice", [](player& p) { return p.friends.contains("gone"); }));
 }
 
-// An object with an unsaved change may leave memory only after the change is on disk. In this test the disk is never
-// idle, and loads and writes take turns. If a write and a load arrive during a commit, the load is served first.
+// An object with an unsaved change may leave memory only after the change is on disk. Otherwise a load could read the
+// old row, because the store serves a load before a write if both arrive during a commit. To provoke that, this test
+// keeps the disk busy, and loads alice as soon as she is evicted.
 TEST(recovery, shows_what_leaves_memory_before_it_is_on_the_disk) {
     int left = 0;
     for (std::uint64_t n = 0; n < 20; ++n) {
@@ -105,8 +107,8 @@ TEST(recovery, shows_what_leaves_memory_before_it_is_on_the_disk) {
         c.advance(1s);
         for (int k = 1; k <= 5; ++k) {
             change(c, 0, "alice", [](player& p) { p.score += 1; });
-            change(c, 0, "big",
-                   [](player& p) { p.name = std::string(12'000, 'b'); }); // evicts alice after a commit, not a load
+            // The large name exceeds the memory limit. So alice is evicted after a commit, and not by a load.
+            change(c, 0, "big", [](player& p) { p.name = std::string(12'000, 'b'); });
             for (int t = 0; t < 100'000 && in_memory(); ++t) c.advance(10us);
             left += !in_memory();
             ASSERT_EQ(score(c, 0, "alice"), 7 + k) << "seed + " << n;
@@ -201,10 +203,10 @@ TEST(recovery, cuts_the_log_of_a_node_that_only_listens) {
     EXPECT_EQ(c.digest(1), before);
 }
 
-// A failed commit contained the state of an object, with one entry that no row above the checkpoint row has. The object
-// must count as unsaved again. Otherwise it could be evicted while its row lacks that entry. The test changes the
-// object right after the commit that makes the log long enough for a checkpoint. So the change and the state are both
-// in the next commit, which fails.
+// A commit fails that contains the state of alice, with one entry that no log row above the checkpoint row has. The
+// node must then count alice as unsaved again. Otherwise it could evict her while her row lacks that entry. To get
+// there, the test changes alice right after the commit that makes the log long enough for a checkpoint. So the change
+// and her state are both in the next commit, which fails.
 TEST(recovery, writes_again_the_states_that_a_failed_commit_held) {
     std::size_t failed = 0;
     for (int when = 28; when < 34; ++when)
@@ -234,7 +236,7 @@ TEST(recovery, writes_again_the_states_that_a_failed_commit_held) {
             auto& said = c.alarms(0);
             failed += std::any_of(said.begin(), said.end(), [](auto& a) { return a.find("open again") != a.npos; });
             for (int round = 0; round < 2; ++round) {
-                for (int k = 0; k < 20; ++k) score(c, 0, "p" + std::to_string(k)); // alice leaves
+                for (int k = 0; k < 20; ++k) score(c, 0, "p" + std::to_string(k)); // evicts alice
                 EXPECT_EQ(score(c, 0, "alice"), made) << "change " << when << ", fault " << n << ", round " << round;
                 if (round == 0) {
                     c.crash(0);

@@ -66,7 +66,7 @@ TEST(removal, lets_who_is_left_spend_all) {
     c.advance(10s);
     ASSERT_SETTLES(c);
     for (std::size_t i : {2, 3, 4}) c.crash(i);
-    c.advance(2min); // until their links are given up
+    c.advance(2min); // until the links to the crashed nodes time out
     auto failed = spend(c, 0, 90, 5s);
     EXPECT_EQ(failed, make_error_code(dunlin::node_errc::timed_out));
     EXPECT_EQ(failed.message().find("will still be saved"), std::string::npos) << failed.message();
@@ -78,7 +78,8 @@ TEST(removal, lets_who_is_left_spend_all) {
     EXPECT_EQ(value(c, 0), 0);
 }
 
-// Otherwise the data of a cluster whose pods are replaced all day would grow for ever.
+// Of a removed node, only the record of its removal may stay. Otherwise the data of a cluster whose pods are replaced
+// all day would grow for ever.
 TEST(removal, leaves_only_the_record_of_a_node) {
     cluster c(3, seed(914));
     c.advance(5s);
@@ -215,7 +216,8 @@ TEST(removal, of_an_heir_passes_all_on) {
     expect_ended(c, 2);
 }
 
-// A program of an older release adds every linked node to the roster, even a removed one.
+// A program of an older release adds every linked node to the roster, even a removed one. The test does the same at
+// node 1. The node must stay removed.
 TEST(removal, wins_over_who_adds_the_node_again) {
     cluster c(3, seed(906));
     deposit(c, 0, 100);
@@ -270,7 +272,8 @@ TEST(removal, by_silence_does_not_come_of_a_clock_that_is_set) {
     ASSERT_SETTLES(c);
 }
 
-// The paused node was the silent one, so it must not remove its peer.
+// A node is paused for longer than remove_after. It heard nothing from its peer only because of its own pause, so it
+// must not remove the peer.
 TEST(removal, by_silence_does_not_come_of_a_pause) {
     for (bool sleeps : {true, false})
         for (std::size_t paused : {0, 1}) {
@@ -301,7 +304,8 @@ TEST(removal, by_silence_is_left_to_the_larger_side_of_a_cut) {
     EXPECT_NE(smaller.find(id_of(c, 2)), std::string::npos) << smaller;
 }
 
-// If every node is configured to join others, no node starts as the first member of the roster.
+// If every node is configured to join others, no node starts as the first member of the roster. All three must still
+// become members, which copies(3) shows.
 TEST(removal, is_possible_where_every_node_joins_others) {
     cluster c(3, seed(909), [](std::size_t i, dunlin::options& o) {
         for (std::size_t k = 0; k < 3; ++k)

@@ -13,7 +13,7 @@ bool save_one(cluster& c, std::string key) {
         dunlin::ref<player> p;
         try {
             p = co_await n.open<player>(key);
-        } catch (boost::system::system_error const& e) { // the object is only in the file
+        } catch (boost::system::system_error const& e) { // the object is cold, and the file has failed
             EXPECT_EQ(e.code().category().name(), std::string("dunlin.store"));
             co_return false;
         }
@@ -73,7 +73,8 @@ TEST(reopen, loses_nothing_wherever_the_disk_fails_once) {
                 c.advance(20ms);
             }
             c.advance(5s);
-            if (!reopened(c)) continue; // the fault hit nothing, or a checkpoint that could be repeated
+            // The file is not reopened if the fault hit nothing, or only a checkpoint that can be repeated.
+            if (!reopened(c)) continue;
             ++failed;
             EXPECT_LT(saved, 60);
             EXPECT_TRUE(save_one(c, "p0")) << "saving works again";
@@ -209,7 +210,8 @@ TEST(reopen, loses_no_dropped_pages_if_the_power_goes_soon) {
     EXPECT_EQ(score(c, 0, "c"), 1);
 }
 
-// The start must fail. A node that continued without the schema would give answers about fields that it does not know.
+// If the disk fails before the node has read its file, the start must fail. A node that continued without the schema
+// would give answers about fields that it does not know.
 TEST(reopen, is_no_start_if_the_disk_fails_before_all_was_read) {
     int failed = 0, started = 0;
     for (auto calls : {std::uint8_t(dunlin::sim::on_read), std::uint8_t(dunlin::sim::on_write | dunlin::sim::on_sync)})
@@ -230,7 +232,7 @@ TEST(reopen, is_no_start_if_the_disk_fails_before_all_was_read) {
                 c.restart(0);
             }
             c.disk(0).clear_faults();
-            c.advance(3s); // the disk may have failed just after the start
+            c.advance(3s); // lets the node reopen its file, if the disk failed just after the start
             ASSERT_SETTLES(c);
             for (int k = 0; k < 5; ++k) EXPECT_EQ(all(c, 0, "p" + std::to_string(k)), "1 1 f1,") << "call " << n;
             EXPECT_EQ(c.digest(0), c.digest(1)) << "call " << n;

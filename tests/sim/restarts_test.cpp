@@ -67,10 +67,11 @@ TEST(restarts, of_several_nodes_name_only_what_is_new) {
     ASSERT_SETTLES(c);
     for (std::size_t i = 0; i < 3; ++i) EXPECT_EQ(score(c, i, "alice"), 60) << i;
     c.stop(0);
-    EXPECT_LT(ask_file(c, 0, bytes_of_heads), 2 * 60 * 150); // for two spaces
+    EXPECT_LT(ask_file(c, 0, bytes_of_heads), 2 * 60 * 150); // two spaces, 60 runs, 150 bytes for a head
 }
 
-// The first entry of a run depends only on the latest heads. But the run may remove values that much older runs wrote.
+// The first entry of a run lists only the latest heads as its dependencies. Peers must still accept it if it removes
+// values that much older runs wrote.
 TEST(restarts, may_take_away_what_any_earlier_run_has_written) {
     cluster c(2, seed(703));
     for (int k = 0; k < 8; ++k) {
@@ -113,7 +114,8 @@ TEST(restarts, after_a_clean_stop_find_nothing_to_replay) {
         for (int k = 0; k < 20; ++k) EXPECT_EQ(score(c, i, "p" + std::to_string(k)), 1) << k;
 }
 
-// A process that crashes every few seconds never writes enough for a checkpoint in one run.
+// A process that crashes every few seconds never writes enough for a checkpoint in one run. The part of the log that a
+// start must replay has to stay short anyway.
 TEST(restarts, by_crashes_do_not_let_the_log_grow) {
     cluster c(1, seed(705));
     for (int k = 0; k < 60; ++k) {
@@ -142,7 +144,8 @@ std::int64_t left_bytes(cluster& c, std::size_t i) {
     return ask_file(c, i, "SELECT ifnull(sum(length(bytes)), 0) FROM log WHERE id > " + std::to_string(checkpoint_row));
 }
 
-// There are too many objects to write them all at a start, and each run has too few changes for a checkpoint.
+// Each run has too few changes for a checkpoint, and too many changed objects to write them all at the next start. The
+// part of the log that a start must replay has to stay bounded anyway.
 TEST(restarts, by_crashes_do_not_let_the_log_of_many_objects_grow) {
     cluster c(1, seed(706));
     std::int64_t of_one_run = 0, left = 0;
@@ -207,7 +210,8 @@ TEST(restarts, mend_heads_that_an_earlier_release_did_not_save) {
         EXPECT_EQ(c.alarms(0)[k].find("newest heads"), std::string::npos) << "mended once and for all";
 }
 
-// The log was cut in the meantime. The objects include the dropped rows, and the remaining rows name their writers.
+// As in the test above, the stored heads are too old. But here the log has also dropped most of its rows. The node can
+// still repair the heads: the objects include the dropped rows, and the remaining rows name their writers.
 TEST(restarts, mend_heads_of_which_the_log_has_only_the_end) {
     cluster c(2, seed(707));
     run_often(c, 0, 2);

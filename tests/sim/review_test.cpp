@@ -220,7 +220,8 @@ TEST(review, an_entry_that_overtakes_a_state_does_not_bring_back_what_the_state_
     }
 }
 
-// A counter under an erased key has the same value, 1, whether a node gets entries or a state.
+// Node 1 erases a key of a map while node 0 adds 1 to its counter. The counter must end as 1 on every node, whether the
+// node gets entries or a state.
 TEST(review, a_counter_under_an_erased_key_is_the_same_by_entries_and_by_state) {
     cluster c(4, seed(87), [](std::size_t i, dunlin::options& o) {
         if (i != 3) o.log_budget(64 << 10);
@@ -292,7 +293,7 @@ TEST(review, an_atomic_over_two_spaces_is_refused_by_the_names_of_both) {
         try {
             n.atomic([&] { throw 1; });
         } catch (int) {}
-        there->score += 1; // after an atomic, however it ended, the other space is free again
+        there->score += 1; // the atomic has ended by an exception, so the other space can be changed again
         shop.atomic([&] { there->score += 1; });
         EXPECT_EQ(long(there->score), 2);
     };
@@ -349,7 +350,7 @@ TEST(review, what_a_space_itself_keeps_in_memory_is_no_memory_full_of_pins) {
     for (int k = 0; k < 5; ++k) EXPECT_EQ(score(c, 0, "p" + std::to_string(k)), 1);
 }
 
-// If pinned objects exceed the memory setting, only open fails, with a named error.
+// If the objects that refs keep in memory exceed the memory limit, open() fails with memory_full. The refs still work.
 TEST(review, a_memory_full_of_pins_is_a_named_error) {
     cluster c(1, seed(103), [](std::size_t, dunlin::options& o) { o.memory(32 << 10); });
     c.run(0, [](node& n) -> awaitable<void> {

@@ -139,8 +139,8 @@ TEST(rights, two_processes_from_one_copy_share_what_there_is) {
     EXPECT_EQ(value(c, 1), 1000 - spent);
 }
 
-// Both processes ask at the same moment, linked to different members. At most one of their two moves out of the same
-// reserve counts.
+// Two processes from one copy of a file try to spend at the same moment, linked to different members. Both move rights
+// out of the same reserve. At most one of the two moves may count.
 TEST(rights, of_two_processes_from_one_copy_one_moves_at_a_time) {
     for (auto s = seed(430), n = s + 12; s < n; ++s) {
         cluster c(5, s);
@@ -236,8 +236,8 @@ TEST(rights, a_rolling_restart_with_one_member_down_lets_nine_of_ten_spend) {
     std::cout << "[   SPENDS ] " << good << " of " << tried << '\n';
 }
 
-// Only node 0 has a disk, and the disk fails. Its unsaved spends come back from the peers that received them. So the
-// move of rights into the pocket must be on disk before the node spends them.
+// Only node 0 has a disk, and the disk fails. After a restart, the node gets its unsaved spends back from its peers. So
+// it must not spend rights before their move from the reserve into its pocket is on disk.
 TEST(rights, are_on_disk_before_they_are_spent) {
     cluster c(3, seed(450), [](std::size_t i, dunlin::options& o) {
         if (i) o.data("");
@@ -270,7 +270,7 @@ TEST(rights, move_again_after_all_nodes_were_stopped_at_once) {
     EXPECT_EQ(spend(c, 2, 100), answer::spent) << c.describe();
 }
 
-// A request for rights ends with the node that made it, and does not take later deposits.
+// Node 1 asks for rights and is then killed. Its request must end too, so that node 0 keeps its later deposits.
 TEST(rights, of_a_wish_that_nobody_waits_for_stay_where_they_are) {
     cluster c(3, seed(452));
     deposit(c, 0, 100);
@@ -351,7 +351,7 @@ TEST(rights, that_two_have_missed_come_to_rest) {
     cluster c(3, seed(457));
     deposit(c, 0, 20);
     c.advance(5s);
-    c.crash(0); // a quarter stays in the pocket of that run
+    c.crash(0); // nobody can spend the quarter of the rights that was in the pocket of this run
     c.restart(0);
     ASSERT_SETTLES(c);
     for (std::int64_t n : {16, 1000})

@@ -32,8 +32,9 @@ struct slot { // label was removed, weight was added
     dunlin::latest<std::int64_t> weight;
 };
 DUNLIN_OBJECT_AS("schema.slot", slot, uses, weight)
-struct basket {                                         // no tags, new note, score is renamed to points,
-    dunlin::map<std::string, dunlin::latest<long>> bag; // and bag has another type
+/// Unlike the old basket, this one has `note` but no `tags`, has `points` for `score`, and another type of `bag`.
+struct basket {
+    dunlin::map<std::string, dunlin::latest<long>> bag;
     dunlin::counter points;
     dunlin::latest<std::string> note;
     dunlin::map<std::string, slot> slots;
@@ -108,7 +109,8 @@ void expect_all_of_it(cluster& c, std::size_t i, bool knows_old) {
     auto seen =
         boost::json::parse(knows_old ? text<old_build::basket>(c, i) : text<new_build::basket>(c, i)).as_object();
     auto want = boost::json::parse(all_of_it).as_object();
-    if (!knows_old) { // a node shows its own kind under the plain name, and the other as name:kind
+    // A node shows a field under its plain name if its own struct has that kind, and otherwise as "name:kind".
+    if (!knows_old) {
         want["bag:MsC"] = want["bag"];
         want["bag"] = want["bag:MsRi"];
         want.erase("bag:MsRi");
@@ -192,7 +194,7 @@ TEST(kinds, survive_an_upgrade_in_either_order_with_a_cut_log) {
             if (cut) {
                 c.crash(1);
                 c.stop(0);
-                c.restart(0); // upgraded
+                c.restart(0); // from now on, node 0 uses the other build
                 second(0);
                 fill_log(c, 0);
                 c.advance(10s);
@@ -215,7 +217,8 @@ TEST(kinds, survive_an_upgrade_in_either_order_with_a_cut_log) {
         }
 }
 
-// An expired object reads as empty inside an atomic. That makes an entry only if the atomic also writes.
+// An expired object reads as empty inside an atomic. An atomic that only reads it must make no entry, and must not add
+// the new field `note` to the schema.
 TEST(kinds, are_not_said_by_an_atomic_that_only_looks) {
     cluster c(2, seed(704));
     c.run(0, [](dunlin::node& n) -> awaitable<void> {

@@ -39,7 +39,7 @@ std::chrono::nanoseconds take_a_state(std::chrono::nanoseconds when) {
     EXPECT_SETTLES(c);
     c.partition({0}, {1, 2});
     outgrow_the_log(c, 300);
-    c.disk(1).timing.sync = 2ms; // a page is read only after the previous commit has ended
+    c.disk(1).timing.sync = 2ms; // slows the join: it reads a page of objects only after the previous commit
     c.heal();
     c.wire().block("n0", "n2");
     c.wire().block("n2", "n0");

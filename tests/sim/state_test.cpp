@@ -83,7 +83,8 @@ struct giving {
         for (int k = 0; k < 60; k += 7) change(c, 2, name_of(k), [&](player& p) { play(p, k); });
         change(c, 2, "waiting", [](player& p) { play(p, 9); });
         EXPECT_SETTLES(c);
-        c.spawn(0, [](node& n) -> awaitable<void> { // pinned from here on
+        // This coroutine keeps two objects in memory from now on, because copies(100) never completes.
+        c.spawn(0, [](node& n) -> awaitable<void> {
             dunlin::ref<player> fresh = co_await n.open<player>("fresh");
             dunlin::ref<player> hot = co_await n.open<player>("p3");
             play(*fresh, 11);
@@ -166,7 +167,8 @@ struct giving {
         for (std::size_t i : {0, 1}) {
             c.crash(i);
             c.restart(i);
-        } // all their data must have been on disk
+        }
+        // A and B have lost their memory, so this checks that all their data was on disk.
         ASSERT_SETTLES(c);
         all_are_equal();
     }
@@ -199,7 +201,7 @@ TEST(state, loses_nothing_by_a_crash_when_all_is_saved) {
                         dunlin::ref<player> p = co_await n.open<player>(key);
                         play(*p, k);
                         p->name = std::string(200, 'x');
-                    } catch (boost::system::system_error const&) {} // overloaded, memory full
+                    } catch (boost::system::system_error const&) {} // a write may fail with overloaded or memory_full
                 });
                 c.advance(std::chrono::microseconds(chance.below(4000)));
             }
@@ -224,8 +226,8 @@ TEST(state, loses_nothing_by_a_crash_when_all_is_saved) {
     }
 }
 
-// Before a program has used a type, the node knows its objects only from the schema. When the objects then get their
-// struct, those that were unsaved must still be saved.
+// Before a program has used a type, the node knows the type's objects only from the schema. At the first use, it
+// rebuilds them with the program's struct. Objects that were unsaved before must still be saved after that.
 TEST(state, of_objects_that_were_loaded_before_their_type_was_known_is_saved_all_the_same) {
     cluster c(2, seed(139), [](std::size_t i, dunlin::options& o) {
         if (i) o.memory(12 << 10);

@@ -97,7 +97,7 @@ TEST(stats, know_the_lag_when_the_oldest_change_is_no_longer_in_memory) {
     c.partition({0}, {1});
     change_times(c, 0, 1, true);
     c.advance(1min);
-    fill_log(c, 0, 400); // 256 KiB of saved changes stay in memory
+    fill_log(c, 0, 400); // more than the 256 KiB of saved entries that the node keeps in memory
     EXPECT_EQ(peer(c, 0, 1).lag_changes, 401u);
     EXPECT_GE(peer(c, 0, 1).lag_seconds, 60);
 }

@@ -71,7 +71,8 @@ TEST(stopping_in_trouble, waits_a_while_for_a_space_whose_executor_does_not_run)
     EXPECT_EQ(score(c, 0, "p"), 7);
 }
 
-// A change of an expired object first removes its old contents. After the last save, that removal is refused too.
+// A change of an expired object first removes its old contents. Once a stopping node accepts no more changes
+// (end_changes()), it must refuse that removal too.
 TEST(stopping_in_trouble, changes_nothing_of_an_expired_object_after_the_last_save) {
     cluster c(1, seed(10));
     c.run(0, [&](dunlin::node& n) -> awaitable<void> {

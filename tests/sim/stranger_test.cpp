@@ -15,7 +15,7 @@ struct besieged {
     dunlin::sim::process& process = c.time().make_process("stranger");
     dunlin::transport& host = c.wire().attach("stranger");
 
-    besieged() { c.advance(2s); } // until the nodes are linked
+    besieged() { c.advance(2s); } // waits until the nodes are linked
     ~besieged() { c.time().kill(process); }
     awaitable<void> connect(dunlin::transport& from, std::string to, std::unique_ptr<stream>& into) {
         into = co_await from.connect(process.get_executor(), to);
@@ -143,7 +143,8 @@ TEST(stranger, with_another_key_or_none_gets_no_link_and_is_told_so) {
         if (has_key) terms.key = dunlin::cluster_key::make(other.chance());
         std::unique_ptr<dunlin::link> made;
         error_code why;
-        if (!has_key) { // sent by hand, because a node without a key dials only loopback addresses
+        // The test sends this handshake as raw bytes, because a node without a key dials only loopback addresses.
+        if (!has_key) {
             EXPECT_EQ(b.answer_to(std::string("dnln\x01\0\0\0\0", 9) + std::string("\0\x14\x01\x01\0", 5) +
                                   std::string(17, 'i'))
                           .size(),

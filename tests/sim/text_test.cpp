@@ -98,7 +98,7 @@ TEST(texts, reach_a_node_whose_entries_are_gone_as_a_state) {
     edit(c, 1, [](page& p) { p.body += "C"; });
     ASSERT_SETTLES(c);
     c.partition({0}, {1});
-    edit(c, 1, [](page& p) { p.body.insert(1, "<mine>"); }); // so node 0 lacks a change of node 1, too
+    edit(c, 1, [](page& p) { p.body.insert(1, "<mine>"); }); // so each node has changes that the other lacks
     for (int k = 0; k < 20; ++k)
         edit(c, 0, [k](page& p) {
             p.body.insert(1, std::to_string(k % 10));

@@ -11,8 +11,8 @@
 namespace clusters {
 
 struct books {
-    dunlin::map<std::string, dunlin::counter> made; // by run: the number of its changes
-    dunlin::map<std::string, dunlin::counter> seen; // by run: the value of `clock` at its last write
+    dunlin::map<std::string, dunlin::counter> made; // for each run: the number of its changes
+    dunlin::map<std::string, dunlin::counter> seen; // for each run: the value of `clock` at its last write
     dunlin::set<std::string> lines;                 // each inserted once, and erased at most once by each node
     dunlin::latest<std::string> last;               // never gets the same value twice
     dunlin::counter clock;
@@ -23,10 +23,10 @@ DUNLIN_OBJECT(books, made, seen, lines, last, clock, left, right)
 /// A struct that expires.
 struct stay {
     dunlin::latest<std::string> label;
-    dunlin::indexed<dunlin::counter> uses; // not indexed in the other build
+    dunlin::indexed<dunlin::counter> uses; // not indexed in two::session
     dunlin::set<std::string> tags;
     dunlin::expiry expires;
-    dunlin::ephemeral<std::int64_t> seat; // the other build lacks this field
+    dunlin::ephemeral<std::int64_t> seat; // two::session lacks this field
 };
 DUNLIN_OBJECT(stay, label, uses, tags, expires, seat)
 
@@ -83,12 +83,12 @@ struct thing {
     item best;
     policies ways;
     papers desk;
-    dunlin::text draft;           // the other build lacks this field
-    dunlin::joined<marks> marked; // the other build lacks this field
+    dunlin::text draft;           // two::thing lacks this field
+    dunlin::joined<marks> marked; // two::thing lacks this field
     dunlin::map<std::string, dunlin::joined<marks>> marked_by;
-    dunlin::bounded_counter tickets; // the other build lacks this field, but still gives its rights away
+    dunlin::bounded_counter tickets; // two::thing lacks this field, but its nodes still give rights to others
     dunlin::ephemeral<std::int64_t> where;
-    dunlin::ephemeral<std::optional<std::string>> typing; // the other build lacks this field
+    dunlin::ephemeral<std::optional<std::string>> typing; // two::thing lacks this field
     dunlin::map<std::string, dunlin::ephemeral<std::int64_t>> pointers;
 };
 DUNLIN_OBJECT_AS("thing", thing, name, score, on, tags, bag, deep, items, shelves, flags, highs, ever, best, ways, desk,
@@ -102,7 +102,8 @@ struct last_word { // written at the end of a history
 DUNLIN_OBJECT(last_word, said)
 } // namespace one
 
-namespace two { // has lost two fields and got three
+// The second build of the service. Its structs lack some fields of those in `one`, and have some new ones.
+namespace two {
 struct item {
     dunlin::latest<std::string> label;
     dunlin::set<std::string> tags;

@@ -85,8 +85,9 @@ template <class Stay> void change_stay(Stay& x, chance_source& c) {
 }
 inline void change_thing(stay& x, chance_source& c) { change_stay(x, c); }
 
-// For a struct with many fields, one drawn number chooses both a group of fields and the change in that group. The
-// function of a group gets `what`, which counts from 0. `k` is a random key, and `e` a random element.
+// The functions below each change one group of fields of a large struct. Their caller draws one random number, which
+// selects both the group and the change. `what` selects the change within the group, and counts from 0. `k` is a random
+// key, and `e` a random element.
 
 inline void change_conflict_rules(policies& x, chance_source& c, std::uint64_t what, std::string const& k,
                                   std::string const& e) {
@@ -265,7 +266,7 @@ template <class Thing> void change_common(Thing& t, chance_source& c) {
         change_papers(t.desk, c);
 }
 
-/// Changes one of the maps that the other build lacks.
+/// Changes one of the maps that two::thing lacks.
 inline void change_own_maps(one::thing& t, chance_source& c, std::uint64_t what, std::string const& k, std::int64_t n) {
     switch (what) {
     case 0:

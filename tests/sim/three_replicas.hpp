@@ -17,7 +17,7 @@
 namespace small_world {
 
 enum class op : char { grow = 'g', shrink = 's', erase = 'e', assign = 'a' };
-/// "xg ys": the first change is `grow` of the object x, the second `shrink` of y.
+/// One change of a script. The script "xg ys" has two: `grow` of the object x, and then `shrink` of y.
 struct change {
     std::string key;
     op what;
@@ -79,7 +79,7 @@ struct rig {
     std::vector<std::unique_ptr<member>> nodes;
     std::vector<change> scripts[2];
     std::vector<dunlin::series> made[2];                    // entries by writer
-    std::vector<std::pair<std::size_t, std::size_t>> order; // (writer, index) as they were made
+    std::vector<std::pair<std::size_t, std::size_t>> order; // all entries as (writer, index), oldest first
     std::size_t next[2] = {0, 0};
     std::size_t cuts = 0, aheads = 0, agains = 0, pulls = 0, transfers = 0;
     std::optional<word::range> range; // in flight to the taker
@@ -88,9 +88,9 @@ struct rig {
     std::uint64_t range_heads[2] = {}; // heads of the giver and the taker when the range was made
     std::optional<word::state_pull> asked;
     std::optional<word::state_chunk> piece, stale;
-    std::vector<std::uint64_t> given; // the giver's heads at each piece of the present transfer
+    std::vector<std::uint64_t> given; // a digest of the giver's heads for each piece of the present transfer
     std::vector<std::uint64_t> stale_given;
-    std::uint64_t given_first[2] = {}; // by writer: the state has at least this many entries
+    std::uint64_t given_first[2] = {}; // for each writer: its entries at the giver when the first piece was sent
     std::size_t taken = 0;
     std::optional<std::pair<std::size_t, std::size_t>> overtook; // the entry that arrived early: (writer, index)
     std::set<std::pair<std::size_t, std::size_t>> waits[3];      // by node: entries that wait for earlier ones

@@ -24,7 +24,7 @@ int rows_of_players(cluster& c, std::size_t i) {
     return change_file(c, i, "UPDATE object SET upto = upto WHERE CAST(key AS TEXT) GLOB 'p[0-9]*'");
 }
 
-/// Three nodes that have closed runs, so that they no longer wait for each other.
+/// Three nodes that have already closed runs. So a node frees tombstones without waiting for every member.
 struct closed_cluster : cluster {
     explicit closed_cluster(std::uint64_t s)
         : cluster(3, s, [](std::size_t, dunlin::options& o) { o.log_budget(64 << 10); }, false) {
@@ -66,7 +66,8 @@ TEST(tombstones, of_objects_that_are_not_in_memory_leave_the_file) {
     for (std::size_t i = 0; i < 2; ++i) EXPECT_EQ(rows_of_players(c, i), 1) << i;
 }
 
-// Until runs are closed, a member may be downgraded to the first release, which needs the tombstones.
+// Until runs are closed, a member may be downgraded to the first release, which needs the tombstones. So node 0 must
+// keep them while node 1 is stopped and has not saved the erase.
 TEST(tombstones, wait_for_every_member_until_runs_were_closed) {
     cluster c(2, seed(1703));
     change(c, 0, "alice", add_keys);
@@ -136,7 +137,8 @@ TEST(tombstones, are_not_needed_by_nodes_that_exchange_whole_states) {
     for (std::size_t i = 0; i < 3; ++i) EXPECT_EQ(in_bag(c, i), 2) << i;
 }
 
-// The row is gone, and the log above the checkpoint begins with the second addition.
+// Node 0 has freed the tombstone and deleted the row of "p1" when it is killed. Its start replays only the second
+// addition and the erase. The object must stay erased.
 TEST(tombstones, are_not_needed_by_a_start_after_a_crash) {
     closed_cluster c(seed(1706));
     auto add = [](player& p) { p.score += 3; };

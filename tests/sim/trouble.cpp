@@ -159,7 +159,7 @@ void history::start(std::size_t i) {
     }
 }
 
-/// Gives node i an empty disk. The message of damaged_file tells the operator to move the file aside.
+/// Gives node i an empty disk, as an operator would: the error damaged_file says to move the file aside.
 void history::move_file_aside(std::size_t i) {
     if (is_safe(i)) return fail(name_of(i) + " has a damaged file");
     note(i, "has its damaged file moved aside");

@@ -35,7 +35,7 @@ using wait = std::function<awaitable<void>(node&)>;
 struct named_wait {
     std::string name;
     wait f;
-    bool saves; // the call waits for the disk, so stop() completes it
+    bool saves; // true if the call waits only for the disk, so it may still succeed during stop()
 };
 
 inline std::vector<named_wait> waits_to_open() {

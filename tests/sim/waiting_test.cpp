@@ -164,7 +164,7 @@ TEST(waiting, for_a_change_beside_a_clock_misses_none) {
 TEST(waiting, for_copies_ends_at_its_deadline_and_undoes_nothing) {
     cluster c(2, seed(36));
     ASSERT_SETTLES(c);
-    c.advance(5s); // both are in the roster
+    c.advance(5s); // waits until the roster lists both nodes
     c.partition({0}, {1});
     c.run(0, [&](node& n) -> awaitable<void> {
         dunlin::ref<player> p = co_await n.open<player>("p");
@@ -240,7 +240,7 @@ TEST(waiting, for_copies_counts_only_disks_of_members) {
 TEST(waiting, for_copies_is_not_answered_inside_of_what_tells_the_space) {
     cluster c(2, seed(39));
     ASSERT_SETTLES(c);
-    c.advance(5s); // both are in the roster
+    c.advance(5s); // waits until the roster lists both nodes
     auto& body = *c.node(0).space("main").body();
     auto peer = c.node(1).id();
     body.count(peer, false);

@@ -136,7 +136,7 @@ TEST(watches, of_what_is_saved_tell_nothing_before_it_is_on_disk_the_present_sta
     c.disk(0).timing.sync = 10s;
     c.run(0, [&](node& n) -> awaitable<void> {
         dunlin::ref<player> p = co_await n.open<player>("p");
-        p->score += 1; // in the running turn
+        p->score += 1; // not sealed yet when the watch is created
         auto changes = p.watch(dunlin::saved);
         auto before = c.time().now();
         auto first = co_await changes.next();

@@ -209,7 +209,7 @@ TEST(world, a_killed_process_loses_all_that_waits_and_runs_nothing_more) {
 awaitable<void> kills_itself(sim::world& w, sim::process& p, int& alive, bool& went_on) {
     witness here(alive);
     w.kill(p);
-    went_on = true; // runs until the next suspension, like a thread between two system calls
+    went_on = true; // a killed coroutine still runs until its next suspension
     co_await w.sleep(1s);
     ADD_FAILURE() << "ran after the kill";
 }

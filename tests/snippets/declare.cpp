@@ -1,4 +1,4 @@
-// Wrapper `declare`: the fragment stands outside of functions; it is compiled and not run.
+// Wrapper `declare` for a code fragment of the manual. The fragment is compiled outside of functions, and is not run.
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
 #include <dunlin/dunlin.hpp>

@@ -1,4 +1,5 @@
-// Wrapper `play`: the fragment stands in a coroutine that has a node in memory and two open players.
+// Wrapper `play` for a code fragment of the manual. The fragment runs in a coroutine that has a node in memory and two
+// open players.
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
 #include <dunlin/dunlin.hpp>

@@ -1,5 +1,5 @@
-// Wrapper of the blocks marked `run`: all programs of a page in one, each in a namespace with its name. The argument
-// says which one runs; without it all do, one after the other.
+// Wrapper for the code blocks of the manual that are marked `run`. All programs of a page become one executable, each
+// in a namespace with its name. The argument names the program to run. Without an argument, all run in order.
 #include <iostream>
 #include <map>
 #include <string>

@@ -1,4 +1,5 @@
-// Wrapper `stopped`: a whole program that runs until SIGTERM. Here that comes as soon as the program waits for it.
+// Wrapper `stopped` for a program of the manual that runs until SIGTERM. A thread sends that signal as soon as the
+// program has installed its handler.
 #include <csignal>
 #include <thread>
 #include <unistd.h>

@@ -1,4 +1,5 @@
-// Wrapper `use`: all fragments of a page in one program, each in a coroutine with a node and the player alice.
+// Wrapper `use` for code fragments of the manual. All fragments of a page become one program. Each runs in a coroutine
+// with a node and the player alice.
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/co_spawn.hpp>

@@ -18,7 +18,7 @@ class co_await_scan {
     static bool space(char c) { return std::isspace(static_cast<unsigned char>(c)); }
     static bool word(char c) { return std::isalnum(static_cast<unsigned char>(c)) || c == '_'; }
 
-    /// The place of the last character before `at` that is no space, if there is one.
+    /// The position of the last character before `at` that is not white space, if there is one.
     std::optional<std::size_t> before(std::size_t at) const {
         while (at > 0)
             if (!space(code_[--at])) return at;
@@ -64,7 +64,7 @@ class co_await_scan {
         auto last = word_before(brace);
         for (char const* k : {"else", "do", "try", "noexcept", "const", "mutable", "override", "final"})
             if (last == k) return true;
-        // a trailing return type, or the head of a class or namespace
+        // The brace also opens a body if it follows a trailing return type, or the head of a class or namespace.
         auto line = code_.substr(brace < 200 ? 0 : brace - 200, std::min<std::size_t>(brace, 200));
         static std::regex const head(R"((->[ \t]*[\w:<>,& ]+|\b(struct|class|namespace|union|enum)\b[^;{}()]*)\s*$)");
         auto from = line.find_last_of(";{}");
@@ -76,7 +76,8 @@ class co_await_scan {
         char c = char_before(bracket);
         if (word(c) ? word_before(bracket) != "return" && word_before(bracket) != "co_await" : c == ')' || c == ']')
             return false;
-        if (c == '[' || c == '&' || code_[bracket + 1] == '[') return false; // attribute; auto& [a, b]
+        // An attribute, or a structured binding such as `auto& [a, b]`, is not a lambda.
+        if (c == '[' || c == '&' || code_[bracket + 1] == '[') return false;
         auto inside = code_.substr(bracket + 1, closing(bracket) - bracket - 1);
         static std::regex const harmless(R"(\s*(&\s*\w*|this)?(\s*,\s*(&\s*\w+(\s*=[^,]*)?|this))*\s*)");
         return !std::regex_match(inside, harmless);

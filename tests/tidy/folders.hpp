@@ -10,8 +10,9 @@ namespace tidy {
 
 inline std::string folder_of(std::string const& path) { return path.substr(0, path.rfind('/')); }
 
-/// The page must have a row "| `folder/` | ... | `file` |" for each folder of the layers. A header may include only
-/// headers of its own folder and of folders in rows above. The error.hpp of a layer is exempt from this order.
+/// `page` is the text of docs/architecture.md. It must have a row "| `folder/` | ... | `file` |" for each folder of the
+/// layers. A header may include only headers of its own folder and of folders in rows above. The error.hpp of a layer
+/// is exempt from this order.
 inline complaints folders_follow_page(std::string const& page, std::vector<source> const& all) {
     complaints out;
     std::map<std::string, int> rows;

@@ -97,7 +97,7 @@ inline complaints types_complete(std::vector<source> const& all, std::string con
         std::regex const row("(^|\n)\\|[^|\n]*\\b" + name + "\\b");
         if (!std::regex_search(types_page, row)) out.push_back(s.path + ": a type has a row in docs/types.md");
     }
-    // net moves opaque deltas and does not know the types.
+    // net/ treats deltas as plain bytes, so it must not include the header of a type.
     for (auto const& s : all)
         for (auto const& i : includes_of(s)) {
             auto target = (std::filesystem::path(s.path).parent_path() / i.what).lexically_normal().generic_string();

@@ -80,8 +80,8 @@ inline complaints one_door(source const& s) {
     return out;
 }
 
-/// Time and random numbers must come from the seams. Only the implementations of the seams, and programs, may use the
-/// system's clocks and random sources directly.
+/// Time and random numbers must come from the interfaces in net/system/seams.hpp. Only their implementations, and the
+/// programs in examples/, cli/ and benchmarks/, may use the system's clocks and random sources directly.
 inline complaints seams(source const& s) {
     complaints out;
     bool implements =
@@ -207,7 +207,7 @@ inline complaints patient_tests(source const& s) {
 inline complaints width(source const& s) {
     constexpr std::ptrdiff_t columns_max = 120;
     complaints out;
-    if (s.path.starts_with("tests/released/")) return out; // written once, and never changed
+    if (s.path.starts_with("tests/released/")) return out; // old releases' programs are never edited
     for (std::size_t at = 0, end = 0; at < s.text.size(); at = end + 1) {
         end = std::min(s.text.find('\n', at), s.text.size());
         std::string_view line(s.text.data() + at, end - at);

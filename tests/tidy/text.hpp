@@ -13,7 +13,8 @@
 
 namespace tidy {
 
-/// Whether code_of() blanks the contents of strings too. It always blanks comments, and keeps the length and the lines.
+/// Says whether code_of() also replaces the contents of strings by spaces. It always replaces comments, and keeps the
+/// length of the text and its line breaks.
 enum class strings { kept, blanked };
 inline std::string code_of(std::string const& text, strings wish) {
     std::string out = text;
@@ -53,10 +54,10 @@ inline std::string code_of(std::string const& text, strings wish) {
 }
 
 struct source {
-    std::string path; ///< from the root, with '/'
+    std::string path; ///< relative to the root of the source tree, with '/' as separator
     std::string text;
-    std::string code; ///< no comments, empty strings
-    std::string bare; ///< no comments
+    std::string code; ///< `text` with comments and the contents of strings replaced by spaces
+    std::string bare; ///< `text` with only the comments replaced by spaces
 
     source(std::string where, std::string what)
         : path(std::move(where)), text(std::move(what)), code(code_of(text, strings::blanked)),
