@@ -16,7 +16,7 @@ namespace dunlin {
 
 inline constexpr auto saved = object_watch::when::saved;
 
-/// A change<T> without its type T, as code that is not a template reports it.
+/// The contents of a change<T>, without the type T. next_change() returns this, so that it need not be a template.
 struct reported_change {
     std::shared_ptr<space_body> space;
     change_record record;
@@ -29,8 +29,8 @@ template <class T> class change {
 public:
     change(std::shared_ptr<space_body> space, change_record r) : space_(std::move(space)), record_(std::move(r)) {}
     explicit change(reported_change&& c) : space_(std::move(c.space)), record_(std::move(c.record)) {}
-    /// The key of the object. It is empty if more objects of the type have changed than the watch can remember (1,024):
-    /// list the objects then.
+    /// The key of the object. It is empty if more objects of the type have changed than the watch can remember (1,024).
+    /// In that case, list the objects to see what has changed.
     std::string const& key() const { return record_.key; }
     /// True if the member may have changed: touched(&player::score). The members from the 63rd on share one flag, so a
     /// change of one of them counts for all of them.
@@ -47,7 +47,7 @@ public:
     /// empty key is shown as null. The JSON contains no values. Read them from the object, which may have changed
     /// again.
     std::string json() const { return change_json(struct_of<T>(), record_); }
-    /// The receipt of the latest change that was joined into this one.
+    /// One change<T> can stand for several changes. This returns the receipt of the latest of them.
     dunlin::receipt receipt() const { return {space_, record_.last}; }
 };
 

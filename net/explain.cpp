@@ -35,7 +35,8 @@ std::uint64_t id_of(system::error_category const& c) {
     return own ? own->id : 0;
 }
 
-/// A message of dunlin begins with the error's name, and the subject goes after it. System errors have no name.
+/// Inserts `subject` into the message of `ec`. In an error of dunlin it goes after the error's name. A system error has
+/// no name, so there it goes first.
 std::string with_subject(system::error_code const& ec, std::string const& subject) {
     auto text = ec.message();
     if (ec.category() == system::system_category()) {

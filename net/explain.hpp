@@ -28,10 +28,12 @@ protected:
 };
 
 constexpr std::size_t explained_most = 256;
-// A lower `most`, for subjects that may come from clients, so that they cannot use up the room for stored texts.
+// Pass this as `most` if the subject may come from a client, such as the key of an object. Such subjects then cannot
+// use up the room for all 256 texts.
 constexpr std::size_t explained_by_others = 128;
 
-/// Puts `subject` between the name of the error and its text. A code that is explained already stays as it is.
+/// Puts `subject` between the name of the error and its text. A code that is explained already stays as it is. If
+/// `most` texts are stored already, no new one is added, and the code stays plain.
 boost::system::error_code explained(boost::system::error_code ec, std::string const& subject,
                                     std::size_t most = explained_most);
 

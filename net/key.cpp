@@ -31,7 +31,7 @@ bytes_view trimmed(bytes_view text) {
     return text.substr(from, text.find_last_not_of(space) - from + 1);
 }
 
-/// Windows programs write text with a byte-order mark, or as UTF-16. A key has only ASCII characters.
+/// Converts the text of a key file to ASCII. Windows programs may write it with a byte-order mark, or as UTF-16.
 std::string as_ascii(bytes_view text) {
     if (text.starts_with("\xEF\xBB\xBF")) return std::string(text.substr(3));
     bool little = text.starts_with("\xFF\xFE"), big = text.starts_with("\xFE\xFF");
@@ -127,7 +127,8 @@ bool create_private(std::string const& file, bytes_view text, chance& source, ne
     auto error = errno ? errno : ENOSPC; // errno is 0 if only a part was written
     bool linked = written && ::link(aside.c_str(), file.c_str()) == 0;
     bool exists = written && !linked && errno == EEXIST;
-    // Without hard links, rename the file. That is atomic too, but may replace a file that another process just made.
+    // If the file system has no hard links, use rename(). It is atomic too, but may replace a file that another process
+    // has just made.
     bool renamed = written && !linked && !exists && ::rename(aside.c_str(), file.c_str()) == 0;
     if (!renamed) ::unlink(aside.c_str());
     if (!linked && !renamed && !exists) fail_unwritten(unwritable, file, written ? 0 : error);

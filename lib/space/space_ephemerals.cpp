@@ -3,7 +3,8 @@
 
 namespace dunlin {
 
-constexpr std::size_t watch_loads_max = 1024; // limit for concurrent loads that only serve to notify watches
+/// At most this many objects are loaded at a time only to notify watches.
+constexpr std::size_t watch_loads_max = 1024;
 
 /// Notifies watches of ephemeral values. A cold object is loaded if its type is watched, because only the object itself
 /// shows whether it is erased. One load serves all values that arrive meanwhile. If nothing can be loaded now, or too

@@ -29,8 +29,8 @@ void space_body::look_whether_awake() {
 
 void space_body::notify_expired(object& o) { note_change(o, ~std::uint64_t(0) >> 1, false, dot()); }
 
-/// Called when the node stops. Ends the lease of this run, and so its presence, while the links can still send the
-/// change.
+/// Called when the node stops. Ends the lease of this run, so that the run no longer counts as present. This is done
+/// while the links are still open, so that the peers get the change.
 void space_body::leave() {
     if (is_busy() || overloaded() || self_ == writers::none) return;
     seal();
@@ -74,7 +74,7 @@ void space_body::load_due(due_item const& item, std::function<void()> done) {
          }));
 }
 
-/// The cold objects that may have deadlines and for which deltas wait.
+/// Returns the cold objects that have pending deltas, if their types can have deadlines.
 std::vector<type_and_key> space_body::cold_that_ends() {
     auto all = cold_.with_deltas();
     std::erase_if(all, [](auto& name) { return !name.type->may_end; });

@@ -27,7 +27,7 @@ void space_body::finish_state() {
     intake_.finish(!rebuilding());
 }
 
-/// Tells the watches of types which objects the received state has changed, for objects that are not in memory.
+/// Reports the cold objects that the received state has changed to the watches of their types.
 static void note_rows(incoming_state const& s, type_registry const& types, object_cache const& objects,
                       watch_notifier& watches) {
     for (auto& [name, keys] : s.changed) {
@@ -150,7 +150,7 @@ void space_body::nobody_else() {
 }
 
 /// Begins a checkpoint, so that the checkpoint row rises above the log rows written so far. The next start then does
-/// not read these rows, and does not find a damaged or missing one among them again.
+/// not replay these rows. So if one of them is damaged or missing, that start does not report the loss again.
 void space_body::fold_log() { setup_.on_long_log ? setup_.on_long_log() : checkpoint(); }
 
 } // namespace dunlin

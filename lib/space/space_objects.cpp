@@ -80,14 +80,14 @@ void space_body::open(object_type& type, std::string key, open_handler handler) 
     figures_.changed();
     if (auto o = local(type, key)) {
         if (type.known) return answer({}, o);
-        // Before the handler runs, the program may declare a struct for this type. The object is then rebuilt and stays
-        // pinned. So the handler looks it up again.
+        // The program has no struct for this type yet. If it declares one before the handler runs, relocate() moves the
+        // pinned object to a new address. So the posted function looks the object up again.
         return boost::asio::post(setup_.executor,
                                  while_alive(weak_from_this(), [this, &type, key, h = std::move(handler)]() mutable {
                                      std::move(h)(boost::system::error_code(), find(type, key));
                                  }));
     }
-    // The internal objects of the space are always pinned. They do not count against the memory limit here.
+    // The objects for the schema, the leases and the closings are always pinned, so the check below leaves them out.
     auto own = schema_.get() ? schema_.get()->counted_bytes + leases_.bytes() : 0;
     if (auto o = closer_.get()) own += o->counted_bytes;
     if (objects_.bytes() - own > setup_.memory_bytes && objects_.nothing_is_idle())
@@ -109,10 +109,9 @@ void space_body::load(object_type& type, std::string const& key) {
     ++counts_.loads;
     auto name = codec_.name_of(type, key);
     name.space = readable_space();
-    // The store normally answers at once if it knows that the object has no row. `behind` makes it read the file
-    // anyway. If the disk cannot keep up, this slows down a program that creates many objects, before any of its
-    // changes has to be refused. It also makes loads wait for the load of the schema, which must describe every changed
-    // object.
+    // The store answers at once if it knows that the object has no row. With `behind`, it reads the file anyway. So if
+    // the disk cannot keep up, a program that creates many objects slows down before the space has to refuse changes.
+    // At start, this also makes the load finish after that of the schema, which is needed to change an object.
     bool behind = !schema_.get() || store_->half_full() || checkpointer_.is_behind() ||
                   log_.unsaved_bytes() > setup_.log_bytes / 2;
     store_->load(name,

@@ -1,8 +1,8 @@
 // Space parts: includes the classes of which a space consists. docs/architecture.md says what each part does.
 //
 // No part knows the class of the space. A part that has to call the space declares a small interface with just these
-// calls, named its host. Each function is documented in its host. The space implements all hosts. If several hosts
-// declare the same function, the space implements it once.
+// calls. That interface is called the host of the part, and documents each call. The space implements all hosts. If
+// several hosts declare the same function, the space implements it once.
 #pragma once
 #include "../../net/gossip/replication.hpp"
 #include "../../net/system.hpp"

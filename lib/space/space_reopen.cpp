@@ -18,7 +18,7 @@
 
 namespace dunlin {
 
-/// True if the whole file has failed, not only one write.
+/// Returns true, and calls file_lost(), if `ec` means that the whole file has failed and not only one write.
 bool space_body::lost(boost::system::error_code ec) {
     bool is = ec == store_errc::unknown_outcome || ec == store_errc::reopen_needed || ec == store_errc::damaged_file;
     if (is) file_lost(ec);
@@ -48,8 +48,8 @@ void space_body::reopened(stored_space const& held, store_summary const& file) {
     auto from = log_.saved_position();
     log_.reopened(rows);
     for (; from < log_.saved_position(); ++from) durable_.see(log_.at(from).at);
-    // If the write that ends a join has reached the file, the file says at which log row the join ended. Otherwise the
-    // join ended after the last log row of the file.
+    // The write that ends a join of a peer's state was never answered, so find the log row at which the join ended. If
+    // that write has reached the file, the file names the row. Otherwise use the last log row of the file.
     if (row_.reopened(file.checkpoint_row)) {
         auto& join = intake_.progress();
         auto end = join_progress::last_joined_row(held.joined, held.as_of);
@@ -92,7 +92,8 @@ void space_body::log_is_reread() {
             return true;
         });
     }
-    // Changes from a peer's state are not in any entry. So they must be saved before the heads that include them.
+    // Changes from a peer's state are not in the log. So save the objects first, and then the heads, which count these
+    // changes as applied.
     if (readable_space()) checkpointer_.save_all(1);
     row_.save();
     rereader_.end();

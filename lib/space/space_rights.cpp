@@ -30,7 +30,7 @@ void space_body::put_all_back() {
             if (may && t->holds_rights)
                 for (auto& o : t->by_hash->list) rights_.put_back(o);
     } catch (boost::system::system_error const&) {
-        // The space is overloaded, so the remaining rights stay in the pockets.
+        // The overloaded space has refused a change. The remaining rights stay in the pockets of this run.
         rights_.stop();
     }
 }

@@ -4,9 +4,9 @@
 // save() writes the heads and the join progress together. When the store answers this write, all earlier writes are on
 // disk too.
 //
-// save(true) is the write that ends a join. The store's answer names the log row at which the join has ended. Only
-// later entries are replayed at a start. Until this answer comes, the heads are not written again. Otherwise the file
-// would no longer say at which row the join has ended.
+// save(true) records that the join of a peer's state has ended. The store's answer names the last log row before that
+// write. A start replays only later rows. Until this answer comes, the heads are not written again, because the new
+// write would replace the stored row number, and this class does not know that number yet.
 // Threads  Used only on the executor of the space.
 #pragma once
 #include "../call/answers.hpp"
@@ -44,8 +44,8 @@ public:
     /// Records that the stored states of all objects include the log up to this row.
     void raise_checkpoint_row(std::uint64_t row);
     std::uint64_t checkpoint_row() const { return checkpoint_row_; }
-    /// True if the store has refused only this write, and the file still works. Counts such writes, so call it once for
-    /// each failed write. The store does not raise the checkpoint row while a refusal is uncounted (checkpoint_write).
+    /// True if the store has refused only this write, and the file still works. Call it once for each failed write,
+    /// because it counts the refusals. The store ignores raise_checkpoint_row() while this count differs from its own.
     bool is_refused(write_result const& r);
     /// Called when the file was opened again, with its checkpoint row. Returns true if a write that ends a join was
     /// never answered.

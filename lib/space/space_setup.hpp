@@ -23,19 +23,22 @@ struct space_setup {
     std::size_t piece_objects = 512; // objects in each piece of a state that is sent to a peer
     std::chrono::milliseconds sync_deadline{3000};
     closing_pace closing;
-    /// Reports a run number that the next run must exceed. `is_file_spoilt`: no peer accepts the file any more, so the
-    /// node must not start with it again.
+    /// The next run of this node must get a higher number than the first argument, for example because that run is
+    /// closed. If `is_file_spoilt`, no peer accepts the file any more, so the node must not start with it again.
     std::function<void(std::uint32_t, bool is_file_spoilt)> run_has_ended;
-    bool alone = true;                                      // there is no peer to wait for: synced at once
+    /// If true, there is no peer to wait for, so the space counts as synced at once.
+    bool alone = true;
     std::function<void(peer_number, space_message&&)> send; // sends on a link; called on the space's executor
     /// Asks the node to call idle() when this link has nothing to send. If empty, the space calls idle() at once.
     std::function<void(peer_number)> when_idle;
     std::function<void(node_alarm const&)> alarm = [](auto&) {}; // shows a message to the operator
     /// Sends the statistics of the space to its node. Empty if both share an executor: the node then reads them itself.
     std::function<void(space_figures&&)> on_figures;
-    std::function<void()> renew_links; // reconnects, as links may have missed data; empty: no links
-    std::function<void()> on_long_log; // asks the other spaces of the file to checkpoint too
-    std::shared_ptr<void const> keep;  // owns what the pointers above point to, if the space outlives its node
+    /// Asks the node to reconnect its links after this process was suspended. Empty if there are no links.
+    std::function<void()> renew_links;
+    /// Asks the other spaces of the file to checkpoint too. Until they do, the checkpoint row may be unable to rise.
+    std::function<void()> on_long_log;
+    std::shared_ptr<void const> keep; // owns what the pointers above point to, if the space outlives its node
     /// The store calls this to run a function on the space's executor. Empty if store and space share an executor.
     std::function<void(std::function<void()>)> on_executor;
     /// Detects use by two threads at once. Node and space share this check if they share an executor.

@@ -25,7 +25,7 @@ void space_body::found(stored_space const& held) {
         auto here = spans_here(r.spans);
         if (here.empty()) continue;
         log_.row_found(r.row, here);
-        // The space has entries in the log, so its objects may have been written to rows.
+        // The space has entries in the log, so its objects may have rows. A peer's state must not be written in place.
         if (!intake_.first().hides_rows()) intake_.first().row_written();
     }
     if (held.last_hole > log_.last_row()) log_.row_found(held.last_hole, {});
@@ -72,7 +72,7 @@ void space_body::replay(std::uint64_t row, series const& s) {
             heads_.advance(e, body);
             hashed = follows && heads_[slot].number == e.number;
             see_head(slot);
-            // Our next entry must depend on this one. When the node starts, start() adds such dependencies instead.
+            // The next entry of this run must depend on the replayed entry. During a start, start() takes care of that.
             if (!starting) unnamed_.add(slot);
         }
         prior = hashed ? heads_[slot].prior() : prior_of(entry_hash(prior, e.writer, e.number, e.stamp, e.body));
@@ -80,8 +80,8 @@ void space_body::replay(std::uint64_t row, series const& s) {
     }
 }
 
-/// Opens one of the objects that a space always keeps in memory, and calls then(error, object). There is an object even
-/// if its row cannot be read.
+/// Opens one of the objects that a space always keeps in memory, and calls then(error, object). If its row cannot be
+/// read, `then` gets an empty object.
 template <class F> void space_body::open_own(char const* type_name, char const* key, F then) {
     auto& type = *types_.find(type_name);
     auto opened = [this, &type, key, then](boost::system::error_code ec, object* o) {
@@ -134,7 +134,8 @@ void space_body::start(std::function<void()> done) {
     });
 }
 
-constexpr std::size_t folded_at_start_max = 10'000; // no checkpoint at start if more objects have replayed deltas
+/// Replayed deltas cause a checkpoint at start only if at most this many objects have such deltas.
+constexpr std::size_t folded_at_start_max = 10'000;
 
 /// Finishes work that a crash has interrupted: restarts a join, or deletes the rows of a partly received state.
 void space_body::start_is_complete() {

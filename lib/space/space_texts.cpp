@@ -12,8 +12,8 @@ std::string object_text(object_type const& type, std::string_view key) {
     return type.name + " '" + printable(key) + "'";
 }
 
-/// The text leaves out the number of the entry. So if all entries of a writer have the same problem, they count as one
-/// alarm.
+/// A text about an entry names its writer, but not its number. So if many entries of a writer have the same problem,
+/// they count as one alarm.
 std::string alarm_text(action const& a) {
     if (auto x = std::get_if<event::fork_proved>(&a))
         return writer_text(x->writer) +

@@ -29,8 +29,8 @@ bool space_body::disk_is_behind() const {
 
 bool space_body::overloaded() const { return changes_ended_ || shut_out_ || disk_is_behind(); }
 
-/// True if no entries are accepted from peers at the moment. Their deltas for cold objects wait in memory until they
-/// are written to rows, so entries must not come faster than rows are written.
+/// True if the space accepts no entries from peers at the moment. One reason is too many pending deltas: the deltas for
+/// cold objects wait in memory until they are written to rows, so entries must not come faster than that.
 bool space_body::full() const {
     return shut_out_ || disk_is_behind() || cold_.received.bytes() > setup_.pending_bytes_max() || rows_mislead() ||
            indexes_.hold_back();
@@ -61,7 +61,8 @@ void space_body::take_in_turn(object& o) {
     if (turn_.plan_end()) post([this] { end_turn(); });
 }
 
-/// If the disk is behind, the turn goes on until the next commit: so there are fewer entries, and less to write.
+/// Seals the turn. If the disk is behind, the turn instead stays open until the store next commits. More changes then
+/// share one entry, so there is less to write.
 void space_body::end_turn() {
     bool answers =
         store_ && !store_error_ && store_->state() == store_state::open && log_.saved_position() < log_.next_position();
@@ -99,8 +100,8 @@ std::uint64_t space_body::seal_turn(std::size_t bytes) {
         return 0;
     }
     describe_turn();
-    // The schema comes first, though it may have been changed last. Our lease comes second, before the announcements
-    // that depend on it.
+    // The schema goes first, even if it was changed last. The object with the leases goes second, because announcements
+    // of presence depend on our lease.
     auto changed = turn_.take({schema_.get(), leases_.get()});
     std::uint64_t made = 0;
     for (std::size_t from = 0; from < changed.size();)
@@ -113,15 +114,15 @@ std::uint64_t space_body::seal_turn(std::size_t bytes) {
     return made;
 }
 
-/// Makes one entry of the objects from `from` on, until it has the wanted size.
+/// Makes an entry of the objects from changed[from] on, until it has about `bytes` bytes. Advances `from` past them.
 std::uint64_t space_body::make_entry(std::vector<object*> const& changed, std::size_t& from, std::size_t bytes) {
     auto collect = [this](object& o, bool erased) { ephemerals_.collect(o, erased, turn_.stamp()); };
     auto written = entries_.flush(changed, from, bytes, turn_.stamp(), ephemerals_.flushed(), collect);
     if (written.empty()) return 0;
     for (;;) {
         auto made = entries_.next();
-        // The first entry of a run names the previous run. The entry is sent only when it and all its dependencies are
-        // on disk.
+        // The first entry of a run names the last entry of the previous run. It is held back from peers until it and
+        // all its dependencies are on disk.
         auto position = publish(made.of, made.prior, store_ && (made.is_first || hold_entry_));
         if (!made.is_last) continue;
         mark_written(written, made.of, position);
@@ -186,7 +187,7 @@ void space_body::begin_atomic() {
 std::uint64_t space_body::commit_atomic() {
     describe_turn();
     auto bytes = turn_.bytes();
-    // An entry can name only a limited number of writers. Those of the turn need counting only if the space has more.
+    // An entry can name at most writers_erased_max writers. Count those of the turn only if the space knows more.
     bool names_too_many = table_.size() > writers_erased_max && turn_.writers() > writers_erased_max;
     if (bytes > atomic_bytes_max || names_too_many) {
         roll_back();

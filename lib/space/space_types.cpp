@@ -23,7 +23,8 @@ object_type& space_body::type_of(struct_ops const& ops, bool reserved) {
     return t;
 }
 
-/// The program begins to use a type that was known only from the schema: its objects are made anew, with its struct.
+/// Called when the program first uses a type that was known only from the schema. Rebuilds the objects of that type
+/// that are in memory, now with the program's struct.
 void space_body::relocate(object_type& type, struct_ops const& ops) {
     rights_.forget(type);
     seal();

@@ -19,8 +19,8 @@ std::size_t space_body::copies_of(dot d) const {
     return others + (store_ && is_saved(d) ? 1 : 0);
 }
 
-/// The store does not report when it has room again, and another space may have filled it. So this queues a write
-/// without effect: when it is answered, all that was queued before it is on disk.
+/// The store does not report when its queue has room again, and the queued writes may all belong to other spaces. So
+/// this queues a write without effect. When it is answered, all earlier writes are on disk, and there may be room.
 void space_body::ask_for_room() {
     if (room_asked_ || store_error_) return;
     room_asked_ = true;

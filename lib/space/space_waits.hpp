@@ -26,10 +26,10 @@ using done_handler = boost::asio::any_completion_handler<void(boost::system::err
 class waits_host {
 public:
     using error_code = boost::system::error_code;
-    /// The error with which new waits fail. Empty: they do not fail.
+    /// If the space can no longer be used, returns the error with which new waits fail. Otherwise returns no error.
     virtual error_code ended() const = 0;
     virtual bool is_saved(dot change) const = 0;
-    /// Why nothing is saved at the moment. Empty: the file is open.
+    /// Returns an error if the file has failed, so that nothing can be saved at the moment.
     virtual error_code unsaved() const = 0;
     /// The number of disks that hold the change.
     virtual std::size_t copies_of(dot change) const = 0;
@@ -52,29 +52,31 @@ public:
         : host_(host), executor_(std::move(executor)), clock_(clock), threads_(threads) {}
     /// Sets the writer slot of this run.
     void own(std::uint32_t self) { self_ = self; }
-    /// The dot for a receipt of this run's entries up to `number`. Null if an earlier receipt covers them all.
+    /// Returns the dot for a receipt that covers this run's entries up to `number`. Returns a null dot if an earlier
+    /// receipt covers them all.
     dot take_receipt(std::uint64_t number) {
         if (number <= last_receipt_) return {};
         last_receipt_ = number;
         return {self_, number};
     }
 
-    // ---- for programs and the node. Each answers soon if there is nothing to wait for
+    // ---- waits for programs and the node. If there is nothing to wait for, the handler is posted at once
     void for_saving(dot change, done_handler handler);
     void for_copies(dot change, std::size_t copies, nanoseconds deadline, done_handler handler);
     void for_sync(nanoseconds deadline, done_handler handler);
     void for_room(done_handler handler);
 
     // ---- these add a wait without checking first whether it is needed
-    /// `in_order`: `change` was made by this run, so it is saved in order.
+    /// Set `in_order` if this run made `change`. Such changes reach the disk in the order of their numbers.
     void until_saved(dot change, bool in_order, done_handler handler);
-    /// `late` makes the error for when the deadline passes.
+    /// If the deadline passes, the handler gets the error that `late` returns.
     void until_copied(dot change, std::size_t copies, nanoseconds deadline, std::function<error_code()> late,
                       done_handler handler);
     void until_synced(nanoseconds deadline, error_code late, done_handler handler);
     void until_room(done_handler handler);
 
-    /// Returns the handler of the next change that `durable` covers, or an empty handler. The caller must call it.
+    /// If `durable` covers the change of the oldest wait for a save, removes that wait and returns its handler, which
+    /// the caller must call. Otherwise returns an empty handler.
     done_handler next_saved(version_vector const& durable);
     /// Completes the waits whose changes are now saved, or have enough copies.
     void check_copies();

@@ -21,7 +21,7 @@ public:
     std::uint64_t next() { return stamps_.next(time_.wall_now()); }
     /// Notes the stamp of an entry that this node already had, or that is part of a state.
     void see(std::uint64_t stamp) { stamps_.see(stamp, time_.wall_now()); }
-    /// Notes a stamp that a peer has just sent. `impossible`: no clock is that far ahead.
+    /// Notes a stamp that a peer has just sent. Set `impossible` if the stamp is too far ahead to come from any clock.
     void see_of_peer(std::uint64_t stamp, bool impossible = false) {
         // A stamp that is far ahead means that either our clock or the peer's clock is wrong.
         if (stamps_.see(stamp, time_.wall_now()) || impossible) raise_alarm();

@@ -17,8 +17,8 @@ void state_intake::abandon() {
 
 void state_intake::finish(bool may_join) {
     bool enough = !progress_.rows_mislead() || (receiver_.get() && receiver_->covers(progress_));
-    // A state that replaces all our rows must include all entries in our current heads. These may be newer than the
-    // heads in `progress_`: the last start may have read entries that were unreadable before.
+    // A state that replaces all our rows must also include all entries up to our current heads. Our heads may be ahead
+    // of those in `progress_`, because the last start may have read log rows that were unreadable before.
     enough = enough && (!progress_.replaces_rows() || receiver_->covers(known_, self_));
     if (!receiver_.get() || !receiver_->whole() || !enough || !may_join) {
         receiver_.give_up();
@@ -47,8 +47,8 @@ void state_intake::erase_hidden_rows() {
     if (first().hides_rows()) receiver_.erase_hidden_rows();
 }
 
-/// Forgets the incoming state, because its last rows may not have reached the disk. If its join had begun, all its rows
-/// were saved, and join_again() can use them.
+/// Forgets the incoming state, because its last rows may not have reached the disk. A join begins only after all rows
+/// are on disk. So if a join had begun, join_again() can still use the rows.
 void state_intake::file_was_lost() {
     if (joiner_ && receiver_->in_place) host_.state_finished(false);
     joiner_.reset();
@@ -163,8 +163,8 @@ void state_intake::rows_fit() {
     first().end(true);
 }
 
-/// Called if the join cannot be completed, because the remaining incoming rows are lost. Some of our rows may already
-/// hold more than the version vector says, but the vector cannot be raised.
+/// Called if the join cannot be completed, because the remaining incoming rows are lost. The rows joined so far may
+/// hold more than our version vector says. But the vector cannot be raised, because the other rows were not joined.
 void state_intake::join_failed(std::string const& why) {
     host_.joined_in_part(why);
     if (!receiver_->in_place) {

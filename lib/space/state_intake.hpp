@@ -65,8 +65,8 @@ public:
     bool is_empty() const { return !receiver_.get(); }
 
     // ---- after a start, or when the file is open again
-    /// Restores progress() from `joined`, the bytes that the file stored after log row `last_row`. `is_new` is true if
-    /// the file has nothing of this space. Returns false if the stored progress cannot be read.
+    /// Restores progress() from the stored bytes `joined`. `last_row` was the last log row when they were written.
+    /// `is_new` is true if the file has nothing of this space. Returns false if the stored progress cannot be read.
     bool found(bytes_view joined, std::uint64_t last_row, bool is_new);
     /// Begins the join again from the first row.
     void join_again();

@@ -87,7 +87,7 @@ void state_joiner::join_in_place(std::vector<type_and_key> names) {
     join_some(std::make_shared<std::vector<type_and_key>>(std::move(names)));
 }
 
-/// Joins 256 objects at a time. Their rows are written when all of them have been read.
+/// Loads the rows of up to 256 of the objects in `names` and joins them. Then goes on with the remaining objects.
 void state_joiner::join_some(std::shared_ptr<std::vector<type_and_key>> const& names) {
     if (names->empty()) return host_.rows_are_joined();
     auto const first = names->end() - std::ptrdiff_t(std::min<std::size_t>(256, names->size()));
@@ -120,8 +120,8 @@ bool state_joiner::join_cold(type_and_key const& name, object_state const& row, 
     if (theirs && !(other = codec_.read(*name.type, name.key, *theirs))) return fail(unreadable(name));
     auto [o, is_known] = host_.take_cold(name, row, objects_.reach());
     if (!o) return true;
-    // If the state was written in place, its objects were noted as changed for the watches when they arrived. The join
-    // must correct these notes.
+    // If the state was written in place, each of its objects was noted for the watches as changed when it arrived. Only
+    // the join shows whether it really changes, so note_joined() must correct that note.
     bool is_watched = name.type->watches || in_place_;
     auto before = is_watched ? codec_.encode(*o) : std::string();
     objects_.join(*o, other.get(), is_known);

@@ -58,7 +58,7 @@ public:
     /// Reports whether the join has changed the object. Called only if its type is watched, or in a join in place.
     virtual void note_joined(object const& o, bool has_changed) = 0;
 
-    /// The joiner ends by calling one of the following functions.
+    /// The joiner ends by calling either rows_are_joined() or join_failed().
     virtual void rows_are_joined() = 0;
     virtual void join_failed(std::string const& why) = 0;
 

@@ -21,8 +21,8 @@ struct stored_space {
     std::vector<row_heads> rows; // all log rows with entries of the space
     std::deque<log_row> replay;  // the rows to replay, with entry bytes: mostly rows above the checkpoint row
 
-    /// Nonzero if the file may have lost data of the space. Normally the last damaged log row whose entries may be
-    /// missing from the stored objects too. 1 if there is no such row, but the heads or a stored name are damaged.
+    /// Nonzero if the file may have lost data of the space. The value is the last damaged log row whose entries the
+    /// stored objects may lack. It is 1 if there is no such row, but the heads or a stored name are damaged.
     std::uint64_t last_hole = 0;
     /// Nonzero if the stored heads are older than the stored objects. It is then the last log row of the space that the
     /// objects are known to include.

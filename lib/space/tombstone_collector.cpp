@@ -5,7 +5,8 @@ namespace dunlin {
 
 namespace {
 constexpr std::size_t swept_in_a_step = 64, marked_max = 65'536;
-constexpr std::size_t many_tombstone_bytes = 256 << 10; // for less, a collection waits for collection_pause
+/// New tombstones with fewer bytes than this start a collection only after collection_pause has passed.
+constexpr std::size_t many_tombstone_bytes = 256 << 10;
 constexpr std::chrono::seconds collection_pause{30}, poll_time{30};
 
 /// Walks over the tombstones of the object. Returns true if it finds any, or if the object is unpinned and empty.

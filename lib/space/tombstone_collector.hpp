@@ -11,9 +11,9 @@
 // of the size of all objects, so its cost is spread over the erases. One more collection runs each day. It finds the
 // objects that were erased while they were not in memory, and the tombstones of runs that have been closed since.
 //
-// Until the space first closes a run, a node can be downgraded to the first release, which needs tombstones. So until
-// then, the collector also waits until all nodes have saved the resets, and until a restart would no longer replay
-// them.
+// The first release of dunlin needs tombstones, and a node can be downgraded to it until the space first closes a run.
+// So until then, the collector frees a tombstone only when all nodes have saved its reset, and when a restart of this
+// node would no longer replay that reset.
 // Size     It keeps the names of at most 65,536 marked objects, but does not pin them. If such an object is evicted,
 //          its tombstones stay until the next collection.
 // Threads  Used only on the executor of the space.
@@ -30,9 +30,9 @@ class tombstone_host {
 public:
     /// True if objects can be loaded and saved now, and no node of the cluster needs tombstones.
     virtual bool may_free_tombstones() const = 0;
-    /// True if a restart would not replay the entries before this log position. Otherwise begins a checkpoint, once
-    /// they are on disk. Pass 0 in `row` at first, and the same variable in later calls: it keeps the log row to wait
-    /// for.
+    /// True if a restart would not replay the entries before this log position. If it would, and these entries are on
+    /// disk, this call begins a checkpoint. Pass a variable with the value 0 as `row`, and the same variable in later
+    /// calls. The function stores in it the log row that the checkpoint must reach.
     virtual bool is_checkpointed(std::uint64_t position, std::uint64_t& row) = 0;
     virtual std::uint64_t log_position() const = 0;
     virtual std::size_t resident_bytes() const = 0;
@@ -79,10 +79,10 @@ private:
     progress_poll poll_;
     std::unique_ptr<timer> timer_;
     stage stage_ = stage::idle;
-    /// When the next periodic collection is due, and the earliest time to collect if there are only a few tombstones.
+    /// The next periodic collection begins at due_. Before not_before_, only many new tombstones start an extra one.
     instant due_, not_before_;
-    /// The size of the tombstones made since the last collection began, and of the cold objects read by that
-    /// collection.
+    /// new_bytes_ is the size of the tombstones made since the last collection began. cold_bytes_ is the size of the
+    /// cold objects that the last collection has read.
     std::size_t new_bytes_ = 0, cold_bytes_ = 0;
 
     std::optional<std::int64_t> after_; // the hash up to which objects were read; none: all were read

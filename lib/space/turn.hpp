@@ -38,7 +38,7 @@ public:
     std::vector<object*> take(std::initializer_list<object const*> first = {});
 
     // ---- when the turn ends
-    /// Called when the turn has changes. True: the caller must post the end of the turn.
+    /// Called when the turn has changes. Returns true if the caller must now post a call that ends the turn.
     bool plan_end() {
         if (end_ == end::posted || is_atomic()) return false;
         end_ = end::posted;
@@ -57,7 +57,7 @@ public:
     void end_atomic();
     /// Undoes all changes of the turn, and returns its objects.
     std::vector<object*> roll_back();
-    /// Estimates of the bytes that the changes take in an entry, and of the writers that the entry may name.
+    /// Estimates of the entry that the turn would make: its size in bytes, and the number of writers that it names.
     std::size_t bytes() const;
     std::size_t writers() const;
     void begin_applying() { phase_ = phase::applying; }

@@ -30,8 +30,8 @@ public:
     bool hides_rows() const { return hidden_; }
 
     /// Called at start. `fresh` is true if the file has nothing of the space. `reached` are the heads that the file
-    /// stores with the join progress. If they have no hashes, the rows belong to a partly received state, and are
-    /// hidden.
+    /// stores with the join progress. Only stored_reach() writes heads without hashes. So such heads mean that the rows
+    /// belong to a partly received state, and must stay hidden.
     void found(bool fresh, heads const& reached) {
         hidden_ = reached.size() != 0;
         for (std::uint32_t s = 0; s < reached.size(); ++s)

@@ -42,7 +42,7 @@ public:
     incoming_state(writers& table, object_codec const& codec, state_checks& checks, bool is_in_place)
         : heads(table), in_place(is_in_place), codec_(codec), checks_(checks) {}
 
-    /// What the file must store for one piece: first `reach`, then the rows in `list`.
+    /// What the file must store for one piece. `reach` must be saved before the rows in `list`.
     struct rows {
         version_vector reach; // the entries that the rows may include; set only if `in_place`
         std::vector<store_write> list;
@@ -66,7 +66,8 @@ public:
 
     dunlin::heads heads; // the heads of the state, including the last entry received
     bool const in_place;
-    std::map<type_and_key, object_state> objects; // holds the rows if the space has no file
+    /// Received objects that the space joins in its last step: those in memory here, or all if there is no file.
+    std::map<type_and_key, object_state> objects;
     /// Changes for watches: type -> key -> whether the object is erased. A watch reports only a limited number of keys,
     /// so this map does not grow much beyond that limit.
     std::map<std::string, std::map<std::string, bool>> changed;

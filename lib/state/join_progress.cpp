@@ -3,7 +3,7 @@
 namespace dunlin {
 
 namespace {
-/// A special row number that means: the last log row before this write.
+/// Stored instead of a row number. It stands for the last log row at the time when the progress is written.
 constexpr std::uint64_t last_row_now = ~std::uint64_t(0);
 } // namespace
 

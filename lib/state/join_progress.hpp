@@ -22,7 +22,7 @@ namespace dunlin {
 
 class join_progress {
 public:
-    /// These numbers are stored in the file. `replacing` means that the state replaces rows that have lost entries.
+    /// The file stores these numbers. The top of this file explains each stage.
     enum class stage : std::uint8_t { joining = 1, ahead = 2, behind = 3, replacing = 4, fitting = 5 };
 
     /// Restores the progress from the bytes that write() has written. `last_row` was the last log row at that time.

@@ -54,7 +54,7 @@ public:
     void resume() { begin(false); }
     /// Forgets the state, because it was joined or because its rows may be lost.
     void end() { state_.reset(); }
-    /// Discards the state.
+    /// Discards the state. If it was written in place, also deletes its rows.
     void give_up();
     /// Deletes the hidden rows. They stay hidden until they are gone, or another state replaces them.
     void erase_hidden_rows();

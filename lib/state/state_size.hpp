@@ -16,7 +16,7 @@ namespace dunlin {
 /// A number of entries or objects, and their size.
 struct load_of_a_peer {
     double count = 0, bytes = 0;
-    /// Each item causes a fixed amount of work for the receiver, in addition to its bytes.
+    /// The work for the receiver, counted in bytes. Each entry or object costs as much as 200 more bytes.
     double cost() const { return bytes + 200 * count; }
 };
 
@@ -32,7 +32,7 @@ class state_size {
 public:
     static bool is_worth_a_look(load_of_a_peer const& log) { return log.cost() >= log_min; }
 
-    /// Estimates the size of the state from the objects with hashes up to `last`. `end`: there are no more objects.
+    /// Estimates the size of the state from `first`, the objects with hashes up to `last`. Set `end` if these are all.
     void measure(load_of_a_peer const& first, std::int64_t last, bool end, instant now) {
         auto part = end ? 1 : double(last + 1) / double(hash_max + 1);
         all_ = {first.count / part, first.bytes / part};

@@ -10,8 +10,8 @@ void may_be_packed(std::string& state) {
     if (state.size() >= packed_bytes_min) state.insert(state.begin(), first_byte);
 }
 
-/// zstd gives each block its own entropy code. Small blocks compress a state well, because the columns of a state
-/// contain very different data.
+/// zstd gives each block its own entropy code. The state of a text or list consists of columns with very different
+/// data. So it compresses better in small blocks, which mix fewer columns.
 static constexpr std::size_t block_bytes = std::size_t(16) << 10;
 static constexpr int level = 5; // zstd's compression level; it takes 7 ms for a megabyte
 
@@ -48,8 +48,8 @@ bool unpack(std::string& in_row) {
     if (!is_packed(in_row)) return true;
     auto frame = bytes_view(in_row).substr(1);
     auto size = ZSTD_getFrameContentSize(frame.data(), frame.size());
-    // A block takes at least 4 bytes and holds at most 128 KiB. With this check, a damaged size field cannot cause a
-    // huge allocation.
+    // A compressed block takes at least 4 bytes, and expands to at most 128 KiB. Refuse a size that the frame cannot
+    // hold, so that a damaged size field cannot cause a huge allocation.
     if (size > state_bytes_max || size > frame.size() * (ZSTD_BLOCKSIZE_MAX / 4)) return false;
     std::string state(size, '\0');
     if (ZSTD_decompress(state.data(), state.size(), frame.data(), frame.size()) != size) return false;

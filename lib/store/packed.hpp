@@ -6,9 +6,10 @@
 //   in a row of the file    the plain state, or the byte 255 and a zstd frame (only in files of format 2)
 //   returned by the store   always the plain state
 //
-// No plain state begins with 255, because it would then have a table of 2^56 writers. The storage thread packs and
-// unpacks, so the executor does not wait for this work. A state is packed only inside its row. Other versions of zstd
-// may produce other bytes, so packed bytes are never compared, and never sent to another node.
+// A plain state begins with the number of its writers. So it never begins with 255, which would mean 2^56 writers or
+// more. The storage thread packs and unpacks, so the executor does not wait for this work. A state is packed only
+// inside its row. Other versions of zstd may produce other bytes, so packed bytes are never compared, and never sent to
+// another node.
 #pragma once
 #include "store_rows.hpp"
 

@@ -67,7 +67,8 @@ public:
 
     /// Sets the handler that is called with the new store_state and the reason for the change. Call it before open().
     void on_state(std::function<void(store_state, error_code)> handler);
-    /// Opens, checks and scans the file. Also used after `broken`. If it fails, the owner calls it again after a while.
+    /// Opens and checks the file, and passes its contents to `sink`. Also call it when the state is `broken`. If it
+    /// fails, call it again after a while.
     void open(store_options options, std::shared_ptr<store_sink> sink,
               std::function<void(error_code, store_summary)> done);
     /// Writes all that is queued, checkpoints the WAL and closes the file. Writes that do not fit on a full disk fail

@@ -92,7 +92,8 @@ boost::system::error_code store_file::move_aside(store_options const& options, s
 }
 
 boost::system::error_code store_file::put_back(store_options const& options) {
-    // Moved files are numbered. Always try the numbers 1 to 16, because somebody may have deleted some of the files.
+    // Moved files are numbered. The search ends at the first unused number, but not before 16, because somebody may
+    // have deleted some of the files.
     constexpr int looked_at_least = 16;
     auto vfs = vfs_of(options);
     for (auto why : {"damaged", "removed", "outdated"})
@@ -102,8 +103,8 @@ boost::system::error_code store_file::put_back(store_options const& options) {
                 if (n >= looked_at_least && !exists(vfs, to)) break;
                 continue;
             }
-            // The data file has a WAL already. So `wal` is an unfinished copy, or an older release has started a new
-            // WAL.
+            // The data file has a WAL already, so `wal` must not be moved back. Either `wal` is an unfinished copy, or
+            // an older release has started a new WAL since the move.
             if (exists(vfs, options.path + "-wal")) {
                 if (!move(vfs, wal, to + "-wal")) return store_errc::unwritable;
                 continue;

@@ -78,7 +78,8 @@ struct store_handle {
 
 struct store_connection : store_handle {
     int wal_frames = 0; // WAL frames that a checkpoint still has to copy
-    int log_frames = 0; // number of frames in the WAL after the last commit; 0 if that commit wrote nothing
+    /// The number of frames in the WAL after the last commit. It is 0 if that commit wrote nothing.
+    int log_frames = 0;
 
     store_statement begin, commit, rollback;
     store_statement log_insert, log_read, log_range, log_oldest, log_delete, log_cut;

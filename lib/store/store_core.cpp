@@ -99,7 +99,7 @@ store::core::nanoseconds store::core::run_writes() {
             make_room();
             if (!file_.is_open()) return nanoseconds(0);
         }
-        // Fill the row filter between commits too, because a busy node gains most from a complete filter.
+        // Go on filling the row filter between commits too. Otherwise a node that is never idle would not complete it.
         read_in_background();
         if (!file_.is_open()) return nanoseconds(0);
         bool full = !commit_some();
@@ -159,8 +159,8 @@ store::core::nanoseconds store::core::rest(nanoseconds now) {
 }
 
 /// Returns true if the running transaction should be committed now. Reads, and callers that need room in the queue,
-/// wait for the transaction. So it ends early if a read waits. But on a slow disk it must first do enough work to be
-/// worth its sync.
+/// wait until it ends. So it ends after 20 ms. A waiting read ends it earlier, but not before 2 ms, nor before half the
+/// time of the last commit. Otherwise a slow disk would spend all its time on syncs.
 bool store::core::is_long_enough(nanoseconds transaction) const {
     using std::chrono::milliseconds;
     if (transaction > milliseconds(20)) return true;
@@ -264,7 +264,7 @@ void store::core::finish_stop() {
     }
     if (!done) return;
     bool wrote_anew = false;
-    // If this call fails, it is not repeated, because stop() does not wait for free disk space.
+    // If keep_place() fails, it is not tried again, because stop() does not wait for free disk space.
     if (file_.is_open()) file_.keep_place(wrote_anew);
     if (file_.is_open() && !file_.broken()) file_.checkpoint();
     file_.close();

@@ -115,7 +115,8 @@ private:
     std::atomic<std::uint64_t> first_row_ = 0, checkpoint_row_ = 0;
     std::atomic<std::uint64_t> file_bytes_ = 0, log_bytes_ = 0;
 
-    store_file file_; // only step() uses this member and those below, so they need no lock
+    /// Only step() uses file_ and the members below it, so they need no lock.
+    store_file file_;
     store_opener opener_{file_};
     name_collector collector_;
     int last_pages_ = 64; // how many more pages the name collector may read while the store stops
@@ -124,7 +125,8 @@ private:
     commit_result committed_;    // the result of committing the first `unanswered_` writes in waiting_
     std::size_t unanswered_ = 0; // committed writes whose answers wait until the file is known to be at its path
     bool writes_next_ = false;   // the last step ran reads, so the next step runs writes
-    bool gives_up_ = false;      // a write hit a full disk during the stop. Later writes may depend on it and fail too
+    /// Set if a write hit a full disk during stop(). All later writes then fail too, because they may depend on it.
+    bool gives_up_ = false;
     nanoseconds last_commit_{}, commit_took_{}, retry_at_{}, checkpoint_at_{}, look_at_{}, read_until_{};
 };
 

@@ -59,7 +59,7 @@ public:
     static constexpr std::size_t part_bytes_max = 1 << 20;
     static constexpr std::size_t cut_rows_max = 100;
     static constexpr std::size_t log_bytes_least = 2 << 20; // the log may be this long even if the objects are small
-    /// The log is cut to the entries of this many writers, because a start reads the name of each writer in the log.
+    /// The log keeps the entries of only this many recent writers, because a start reads the name of each writer in it.
     static constexpr std::size_t log_writers_max = 1024;
     static constexpr std::size_t page_bytes = 4096;
     static constexpr std::size_t quarantine_rows_max = 1024;
@@ -264,8 +264,8 @@ private:
     std::int64_t next_mark_ = 1;
     std::int64_t now_ms_ = 0;
     bool in_batch_ = false, scanned_ = false, fresh_ = false;
-    // These two keep their values when the file is opened again. sure_frames_ counts the WAL frames that hold confirmed
-    // commits. is_short_ is set if a checkpoint has found fewer frames.
+    // sure_frames_ counts the WAL frames that hold confirmed commits. is_short_ is set if a checkpoint finds fewer
+    // frames, which means that such commits are lost. Both keep their values when the file is opened again.
     int sure_frames_ = 0;
     bool is_short_ = false;
     int failed_ = 0; // first error inside the batch

@@ -67,7 +67,8 @@ list_page store_file::list(list_query const& query) {
     auto page = read();
     if (!damaged.empty() && forget_pages()) page = read();
     if (broken_) return {};
-    // If the disk is too full for the quarantine, mark the damaged rows in memory. Otherwise they would seem absent.
+    // If the disk is too full to move the damaged rows to quarantine, note them in memory. Otherwise their objects
+    // would seem absent.
     if (!damaged.empty() && !quarantine(damaged)) {
         for (auto& row : damaged) quarantined_[row.h & ~std::int64_t(3)].push_back({0, row.type, row.key});
     }

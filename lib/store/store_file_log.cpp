@@ -9,9 +9,9 @@ namespace dunlin {
 
 using use = store_statement::use;
 
-/// Estimates how many bytes of the file these log rows occupy. The larger the rows are, the more of each page stays
-/// empty, up to a half. This empty room must not count as object data: the limit of the log grows with the object data,
-/// so a long log would raise its own limit.
+/// Estimates how many bytes of the file these log rows occupy, including the unused room in their pages. Larger rows
+/// leave more of each page unused, up to a half. log_bytes_kept() counts the rest of the file as objects, and allows a
+/// longer log if there are more. If it counted the unused room as objects, a long log would raise its own limit.
 static std::uint64_t room_for_rows(std::uint64_t rows, std::uint64_t bytes) {
     constexpr std::uint64_t half_page = store_file::page_bytes / 2, other_columns = 32;
     auto size = std::min(bytes / rows, half_page);

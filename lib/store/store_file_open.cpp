@@ -158,9 +158,9 @@ boost::system::error_code store_file::open(store_options const& options) {
     return error;
 }
 
-/// Checks that the file is a dunlin file that this release can use. Writes nothing. EXCLUSIVE must be set before the
-/// file is read. Otherwise SQLite makes a -shm file when the file is opened again, and a second process can open it
-/// too.
+/// Checks that the file is a dunlin file that this release can use. Writes nothing. The locking mode EXCLUSIVE must be
+/// set before the first read. Otherwise SQLite makes a -shm file when it opens an existing file, and a second process
+/// can open that file too.
 boost::system::error_code store_file::check_file() {
     auto& c = *connection_;
     std::int64_t id = 0, version = 0, tables = 0;

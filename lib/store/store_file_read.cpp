@@ -176,7 +176,7 @@ bool store_file::quarantine(std::vector<object_copy> const& rows) {
     if (own) begin(now_ms_);
     for (auto& row : rows) {
         bytes_view bytes = row.bytes;
-        // A row is astray if it has a wrong id, and its object is already in quarantine under the right id.
+        // A row is astray if its object is already in quarantine under another id. Such a row is only deleted.
         bool astray = false;
         for (auto& [window, marks] : quarantined_)
             for (auto& m : marks)
@@ -198,8 +198,8 @@ bool store_file::quarantine(std::vector<object_copy> const& rows) {
         step(q);
         marks.push_back({next_mark_++, row.type, row.key});
         erase_parts(row.h, row.parts);
-        if (is_ghost && !row.key.empty()) // add a temporary row, so that the erase removes the index entry too
-            put_object({row.h, row.type, row.key, 0, {}, {}, {}}, false, 0);
+        // For a ghost, insert a temporary row, so that the erase below removes the entry in the index too.
+        if (is_ghost && !row.key.empty()) put_object({row.h, row.type, row.key, 0, {}, {}, {}}, false, 0);
         step(use(connection_->object_erase).bind(1, row.h));
         quarantine_changed_ = true;
     }

@@ -54,8 +54,9 @@ commit_result store_file::commit() {
         return {commit_outcome::ok, {}, last_row(), now_.first_row};
     }
 
-    // SQLite may have rolled back by itself. That is why step() runs nothing after a failure: each statement would be
-    // committed separately. The outcome is disk_full only if no transaction is open any more. Otherwise it is unknown.
+    // The batch has failed. SQLite may have rolled it back by itself, so step() has skipped all later statements: each
+    // would have been committed separately. The outcome is disk_full only if the disk was full and the rollback has
+    // worked. Otherwise it is unknown.
     now_ = before_;
     if (!sqlite3_get_autocommit(connection_->db)) use(connection_->rollback).step();
     bool clean = (failed_ & 0xFF) == SQLITE_FULL && sqlite3_get_autocommit(connection_->db);
@@ -286,8 +287,8 @@ write_result store_file::apply(erase_write const& w) {
     } else if (known)
         make_sure_of_none(w.object);
     lift_quarantine(w.object, exists);
-    // An erase with type 0 means that the space has recovered all its damaged objects. Only now may a wrong index be
-    // rebuilt. Until now the old index was needed: it may list objects that a damaged page of the table hides.
+    // An erase with type 0 means that the space has recovered all its damaged objects. If the index object_type differs
+    // from the table, rebuild it now. Until now it was needed to find objects that a damaged page of the table hides.
     bool all_are_there = !w.object.type;
     if (all_are_there && std::exchange(index_is_wrong_, false)) checked(connection_->run("REINDEX object_type"));
     result.row = now_.next_row - 1;

@@ -13,8 +13,8 @@ void store_names::add(name_kind kind, std::uint32_t number, bytes_view bytes) {
     table.numbers.emplace(bytes, number);
 }
 
-/// `number` comes from a damaged row, so it may be wrong. A number that is far too large is ignored. New names get
-/// numbers above the reserved one, so few would be left.
+/// `number` comes from a damaged row, so it may be wrong. New names get numbers above the reserved one. So a number
+/// that is far too large is ignored: reserving it would leave few numbers for new names.
 void store_names::reserve(name_kind kind, std::uint32_t number) {
     auto& last = of(kind).last;
     if (number > last && number - last <= name_number_max && number <= greatest_number(kind)) last = number;

@@ -54,8 +54,8 @@ boost::system::error_code store_opener::open_or_move(store_options const& option
     return error == store_errc::damaged_file ? check_and_open(options, to, summary, true) : error;
 }
 
-/// `sink_used` means that the sink has already received a part of the contents. In that case an undamaged file is not
-/// opened now, and the result is reopen_needed.
+/// Checks the whole file after a damaged page was read, and opens it if it is intact. But if `sink_used` is true, the
+/// sink has already received a part of the contents. Then an intact file stays closed, and the result is reopen_needed.
 boost::system::error_code store_opener::check_and_open(store_options const& options, store_sink& sink,
                                                        store_summary& summary, bool sink_used) {
     file_.close();

@@ -44,7 +44,8 @@ store_errc place_error(int error) {
 
 } // namespace
 
-/// If the file is still at the path, this also brings `known` up to date.
+/// Says whether `path` leads to the file `known` (here), to no file (nowhere), or to another file (elsewhere). In the
+/// first case, it also updates `known`.
 store_file::place store_file::find_place(std::string const& path, file_status& known) {
     struct stat found;
     if (::stat(path.c_str(), &found) != 0) {
@@ -125,7 +126,8 @@ boost::system::error_code store_file::copy_to_name() {
     auto fresh = name_ + ".new";
     std::error_code ignored; // if the folder cannot be created, open() below fails and reports the error
     std::filesystem::create_directories(std::filesystem::path(name_).parent_path(), ignored);
-    ::unlink(fresh.c_str()); // left by an interrupted copy
+    // An interrupted copy may have left a file with this name.
+    ::unlink(fresh.c_str());
     int fd = ::open(fresh.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0) return place_error(errno);
     ::close(fd);
@@ -143,7 +145,7 @@ boost::system::error_code store_file::copy_to_name() {
     }
     // Delete our old WAL, because SQLite would replay it over the new file.
     if (wal_status_.inode && find_place(name_ + "-wal", wal_status_) == place::here) ::unlink((name_ + "-wal").c_str());
-    // Not rename(), which would replace a file that somebody has put there meanwhile.
+    // Give the copy its name with link(). rename() would replace a file that somebody has put at the path meanwhile.
     bool there = ::link(fresh.c_str(), name_.c_str()) == 0;
     int error = errno;
     if (there || error == EEXIST) ::unlink(fresh.c_str());

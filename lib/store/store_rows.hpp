@@ -94,12 +94,14 @@ struct delta_write {
 struct erase_write {
     object_name object;
 };
-/// The version vector and the heads of a space. They include all entries that were queued before this write.
+/// The heads of a space, which include all entries that were queued before this write. Despite its name, `vector` holds
+/// the progress of a join (lib/state/join_progress.hpp).
 struct space_write {
     std::uint32_t space = 0;
     std::string vector;
     std::string heads;
-    bool closed = false; // the heads leave out closed runs: releases before format 2 cannot use them
+    /// Set if the heads leave out closed runs. The file then gets format 2, which the first release refuses.
+    bool closed = false;
 };
 struct name_write {
     name_kind kind{};
@@ -127,10 +129,15 @@ using store_write = std::variant<log_write, state_write, delta_write, erase_writ
 
 /// The result of a write whose batch was committed.
 struct write_result {
-    boost::system::error_code error; // too_large, no_slot, object_damaged: this write alone was left out
-    std::uint64_t row = 0;           // log_write: the log row written; others: the last log row that they include
-    std::uint32_t offset = 0;        // log_write: where in the row its bytes begin
-    bool wants_fold = false;         // delta_write: the deltas exceed half the state's size; a state_write is advisable
+    /// If this is too_large, no_slot or object_damaged, the store has left out this write and committed the others.
+    boost::system::error_code error;
+    /// For a log_write, the log row that holds it. For other writes, the last log row that the written data includes.
+    std::uint64_t row = 0;
+    /// For a log_write, the position in the log row at which its bytes begin.
+    std::uint32_t offset = 0;
+    /// Set for a delta_write if the stored deltas exceed 4 KiB and half the size of the state. The caller should then
+    /// write the whole state.
+    bool wants_fold = false;
 };
 
 // ---- what can be read
@@ -228,7 +235,8 @@ struct store_summary {
     std::uint64_t damaged_rows = 0;
     bool fresh = false;    // this opening created the file
     bool is_short = false; // the file was opened again, and has lost confirmed commits
-    std::string moved_to;  // if open() failed and moved the file aside (it was damaged or marked): its new path
+    /// The new path of the file, if open() has moved it aside (see moves_damaged and moves_marked below).
+    std::string moved_to;
 };
 
 // ---- settings

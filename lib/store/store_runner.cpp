@@ -16,7 +16,7 @@ using std::chrono::nanoseconds;
 /// loading a cold object takes 5 us.
 class store_thread final : public store_runner {
     static constexpr nanoseconds awake_max = std::chrono::microseconds(50);
-    // The longest sleep. After it a step runs, which checks whether the file was deleted.
+    // The thread wakes after this time even without work, so that a step can check whether the file was deleted.
     static constexpr nanoseconds rests_at_most = std::chrono::seconds(6);
     any_io_executor executor_;
     std::mutex mutex_;
@@ -46,8 +46,8 @@ class store_thread final : public store_runner {
     }
     void notify() {
         if (!sleeping_) return;
-        // After this lock, the storage thread either waits already or has yet to check due(). So it cannot miss the
-        // notification.
+        // Lock and unlock the mutex. After that, the storage thread either waits already or has yet to check due(). So
+        // it cannot miss the notification.
         { std::lock_guard lock(mutex_); }
         changed_.notify_one();
     }

@@ -1,5 +1,4 @@
-// Store runner: runs the work of the store on a thread. This is the only thread that dunlin starts. In a simulation,
-// the work runs in virtual time instead.
+// Store runner: runs the work of the store on a thread of its own. In a simulation, it runs in virtual time instead.
 //
 // The work is divided into steps. A step is a few loads, one commit, or one checkpoint. It returns how long the runner
 // may wait before the next step. Writes that arrive during one step are committed together by the next step (group

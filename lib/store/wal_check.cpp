@@ -83,9 +83,9 @@ sqlite3_file* file_of(sqlite3* database, int which) {
     return sqlite3_file_control(database, "main", which, &file) == SQLITE_OK ? file : nullptr;
 }
 
-/// Returns how many frames SQLite replays: the frames of all complete commits before the first damaged frame. Returns
-/// `none` if no synced commit is lost. A power cut damages only the last commit. So if a later commit has a valid
-/// frame, the damaged frame had already been synced.
+/// Looks for a damaged frame in a commit that was already synced. A power cut damages only the last commit, so a
+/// damaged frame was synced if a later commit has a valid frame. If there is such damage, returns how many frames
+/// SQLite replays: those of all complete commits before the first damaged frame. Otherwise returns `none`.
 std::uint64_t frames_before_rot(wal& log) {
     std::uint64_t sound = 0;
     bool is_sound = log.begin(), has_later_commit = false;

@@ -27,7 +27,7 @@ void watch_group::moved(object& to) {
 }
 
 /// Stopping a watch posts its handler. An executor that no longer runs destroys the handler at once, together with the
-/// coroutine that owns the watch. So the lists may change during this loop.
+/// coroutine that owns the watch. That removes watches from the lists, so this loop keeps no iterator into them.
 void watch_group::stop() {
     boost::intrusive_ptr<watch_group> self(this);
     for (auto all : {&lazy_, &with_saved_}) {

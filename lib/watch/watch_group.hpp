@@ -24,12 +24,17 @@ class watch_group : public boost::intrusive_ref_counter<watch_group> {
     static constexpr int notified_at_once = 32;
 
     boost::asio::any_io_executor executor_;
-    bool const of_one_object_;                        // if true, each record in news_ also includes all later changes
-    list<&object_watch::in_group> lazy_, with_saved_; // watches of applied changes; watches of saved changes
-    list<&object_watch::waits> waiting_, ready_;      // watches that wait for a change; those to be notified
-    std::size_t size_ = 0, up_to_date_ = 0;           // size of lazy_; how many of them have read all of news_
-    std::deque<change_record> news_;                  // changes that some watch in lazy_ has not read yet
-    std::uint64_t first_ = 0;                         // changes are numbered in order; this is the number of news_[0]
+    /// True if the group watches one object. Then each change is also merged into all earlier records in news_, so a
+    /// watch needs to read only one record.
+    bool const of_one_object_;
+    /// The watches in lazy_ report changes when they are applied, and those in with_saved_ when they are on disk.
+    list<&object_watch::in_group> lazy_, with_saved_;
+    /// Watches whose next() is waiting. notify() moves them from waiting_ to ready_, where notify_some() takes them.
+    list<&object_watch::waits> waiting_, ready_;
+    /// The number of watches in lazy_, and how many of them have read all of news_.
+    std::size_t size_ = 0, up_to_date_ = 0;
+    std::deque<change_record> news_; // changes that some watch in lazy_ has not read yet
+    std::uint64_t first_ = 0;        // changes are numbered in order; this is the number of news_[0]
     bool posted_ = false, touched_ = false;
 
     std::uint64_t end() const { return first_ + news_.size(); }

@@ -91,7 +91,7 @@ private:
     std::map<std::string, change_record> ready_;
     std::deque<change_record> unsaved_;
     std::optional<version_vector> held_; // the present state is reported only when these entries are on disk
-    /// The handler given to next(). Nothing else owns it, so a valid weak_ptr to it shows that this watch still exists.
+    /// The handler given to next(). Only this watch owns it. So while a weak_ptr to it is valid, the watch exists.
     std::shared_ptr<change_handler> waiting_;
 
     void merge(change_record const& c);

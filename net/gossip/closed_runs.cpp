@@ -26,7 +26,8 @@ std::uint32_t closed_runs::latest_run(node_id const& n) const {
 void closed_runs::close(id_vector runs, std::chrono::milliseconds at) {
     for (std::size_t k = 0; k < latest_.size(); ++k) {
         auto& w = latest_[k].writer;
-        if (k + 1 < latest_.size() && latest_[k + 1].writer.node == w.node) continue; // use the node's last run
+        // retired_ keeps only the last run of each node, so skip the earlier ones.
+        if (k + 1 < latest_.size() && latest_[k + 1].writer.node == w.node) continue;
         auto it =
             std::lower_bound(retired_.begin(), retired_.end(), w.node, [](auto& x, auto& n) { return x.node < n; });
         if (it == retired_.end() || it->node != w.node) it = retired_.insert(it, {w.node, 0});

@@ -19,9 +19,10 @@ namespace dunlin {
 
 class closed_runs {
 public:
-    /// How many closings there were. 0: nothing was ever closed, and everything else here is empty.
+    /// The number of closings so far. If it is 0, no run was ever closed, and the other members are empty.
     std::uint64_t closing() const { return closing_; }
-    /// A hash of all closings so far. Nodes with equal closings have equal marks. origin() is the first closing's mark.
+    /// mark() is a hash of all closings so far, so it is equal on nodes with equal closings. origin() is the value that
+    /// mark() had after the first closing.
     std::uint64_t mark() const { return mark_; }
     std::uint64_t origin() const { return origin_; }
     /// When the latest closing was proposed, in milliseconds since 1970.

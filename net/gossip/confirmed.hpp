@@ -17,12 +17,13 @@ public:
     struct peer {
         version_vector has;
         std::uint64_t oldest_missing = 0; // stamp of the first entry that the peer lacks; 0: to be looked up
-        std::uint64_t heard = 0;          // sequence number of the peer's latest report, among all peers
+        /// Orders the peers by their latest reports. If there are too many, the one with the lowest value is dropped.
+        std::uint64_t heard = 0;
     };
 
     explicit confirmed(std::size_t nodes_max) : nodes_max_(nodes_max) {}
 
-    /// The peer has these entries; with `exactly`, it has no others.
+    /// Records that the peer has the entries in `has`. If `exactly` is true, it has no others.
     void hear(node_id const& node, version_vector const& has, bool exactly = false) {
         auto& p = of(node);
         if (exactly) p.has = {};

@@ -4,8 +4,8 @@
 namespace dunlin {
 namespace {
 
-/// Limits holder::unknown_runs. One unknown run is enough to keep a node from being a witness, so only a few are
-/// stored. The node's next complete durable vector replaces them.
+/// The size limit of holder::unknown_runs. A few are enough, because one unknown run already keeps the holder from
+/// counting in witnesses(). The list is filled anew when the holder next reports all that it has on disk.
 constexpr std::size_t unknown_runs_max = 64;
 
 std::uint64_t mix(std::uint64_t x) { // splitmix64's finaliser

@@ -30,7 +30,7 @@ public:
     durable_copies(heads const& known, writer_id const& own, std::size_t nodes_max)
         : known_(known), own_(own), nodes_max_(nodes_max) {}
 
-    /// Sets whether the node counts. Returns true if the results of copies() may have changed.
+    /// Sets whether copies() and witnesses() count the node. Returns true if their results may have changed.
     bool count(node_id const& node, bool counted);
     bool is_counted(node_id const& node) const;
     /// The node says that it has these entries on disk; with `exactly`, it has no others.
@@ -43,7 +43,7 @@ public:
     /// and of each other run of our node it has at most the entries in `seen` (none, if the run is not listed).
     std::size_t witnesses(std::uint64_t number, slot_numbers const& seen) const;
 
-    /// Two nodes with the same entries on disk have the same digest. Closed runs do not count.
+    /// Returns a hash of `durable`, without closed runs. Two nodes with the same entries on disk get the same hash.
     std::uint64_t digest(version_vector const& durable) const;
     /// The digest of the durable vector that the node has reported.
     std::uint64_t digest(node_id const& node) const;

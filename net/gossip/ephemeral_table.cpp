@@ -8,7 +8,7 @@ namespace {
 using when = std::pair<std::uint64_t, writer_id>;
 when when_of(auto const& x) { return {x.stamp, x.writer}; }
 
-/// The value is compared last: a cloned writer may send two values with one stamp.
+/// Orders values by stamp and writer. The contents break a tie, because a cloned writer may use one stamp twice.
 bool is_newer(ephemeral_table::value const& a, ephemeral_table::value const& b) {
     return std::tuple(a.stamp, a.writer, a.held, bytes_view(a.bytes)) >
            std::tuple(b.stamp, b.writer, b.held, bytes_view(b.bytes));
@@ -62,19 +62,21 @@ bool ephemeral_table::take(ephemeral_value&& c, peer_number from, std::int64_t n
     }
     if (auto it = rows_.find(view{c.type, c.key, c.field, c.below});
         it != rows_.end() && !is_newer(v, it->second.known)) {
+        // If our value is newer, the sender must get it. If both are equal, the sender no longer needs ours.
         auto l = find_link(from);
         if (l && is_newer(it->second.known, v))
             l->due.insert(it->second.id);
         else if (l) {
             l->due.erase(it->second.id);
             l->later.erase(it->second.id);
-        } // the sender has the same value
+        }
         return false;
     }
     if (c.field == erased) drop_older({c.type, c.key, 0, {}}, v, dropped);
     place at{std::move(c.type), std::move(c.key), c.field, std::move(c.below)};
-    // A full table refuses a new value whose stamp is ahead of our clock. Such a value counts as fresh each time it
-    // arrives, so nodes with full tables would drop it and send it to each other again, without end.
+    // A full table refuses a new value whose stamp is ahead of our clock. age() dates such a value by its arrival, so
+    // it would push out another value each time. Nodes with full tables would then drop such values and send them to
+    // each other again, without end.
     bool ahead =
         from != here && c.stamp > hybrid_clock::of(std::chrono::milliseconds(now_ms) + hybrid_clock::ahead_max);
     if (ahead && is_full(at, v) && !rows_.contains(at)) return false;
@@ -101,7 +103,8 @@ bool ephemeral_table::erase(std::string_view type, std::string_view key, std::ui
     return true;
 }
 
-/// Removes the values that are older than the erase. Values that were written after it in the same turn stay.
+/// Removes the values of the object `of` that are older than its erase, `than`. Values that were written after the
+/// erase in the same turn stay.
 void ephemeral_table::drop_older(view of, value const& than, std::vector<place>& dropped) {
     for (auto it = rows_.lower_bound(view{of.type, of.key, 1, {}});
          it != rows_.end() && it->first.type == of.type && it->first.key == of.key;) {

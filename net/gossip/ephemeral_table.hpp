@@ -60,7 +60,7 @@ public:
         std::int64_t heard_ms = 0;
     };
     static constexpr std::uint32_t erased = 0; // the field number that marks the erase of a whole object
-    // Memory estimates, without strings: each value takes value_bytes, and a value in a map or list row_bytes more.
+    // Memory estimates, without strings. Each value takes value_bytes. One in a map or list takes row_bytes more.
     static constexpr std::size_t value_bytes = 400, row_bytes = 200;
     static constexpr peer_number here = 0;
     static constexpr std::size_t links_max = 1024;
@@ -73,7 +73,8 @@ public:
     void peer_up(peer_number p, node_id const& node);
     void peer_down(peer_number p);
 
-    /// Notes what a message says about its sender. The caller gives its values to take(), one by one.
+    /// Notes that peer `p` accepts ephemeral values, and to which nodes it is linked. Does not read the values in `w`:
+    /// the caller passes each of them to take().
     void note_sender(peer_number p, word::ephemerals const& w);
     /// Keeps the value if it is newer than the known one. It will then be sent on the other links. The places of
     /// values that were removed because of it are added to `dropped`.
@@ -152,8 +153,8 @@ private:
     bool active_ = false; // a value was ever written or received
 
     link* find_link(peer_number p);
-    /// Whether to send our list of links to the peer. A peer that has sent no values yet gets the list once, so that it
-    /// begins to send.
+    /// Whether to send our list of links to the peer. A peer that has sent no `ephemerals` message yet gets the list
+    /// only once. This shows the peer that we know the message, so it begins to send its values.
     bool hears_of_links(link const& l) const {
         return active_ && (l.speaks ? l.told_links != links_version_ : l.told_links == 0);
     }

@@ -14,7 +14,8 @@ namespace dunlin {
 
 class fork_detector {
     std::set<writer_id> frozen_;
-    // For each writer's slot, an entry number at which the writer's own node agreed with us, and one where it did not.
+    // By the slot of a writer. same_ has an entry number for which the writer's own node sent the same hash as ours.
+    // other_ has a number for which it sent a different hash.
     std::map<std::uint32_t, std::uint64_t> same_, other_;
 
 public:
@@ -22,15 +23,17 @@ public:
     /// Returns false if the writer was already frozen.
     bool freeze(writer_id const& w) { return frozen_.insert(w).second; }
 
-    /// An entry that the writer's own node has sent was applied.
+    /// Call it after applying an entry that came directly from the writer's own node.
     void applied(std::uint32_t slot, std::uint64_t number) { same_[slot] = number; }
-    /// The writer's own node has the same entry as this node. If this proves a fork, returns the number of the entry.
+    /// Call it when the writer's own node reports the same entry `number` as ours. If that node has earlier reported a
+    /// different entry at or below `number`, this proves a fork, and the function returns the number of that entry.
     std::optional<std::uint64_t> has_same(std::uint32_t slot, std::uint64_t number) {
         same_[slot] = std::max(same_[slot], number);
         auto it = other_.find(slot);
         return it != other_.end() && it->second <= number ? std::optional(it->second) : std::nullopt;
     }
-    /// The writer's own node and this node have different entries with that number. Returns true if this proves a fork.
+    /// Call it when the writer's own node reports another entry `number` than ours. Returns true if this proves a fork,
+    /// because that node has earlier agreed with us up to `number` or beyond.
     bool has_other(std::uint32_t slot, std::uint64_t number) {
         auto it = same_.find(slot);
         if (it != same_.end() && number <= it->second) return true;

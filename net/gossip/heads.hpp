@@ -102,7 +102,8 @@ public:
     /// name closed runs, which have no head.
     version_vector seen() const;
 
-    /// Whether the entry can be applied now, and if not, why. `prior` is prior_of() the hash of the entry before it.
+    /// Says whether the entry can be applied now, and if not, why. `prior` is the first half of the hash of the
+    /// writer's previous entry (see prior_of()).
     verdict check(entry const& e, entry_body const& body, std::uint64_t prior) const;
     /// Whether the table of writers has room for all writers that the entry names. Our own entries name no new ones.
     bool has_room(entry const& e, entry_body const& body) const;
@@ -114,7 +115,8 @@ public:
     /// Treats the predecessors and dependencies of an entry as applied. Use it for an entry that is known to be
     /// applied, when the entries before it are not available.
     void assume(entry const& e, entry_body const& body, std::uint64_t prior);
-    /// Writers on whose last entry no other head depends. An entry that depends on all of these depends on every head.
+    /// Returns the slots of the heads on which no other head depends. An entry that depends on these heads depends,
+    /// directly or indirectly, on all heads.
     std::vector<std::uint32_t> latest() const;
     /// Adopts `c` if it has more closings than ours, and removes the heads of the runs that it closes.
     void adopt(closed_runs const& c);

@@ -2,9 +2,10 @@
 //
 // After begin(), the message own_progress(true) is sent to each peer. Each answer is passed to receive().
 //
-// A writer counts only when this node has also applied all entries that the writer made before its answer. So every
-// further entry of that writer was made with knowledge of the polled entries. The `heads` message cannot show this,
-// because it does not say which run of a node sent it.
+// A peer may have made entries before it saw the polled ones. So its writer counts as informed only when this node has
+// applied all entries that the writer made before its answer. Every entry of it that arrives later was then made with
+// knowledge of the polled entries. The `heads` message cannot show this, because it does not say which run of a node
+// sent it.
 // Threads  It is used on the executor of the space.
 #pragma once
 #include "../../crdt/type/ops_context.hpp"
@@ -20,7 +21,8 @@ public:
     void own(writer_id const& w) { own_ = w; }
     void peer_up(peer_number p, node_id const& node) { peers_[p] = {node, std::nullopt}; }
     void peer_down(peer_number p) { peers_.erase(p); }
-    /// The progress message of this node. Empty if there are too many writers for one message.
+    /// The progress message of this node. With `reply`, it asks the peer to answer with its own. Empty if there are too
+    /// many writers for one message.
     std::optional<word::progress> own_progress(bool reply) const;
 
     /// Begins a poll about the entries that this node has now.

@@ -37,7 +37,8 @@ bool replication::avoided(peer const& p, writer_id const& w) const {
     return forks_.is_frozen(w) || p.suspects.contains(w) || space_.known().of(w).number >= space_.most_of(w);
 }
 
-/// The applied vector to send with a pull. A writer that we do not want from this peer gets dot::number_max.
+/// Returns our version vector, to send with a pull. A writer whose entries we do not want from this peer gets
+/// dot::number_max, so the peer sends none of them.
 id_vector replication::have(peer const& p) const {
     id_vector v;
     auto& known = space_.known();
@@ -63,7 +64,7 @@ void replication::peer_up(peer_number n, node_id const& node, bool counted, inst
     auto& p = peers_.emplace_back();
     p.number = n;
     p.node = node;
-    // Whenever we save more entries of the peer's own runs, the peer must be told.
+    // The peer must learn how many entries of its own runs are on our disk. committed() sends that for the owed slots.
     space_.known().table().each_run(node, [&](std::uint32_t slot) { owe(p, slot); });
     count(node, counted, out);
     if (space_.known().closed().closing()) send_closed(p, out);
@@ -201,7 +202,8 @@ void replication::on(peer& p, word::range& w, instant now, actions& out) {
     if (asked) pull_.ticket = 0;
     auto& known = space_.known();
     for (auto& x : w.basis)
-        if (!avoided(p, x.writer) && !known.covers(x.writer, x.number)) return; // the range begins above what we have
+        // `basis` is the vector at which the range begins. Ignore the range if we lack some of these entries.
+        if (!avoided(p, x.writer) && !known.covers(x.writer, x.number)) return;
     auto number = p.number;
     std::size_t progress = 0;
     for (auto& s : w.list) progress += take(&p, s, now, out).applied;

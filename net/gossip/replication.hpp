@@ -121,11 +121,11 @@ struct own_forged {
     peer_number from = 0;
     std::uint64_t number = 0;
 };
-/// The other node does not know of closed runs: its program is too old for this space.
+/// This space has closed runs, but the other node has a release that is too old to know about closings.
 struct too_old {
     node_id node{};
 };
-/// The other node has closed other runs than this one: it belongs to another cluster.
+/// The closings of the other node differ from ours, so it belongs to another cluster.
 struct stranger {
     node_id node{};
 };
@@ -153,11 +153,16 @@ struct replication_bounds {
     std::size_t buffer_bytes = 1 << 20;
     std::size_t held_bytes = 64 << 10;
     std::size_t peers = 256;
-    std::size_t holders = 1024;         // nodes whose durable vectors are kept
-    std::size_t reads = 8;              // log reads at a time, to answer pulls
-    std::size_t transfers = 3;          // states sent at a time; one is reserved for peers that count (see count())
-    unsigned advices = 3;               // how many pulls in a row may be answered with "take the smaller state"
-    std::uint64_t few_entries = 10'000; // if a peer has dropped at most this many that we lack, pull from another
+    std::size_t holders = 1024; // nodes whose durable vectors are kept
+    std::size_t reads = 8;      // log reads at a time, to answer pulls
+    /// The most states that are sent at a time. One of these transfers is reserved for counted peers (see count()).
+    std::size_t transfers = 3;
+    /// If the state is much smaller than the entries that a peer lacks, we answer its pull with `behind`, so that it
+    /// takes the state. After this many such answers, the peer gets the entries anyway.
+    unsigned advices = 3;
+    /// If a peer has dropped at most this many of the entries that we lack, we try another peer's log before we take
+    /// the state.
+    std::uint64_t few_entries = 10'000;
 };
 
 class replication {
@@ -167,9 +172,10 @@ class replication {
         bool counted = false, congested = false, synced = false;
         bool heard = false;        // we know all heads of the peer
         bool unknown_more = false; // the peer has entries of a writer that has no slot here
-        bool has_refused = false;  // the peer has entries above most_of(), so we do not take its state
-        instant catching_until{};  // no pushes to the peer before this time: it is catching up by pulling
-        instant not_before{};      // no pulls from the peer before this time: it was busy, or its state failed
+        /// Set if the peer has entries that this node refuses (replica::most_of()). We then do not take its state.
+        bool has_refused = false;
+        instant catching_until{}; // no pushes to the peer before this time: it is catching up by pulling
+        instant not_before{};     // no pulls from the peer before this time: it was busy, or its state failed
         // `known`: the entries that the peer has. `offered`: those that we need not announce to it any more.
         // `sent_durable`: those that we have told it are on our disk.
         version_vector known, offered, sent_durable;
@@ -183,9 +189,10 @@ class replication {
         unsigned states_advised = 0; // how often we advised the peer to take the state since it last caught up
         // The number of closings in the last `closed` message from the peer, and to the peer. Empty before the first.
         std::optional<std::uint64_t> closing, told_closing;
-        bool apart = false;            // we take no entries from the peer: it has missed closings, or is `foreign`
-        bool foreign = false;          // the peer's closings differ from ours: it belongs to another cluster
-        instant silent_since{};        // since when we wait for the peer's `closed`; max() once too_old was reported
+        bool apart = false;   // we take no entries from the peer: it has missed closings, or is `foreign`
+        bool foreign = false; // the peer's closings differ from ours: it belongs to another cluster
+        /// When we began to wait for the peer's `closed` message. It is max() after event::too_old was reported.
+        instant silent_since{};
         unsigned asked = 0;            // digests that the peer has not answered yet
         std::uint64_t digest_sent = 0; // the digest that we sent last
         enum class check { not_asked, asked, answered };
@@ -259,7 +266,7 @@ public:
     void sealed(series const& s, bool hold, actions& out);
     /// Call it when the durable vector has grown.
     void committed(actions& out);
-    /// The space is no longer full: pulls the entries that it has not taken meanwhile.
+    /// Call it when replica::full() has become false. Pulls the entries that the space could not take meanwhile.
     void room(instant now, actions& out);
 
     void log_read(std::uint64_t request, log_range&& read, instant now, actions& out);
@@ -269,13 +276,13 @@ public:
 
     /// How many other nodes have the entry on disk. Only counted nodes are included (see count()).
     std::size_t copies(writer_id const& w, std::uint64_t number) const { return copies_.copies(w, number); }
-    /// See durable_copies::witnesses(). A peer reports in one message what it has on disk of all runs of our node. So
-    /// the numbers that are compared with `seen` are all from the same moment.
+    /// Counts the peers that have our entry `number` on disk, and no more of our node's other runs than `seen` lists
+    /// (durable_copies.hpp). A peer reports all runs of our node in one message, so its numbers are from one moment.
     std::size_t witnesses(std::uint64_t number, durable_copies::slot_numbers const& seen) const {
         return copies_.witnesses(number, seen);
     }
     dunlin::confirmed& confirmed() { return confirmed_; }
-    /// More runs were closed: tells the peers.
+    /// Call it after a closing. Sends the new number of closings to all peers.
     void closed(actions& out);
     /// Whether some peer says that it has entries of the writer above this number.
     bool is_claimed_above(writer_id const& w, std::uint64_t number) const;
@@ -288,8 +295,8 @@ public:
     /// Whether every peer has all entries of this run. Call it when the run writes no more. The first call asks the
     /// peers for their heads.
     bool has_sent_all(actions& out);
-    /// Whether the node is linked, or counts (see count()). Only such nodes are given rights of bounded counters, so no
-    /// rights go to a node that is gone.
+    /// True if the node is linked, or is counted in copies(). Only such nodes are given rights of bounded counters, so
+    /// no rights go to a node that is gone.
     bool is_near(node_id const& node) const;
     bool synced() const { return synced_; }
     /// Marks the space as synced. This is for a node that has no peer to ask.

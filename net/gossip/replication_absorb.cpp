@@ -76,8 +76,8 @@ void replication::applied(peer* from, std::uint32_t slot, entry const& e, instan
         owe(*from, slot);
         if (from->node == e.writer.node) forks_.applied(slot, e.number);
     }
-    // Tell the entry's author when the entry is on our disk. One message then covers all runs of that node, as of one
-    // moment. The rights of bounded counters depend on that (see witnesses()).
+    // Note that the entry's author must be told when the entry is on our disk. committed() then reports all runs of
+    // that node in one message. witnesses() needs these numbers to be from the same moment.
     for (auto& p : peers_)
         if (p.node == e.writer.node) owe(p, slot);
 }
@@ -99,7 +99,7 @@ void replication::drain(instant now, actions& out) {
             if (!s) break;
             auto done = walk(nullptr, *s, now, out);
             progress |= done.applied > 0;
-            // Entries that still cannot be applied are in the buffer again, under their new first number: skip them.
+            // walk() puts entries that still cannot be applied back into the buffer. Continue the search after them.
             last = {s->writer, done.applied ? s->last() : s->first};
         }
     }
@@ -149,7 +149,8 @@ void replication::take_state_from(peer& p, instant now, actions& out) {
     in_.from = p.number;
     in_.deadline = now + bounds_.state_deadline;
     in_.begun = now;
-    // The first piece echoes this unique cursor. So a late first piece of an abandoned transfer is ignored.
+    // Send a unique cursor, which the peer repeats in the first piece. So a late first piece of an abandoned transfer
+    // does not match, and is ignored.
     encoder which;
     which.u(++last_request_);
     in_.next = which.take();
@@ -210,9 +211,10 @@ void replication::state_finished(bool ok, instant now, actions& out) {
         space_.known().table().each_run(p.node, [&](std::uint32_t slot) { owe(p, slot); });
     }
     if (from) {
-        for (std::uint32_t slot = 0; slot < space_.known().size(); ++slot)
-            owe(*from, slot);               // report our durable numbers, as if the peer had sent these entries
-        send_heads(*from, true, true, out); // the answer has the heads of newer entries
+        // Treat the state like entries from this peer: tell the peer when they are on our disk.
+        for (std::uint32_t slot = 0; slot < space_.known().size(); ++slot) owe(*from, slot);
+        // Ask for the peer's heads, to learn of entries that are newer than the state.
+        send_heads(*from, true, true, out);
     }
     heads_due_ = heads_due_ == instant{} ? now : std::min(heads_due_, now);
     flush_heads(now, out);

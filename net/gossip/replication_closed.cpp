@@ -37,8 +37,8 @@ void replication::on(peer& p, word::closed& w, instant, actions& out) {
     bool differs = w.origin != ours.origin() || (w.closing == ours.closing() && w.mark != ours.mark());
     if (w.closing && ours.closing() && differs && !std::exchange(p.foreign, true))
         out.emplace_back(event::stranger{p.node});
-    // Only the first `closed` on a link can show that the peer has missed closings. If a later one is behind, the peer
-    // was linked during these closings, and its message is only late.
+    // Only the first `closed` on a link can show that the peer has missed closings. A later one may name too few
+    // closings too, but it is only late: the peer was linked during these closings.
     p.apart = p.foreign || ((first || p.apart) && w.closing + 2 <= ours.closing());
     if (p.told_closing != ours.closing()) send_closed(p, out);
     // We have ignored the peer's messages until its first `closed`, so the exchange of heads starts again.

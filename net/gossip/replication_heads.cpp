@@ -64,8 +64,8 @@ void replication::on(peer& p, word::heads& w, instant now, actions& out) {
     if (lacks(p)) pull_from(p, now, out);
 }
 
-/// A push may be lost, and a `same` does not say which digest it answers. So this sends a digest that does not match:
-/// the peer answers with all its heads, which replace what we assumed that it has.
+/// Only the peer's own heads prove that it has our entries: a push may be lost, and a `same` message does not say which
+/// digest it answers. So this sends a wrong digest on purpose, which makes the peer answer with all its heads.
 bool replication::has_sent_all(actions& out) {
     if (holding()) return peers_.empty();
     bool all = true;

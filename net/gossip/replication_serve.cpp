@@ -12,7 +12,8 @@ void replication::on(peer& p, word::pull& w, instant, actions& out) {
     auto& known = space_.known();
     p.known = {};
     for (auto& x : w.have)
-        if (auto slot = known.table().find(x.writer); slot != writers::none) // number_max: the peer wants none
+        // dot::number_max means that the peer wants no entries of this writer. Treat it as having all of ours.
+        if (auto slot = known.table().find(x.writer); slot != writers::none)
             p.known.raise(slot, x.number == dot::number_max ? known[slot].number : x.number);
     p.offered.join(p.known);
     confirmed_.hear(p.node, p.known);
@@ -55,7 +56,7 @@ void replication::log_read(std::uint64_t request, log_range&& read, instant now,
             r.more = true;
             break;
         }
-        // Our own entries that are not durable yet are not sent, nor anything that comes after them in the list.
+        // Stop at our own entries that are held back until they are on disk. Later series may depend on them.
         if (holding() && s.writer == own_ && s.last() > shown_own_) break;
         if (auto slot = space_.known().table().find(s.writer); slot != writers::none) {
             p.known.raise(slot, s.last());
@@ -82,7 +83,8 @@ void replication::on(peer& p, word::state_pull& w, instant now, actions& out) {
         if (!may_give_state(p)) return send(p, word::busy{0, std::chrono::milliseconds(holding() ? 100 : 1000)}, out);
         it = serving_.insert(it, transfer_out{p.number, 0, 0, {}, {}});
     }
-    if (it->request) return; // one piece at a time
+    // Ignore the request if the previous piece for this peer is still being read.
+    if (it->request) return;
     // A request without a token starts a new transfer, so the old one is no longer needed.
     if (!w.token) end_transfer(*it);
     it->request = ++last_request_;
@@ -100,7 +102,8 @@ void replication::state_read(std::uint64_t request, state_piece&& piece, instant
     if (piece.token) it->token = piece.token;
     auto p = find(it->to);
     auto cursor = std::move(it->cursor);
-    piece.gone = piece.gone || holding(); // the state may have entries of our own that may not be sent yet
+    // While our own entries are held back, end the transfer, because the state may include them.
+    piece.gone = piece.gone || holding();
     if (piece.last || piece.gone) {
         end_transfer(*it);
         serving_.erase(it);

@@ -27,7 +27,8 @@ constexpr std::size_t greeting_frame_max = introduction_max + 32 + 2 * tag_size 
 constexpr std::size_t ready_frame_size = 2 + 1 + tag_size;
 constexpr std::string_view pattern_name = "XXpsk3";
 
-// Why a caller is refused. Sent in clear, so that its error can say what to do. The numbers are part of the protocol.
+// Why the answerer refuses a caller. It is sent unencrypted, so that the caller can tell its user what to do. The
+// numbers are part of the protocol.
 enum class reason : std::uint8_t { version = 1, needs_key = 2, has_no_key = 3, other_key = 4 };
 
 net_error error_of(std::uint8_t code) {
@@ -135,8 +136,8 @@ struct greeting {
         co_return take(size).substr(2);
     }
 
-    // Checks the introduction of a node that has the key. Both sides do this only after both introductions were sent,
-    // so that each side can report its own error.
+    // Checks the other node's introduction. `h` is null if the nodes have no cluster key. Each side calls this only
+    // after both introductions were sent, so that both can report the error.
     void meet(bytes_view introduction, noise::handshake const* h) {
         decoder d(introduction);
         auto least = d.u(), most = d.u();
@@ -197,8 +198,8 @@ struct greeting {
         if (key_id == view_of(no_key_id)) {
             co_await answer_in_clear();
         } else {
-            // Wait here and not in answer_sealed(), whose coroutine frame is larger. Read the whole first frame even if
-            // the caller will be refused: closing with unread bytes could lose the reason that we send.
+            // Wait here, because a caller that waits in answer_sealed() would hold a larger coroutine frame. Read the
+            // whole first frame even if we will refuse the caller: closing with unread bytes could lose our refusal.
             co_await l.arrive(mac_size + message1_size);
             co_await answer_sealed(header);
         }
@@ -236,9 +237,9 @@ struct greeting {
         co_await l.flush();
     }
 
-    /// Without a key, this node must not talk to another machine. It still sends a first frame: if the answerer has a
-    /// key, both nodes can then report that. The frame says nothing about this node, and offers only version 0, which
-    /// nobody accepts.
+    /// Called when a node without a key has dialled another machine. This always fails. But it sends a first frame, so
+    /// that both nodes can report the missing key if the answerer has one. The frame says nothing about this node, and
+    /// offers only version 0, which nobody accepts.
     awaitable<void> ask_for_a_key() {
         encoder nobody;
         nobody.u(0), nobody.u(0), nobody.u8(0), nobody.raw(std::string(16, '\0')), nobody.bytes({});

@@ -109,7 +109,8 @@ public:
         ~pass() {
             if (limiter_) limiter_->inside_.remove(at_);
         }
-        /// The stranger has shown the key and cannot be evicted any more. Returns false if no handshake token is left.
+        /// Call it when the stranger has shown the key. Takes a handshake token, and returns false if none is left.
+        /// With a token, the stranger is no longer disconnected to make room.
         [[nodiscard]] bool shows_key(std::chrono::nanoseconds now) {
             auto known = limiter_->known_.find(at_->host);
             bool returns = known != limiter_->known_.end() && known->second.handshakes.take(now).count() == 0;
@@ -117,7 +118,8 @@ public:
             at_->took_token = !returns;
             return at_->showed_key = true;
         }
-        /// The handshake has succeeded. So the caller has the key, and did not just repeat a recorded first frame.
+        /// Call it when the handshake has succeeded. Gives the token back, because the caller has now proved that it
+        /// has the key and did not just repeat a recorded first frame.
         void completed() {
             if (std::exchange(at_->took_token, false)) limiter_->handshakes_.give_back();
         }
@@ -147,12 +149,13 @@ public:
     }
     std::size_t half_open() const { return inside_.size(); }
 
-    /// A node on that host has completed a handshake.
+    /// Records that node `n` on this host has completed a handshake. This raises the limits of the host.
     void knows(std::string_view host, node_id const& n) {
+        // If too many nodes are known, forget them all. Each is added again when it reconnects.
         if (known_nodes_ >= known_most) {
             known_.clear();
             known_nodes_ = 0;
-        } // the forgotten nodes are added again when they reconnect
+        }
         auto it = known_.find(host);
         if (it == known_.end()) it = known_.try_emplace(std::string(host)).first;
         auto& nodes = it->second.nodes;

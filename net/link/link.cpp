@@ -89,7 +89,8 @@ std::optional<link::frame> link::next_frame() {
 
 bool link::try_receive(std::string& into) {
     if (failed_) throw system_error(failed_, stream_->remote_address());
-    if (closing_) return from_ = to_ = 0, false; // receive() only waits for the other node to close
+    // While closing, discard all input. receive() then only waits for the other node to close.
+    if (closing_) return from_ = to_ = 0, false;
     while (auto f = next_frame()) {
         if (f->what == goodbye) broken(net_error::closed);
         if (f->what == ready) broken(net_error::damaged);
@@ -177,8 +178,8 @@ awaitable<void> link::send(bytes_view message) {
     co_await flush();
 }
 
-/// Closing a socket that has unread bytes loses the written bytes that are not delivered yet. So we wait until the
-/// other end closes.
+/// If a socket is closed while it has unread input, the system also discards its undelivered output. So this waits
+/// until the other end has closed.
 awaitable<void> link::close() {
     auto executor = co_await asio::this_coro::executor;
     if (failed_) co_return drop();

@@ -143,9 +143,9 @@ private:
 
 /// The handshake of the caller. Like respond(), it closes the stream and throws if the other node is not accepted.
 awaitable<std::unique_ptr<link>> initiate(std::unique_ptr<stream> connected, link_options options);
-/// The handshake of the answerer; callers first pass a limiter (handshake_limiter.hpp). `admit` is called when the
-/// first frame is right, before any key is made; if it returns false, the stream is closed. The options are shared, so
-/// that a stranger costs at most 4 KiB.
+/// Runs the answerer's side of the handshake, for a connection that handshake_limiter has let in. `admit` is called
+/// when the first frame has passed its checks, before any key is made. If it returns false, the stream is closed. All
+/// handshakes share `options`, so that an unknown caller costs at most 4 KiB.
 awaitable<std::unique_ptr<link>> respond(std::unique_ptr<stream> accepted, std::shared_ptr<link_options const> options,
                                          std::function<bool()> admit = {});
 /// Connects, then calls initiate(). Each of the two steps may take handshake_time. The addresses of a name are tried

@@ -200,7 +200,8 @@ bool handshake::step_in(std::string_view token, bytes_view& message) {
     return true;
 }
 
-// On both sides, the first letter of "es" is a key of the caller, and the second one a key of the answerer.
+// In a token such as "es", the first letter names a key of the caller, and the second a key of the answerer. "e" is the
+// ephemeral key, and "s" the static key.
 bool handshake::mix(std::string_view token) {
     if (token == "psk") {
         BOOST_VERIFY(keys_.psk.has_value());

@@ -27,7 +27,8 @@ struct pattern {
     std::string_view name;
     bool caller_known = false, answerer_known = false; // whether that side's static key is known in advance
     std::array<std::string_view, 3> messages;          // the tokens of each message; the caller sends 1st and 3rd
-    int psk = -1;                                      // place of the psk token; 0: at the start; n: end of message n
+    /// Where the psk token is: 0 means at the start of the first message, n at the end of message n, and -1 nowhere.
+    int psk = -1;
 
     std::size_t size() const { return messages[2].empty() ? 2 : 3; }
     /// The protocol name, such as "Noise_XXpsk3_25519_ChaChaPoly_SHA256".

@@ -59,8 +59,8 @@ public:
     }
     void close() override {
         error_code ignored;
-        if (forks() == forks_)
-            socket_.shutdown(tcp::socket::shutdown_both, ignored); // a forked process must not end its parent's link
+        // A child process skips shutdown(), which would end the connection for its parent too.
+        if (forks() == forks_) socket_.shutdown(tcp::socket::shutdown_both, ignored);
         socket_.close(ignored);
     }
     std::string remote_address() const override { return remote_; }
@@ -76,7 +76,7 @@ public:
         keep_from_programs(acceptor_.native_handle());
         acceptor_.set_option(tcp::acceptor::reuse_address(true));
         acceptor_.bind(at);
-        // The backlog is short on purpose. Further callers then wait on their own machines.
+        // The backlog is short on purpose. In a flood, further connections then wait on the callers' machines.
         acceptor_.listen(backlog);
         local_ = text_of(acceptor_.local_endpoint());
     }

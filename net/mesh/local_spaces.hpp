@@ -24,7 +24,8 @@ public:
 
         space_access access() const { return access_; }
 
-        /// Calls f(space_side&): at once if that is possible and `later` is false.
+        /// Calls f(space_side&). The call is posted if `later` is true, if the space has another executor than the
+        /// mesh, or if an earlier call is still waiting. Otherwise f runs at once.
         template <class F> void call(F&& f, bool later = false) {
             if (posted_ && !later && !*posted_) return f(*side_);
             if (posted_) ++*posted_;

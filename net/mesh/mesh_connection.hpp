@@ -31,7 +31,8 @@ struct mesh::connection {
         names.write(said_now..., frame);
         ++messages_out;
         if (over->queue(frame.view())) return true;
-        over->drop(); // later frames may need dictionary numbers that the lost frame defined
+        // The lost frame may have assigned numbers to names. The peer could not read later frames that use them.
+        over->drop();
         return false;
     }
 };

@@ -52,7 +52,7 @@ public:
 
     nanoseconds now() const { return world.clock.steady_now(); }
 
-    /// The coroutine keeps this object alive: the mesh may be destroyed without stop() while its executor runs on.
+    /// Starts a coroutine that keeps this object alive, because the mesh may be destroyed while the coroutine runs.
     void go(task_group& owner, awaitable<void> work) { owner.spawn(std::move(work), shared_from_this()); }
     /// Closes all links at once, without sending a goodbye.
     void drop();
@@ -350,7 +350,7 @@ public:
         auto it = links.find(to);
         if (it == links.end()) return;
         auto& c = *it->second;
-        // No pull repairs a lost `ephemerals` or `closed`, so these are never dropped. A space queues one at a time.
+        // Never drop `ephemerals` or `closed`: no pull would repair the loss. A space queues only one at a time.
         bool pulled =
             !std::holds_alternative<word::ephemerals>(content) && !std::holds_alternative<word::closed>(content);
         if (pulled && c.over->queued_bytes() > options.queue_bytes) return; // the peer will pull what is dropped

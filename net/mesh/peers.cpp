@@ -37,8 +37,8 @@ bool peers::learn(known_peer const& k, source from) {
         if (!known && of_node >= wire_bounds::addresses_max) continue;
         auto p = at(address, from);
         if (!p) continue;
-        // Other nodes may still report that this address belongs to a node that had it earlier. If we believed that, we
-        // would dial the address, replace the present link, and pass the wrong report on. That would repeat forever.
+        // A linked node announces this address as its own, so ignore a report that gives it to an unlinked node.
+        // Otherwise we would dial the address, replace the present link, and pass the outdated report on, forever.
         bool is_taken = p->is_its_own && p->node && links_.contains(*p->node);
         if (is_taken && !links_.contains(k.node)) continue;
         fresh |= !known || p->node != k.node;

@@ -37,9 +37,11 @@ using link_number = std::uint32_t;
 struct peers_bounds {
     std::chrono::milliseconds back_off_least{100};
     std::chrono::milliseconds back_off_most{30'000};
-    std::chrono::seconds race{10};       // two links to one node that are made within this time count as simultaneous
-    std::size_t links = 32;              // in a large cluster a node dials up to this many, and accepts twice as many
-    std::size_t dials = 8;               // the most dials at a time; this many more may wait for slow name lookups
+    std::chrono::seconds race{10}; // two links to one node that are made within this time count as simultaneous
+    /// In a large cluster, a node stops dialling when it has this many links. It accepts links up to twice this number.
+    std::size_t links = 32;
+    /// The most dials at a time. Up to the same number of further dials may be waiting for slow name lookups.
+    std::size_t dials = 8;
     std::chrono::milliseconds turn{250}; // pause before dialling the next new address of a host name
     // Shortest and longest pause between dials of an address that may lead to several nodes, like a load balancer's.
     std::chrono::seconds behind_least{15}, behind_most{3600};
