@@ -1,4 +1,4 @@
-// Break table: where each class of code points begins, for crdt/visible.cpp: code point * 16 + class.
+// Break table for crdt/visible.cpp. Each number starts a range of one class: first code point * 16 + class.
 // tests/break_table.sh has written this from the Unicode Character Database 15.0. Hangul syllables are computed.
 #pragma once
 #include <cstdint>

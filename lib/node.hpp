@@ -4,8 +4,9 @@
 //   dunlin::node node{executor, dunlin::options().data("game.db")};     one SQLite file
 //
 // A node runs on the executor that it is given. Only one thread at a time may run there: use a strand, or an io_context
-// that one thread runs. dunlin itself starts only one thread, for SQLite. `stop()` saves everything and closes the
-// links and the file. Destroying a node without stop() is like a crash: changes that were not saved yet are lost.
+// that one thread runs. dunlin itself starts one thread for SQLite, and short-lived ones to look up host names.
+// `stop()` saves everything and closes the links and the file. Destroying a node without stop() is like a crash:
+// changes that were not saved yet are lost.
 // Errors  Each call reports its own errors. Problems that do not belong to any call are reported to on_alarm.
 #pragma once
 #include "../crdt/causal/writer.hpp"

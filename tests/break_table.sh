@@ -10,7 +10,7 @@ data=${1:-/usr/share/unicode}
   BEGIN {
     n = split("CR LF Control Extend ZWJ Regional_Indicator Prepend SpacingMark L V T Extended_Pictographic", names, " ")
     for (k = 1; k <= n; ++k) number[names[k]] = k
-    print "// Break table: where each class of code points begins, for crdt/visible.cpp: code point * 16 + class."
+    print "// Break table for crdt/visible.cpp. Each number starts a range of one class: first code point * 16 + class."
     print "// tests/break_table.sh has written this from the Unicode Character Database 15.0. Hangul syllables are computed."
     print "#pragma once\n#include <cstdint>\n\nnamespace dunlin {\n\n// clang-format off\nconstexpr std::uint32_t break_table[] = {"
     end = 0; last = 0; line = "   "

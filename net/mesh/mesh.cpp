@@ -95,7 +95,7 @@ awaitable<void> mesh::stop(std::shared_ptr<inside> in) {
     for (auto& [number, c] : all) in->end(c);
     all.clear();
     co_await in->talks.join();
-    // The lookup of a name cannot be cancelled, and may take half a minute: wait only for a moment.
+    // A transport may ignore the cancellation of a lookup, which can take half a minute. So wait only for a moment.
     auto limit = in->world.clock.make_timer(in->executor);
     co_await in->meetings.join(*limit, std::chrono::milliseconds(100));
 }
