@@ -72,7 +72,8 @@ text const* text_place::find(object const& o) {
             kind.remove_prefix(2);
         } else if (here == 'L') {
             auto list = static_cast<list_body const*>(v);
-            v = any_list::element(*list, position_in(list, n)); // null if the elements are plain values
+            auto position = position_in(list, n);   // throws if `list` is null
+            v = any_list::element(*list, position); // null if the elements are plain values
             kind.remove_prefix(1);
         } else {
             kind = {};
