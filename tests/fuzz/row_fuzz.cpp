@@ -313,7 +313,8 @@ std::vector<std::string> fuzz_samples() {
         pending_deltas::record r{0, 1, 300, 5, {0, 2, 3}, bytes};
         encoder records;
         pending_deltas::write(records, r);
-        if (!is_state) out.push_back(std::string{'\4', char(kind)} + piece("\0") + std::string(records.view()));
+        auto no_value = piece(std::string(1, '\0'));
+        if (!is_state) out.push_back(std::string{'\4', char(kind)} + no_value + std::string(records.view()));
     });
     return out;
 }
