@@ -166,7 +166,6 @@ TEST(disk, equal_seeds_give_equal_bytes) {
 TEST(disk, power_lost_at_any_change_of_a_live_run_loses_nothing_confirmed) {
     for (std::uint64_t n = 1, fired = 1; fired; n += 3) {
         sim::disk d("n1", n), scratch("scratch", n);
-        sim::recording marks;
         std::uint64_t confirmed = 0, attempted = 0;
         d.cut_power_after(n);
         {

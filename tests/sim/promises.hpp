@@ -42,7 +42,6 @@ class promises {
 public:
     std::map<std::string, run_record> runs;
     std::map<std::string, line_record, std::less<>> lines;
-    bool may_fork = false; // if true, two contents of one entry are accepted
 
     std::string const& failure() const { return failure_; }
     void fail(std::string const& what) {
@@ -118,7 +117,7 @@ private:
             if (!number) continue;
             auto writer = dunlin::view_of_writer(s.table().id(slot));
             auto [it, fresh] = heads_.try_emplace({name + writer, number}, known[slot].prior());
-            if (!fresh && it->second != known[slot].prior() && !may_fork)
+            if (!fresh && it->second != known[slot].prior())
                 fail(who + ": entry " + std::to_string(number) + " of a writer has two contents");
             grows(who + ": the vector", run.vectors[name][writer], number);
             grows(who + ": the floor", run.floors[name][writer], s.last_dropped()[slot]);
