@@ -68,8 +68,8 @@ public:
     std::size_t size() const;
     bool empty() const { return size() == 0; }
 
-    /// For element<V>: follows a path through nested maps, and returns the child or null. The path consists of keys. If
-    /// a child is a struct, the offset of the next map in the struct follows its key.
+    /// For element<V>: returns the element at `path` in nested maps, or null. The path has one key for each map. If a
+    /// key leads to a struct and the path goes on, the byte offset of the next map in that struct comes after the key.
     void const* look_path(bytes_view path) const;
     /// Like look_path(), but creates missing children. `child` is the type of this map's elements.
     void* reach_path(type_ops const& child, bytes_view path);

@@ -144,8 +144,8 @@ template <class C> void body<C>::rollback() {
             me.end -= now;
         }
         auto first = me.insertions.begin() + turn_->insertions;
-        // An undone insertion may have separated two units that were inserted one behind the other. They are
-        // neighbours again, so the second one gets its bit span::leans back.
+        // The insertion that is undone may stand between a unit and one that was inserted directly after that unit.
+        // These two become neighbours again. The flag span::leans of the second one records this, so set it again.
         for (auto& i : std::vector<insertion>(first, me.insertions.end()))
             if (i.under_right) tree::lean(tree_.find(i.right), true);
         me.insertions.erase(first, me.insertions.end());

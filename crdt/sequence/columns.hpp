@@ -152,7 +152,8 @@ public:
 };
 
 struct placed_span : span {
-    insertion const* in; // the insertion that contains the span's first unit; null if it is forgotten
+    // The insertion that contains the span's first unit. Null if its record was dropped because every node has it.
+    insertion const* in;
 };
 
 /// Goes through the spans of a document, and predicts where the next span begins.

@@ -25,8 +25,9 @@ template <class C> class body<C>::joiner {
     bool is_there(unit_id x) const { return x == edge || x.n < authors_[x.author].next; }
     unit_id here(unit_id x) const { return x == edge ? edge : unit_id{authors_[x.author].here, x.n}; }
 
-    /// Translates the right neighbour x to its id in to_. If to_ no longer has x, uses the next unit in from_ that to_
-    /// still has. That is safe, because the author of the new unit knew all units up to there.
+    /// x is the right neighbour of a unit that is being copied from from_. Returns the id of x in to_. If to_ no longer
+    /// has x, returns the first unit after x that to_ has, or `edge`. That unit can serve as the neighbour, because
+    /// the author of the copied unit knew it too.
     unit_id right_of(unit_id x) const {
         for (auto at = x == edge ? place{} : from_.tree_.find(x); at; at = tree::next(at)) {
             auto id = at.span().at(at.offset);

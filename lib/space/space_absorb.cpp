@@ -45,7 +45,7 @@ std::size_t space_body::join_entry(entry const& e, entry_body const& body, std::
         if (!row && (decoder(one.delta).u() & 1)) ephemerals_.erased(type, one.key, e.stamp, e.writer);
         auto o = find(type, one.key);
         if (!o && !store_) o = &objects_.make(type, one.key);
-        // When the log is replayed, an object that has stayed in memory already includes this entry.
+        // The log is also replayed after a failed file was reopened. An object in memory then has this entry already.
         if (o && row) return true;
         if (o) {
             // Cancel any eviction of the object, because the state that is queued for saving lacks this delta.

@@ -119,7 +119,7 @@ std::uint64_t space_body::make_entry(std::vector<object*> const& changed, std::s
     auto collect = [this](object& o, bool erased) { ephemerals_.collect(o, erased, turn_.stamp()); };
     auto written = entries_.flush(changed, from, bytes, turn_.stamp(), ephemerals_.flushed(), collect);
     if (written.empty()) return 0;
-    for (;;) {
+    for (;;) { // too many dependencies for one entry go into extra entries; only the last entry has the deltas
         auto made = entries_.next();
         // The first entry of a run names the last entry of the previous run. It is held back from peers until it and
         // all its dependencies are on disk.

@@ -64,8 +64,8 @@ TEST(packed, states_take_a_third_of_their_size) {
     EXPECT_TRUE(back == state);
 }
 
-// The first release reads only format 1. Only states with texts or lists are packed, and it has neither. So a file
-// without packed states must keep format 1.
+// Packed states need format 2, which the first release cannot read. Only states with texts or lists are packed, and
+// that release has no such types. So packing must not raise the format until a state is really packed.
 TEST(packed, only_packed_states_raise_the_format) {
     opened plain;
     plain.write({state_write{named("set"), words(100'000)}, packable("short", words(4'095))});
