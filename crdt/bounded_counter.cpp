@@ -66,7 +66,7 @@ bool bounded_counter::miss(std::int64_t n) {
     if (is_attached()) {
         auto& b = own_body();
         b.missed = std::max(b.missed, n);
-        notify();
+        if (low_ || !b.notified) notify();
     }
     return false;
 }
