@@ -22,7 +22,8 @@ number=0
 for file; do
     file=$(realpath -e "$file")
     number=$((number + 1))
-    sed -n "/^#include/{s|\"|&${file%/*}/|;p}" "$file" >>"$folder/headers"
+    # The headers of the sanitizers are needed only under ASan, and clang may be installed without them.
+    sed -n "/^#include <sanitizer/d; /^#include/{s|\"|&${file%/*}/|;p}" "$file" >>"$folder/headers"
     if grep -qE '^(namespace [a-z0-9_:]+ \{|template <>)' "$file"; then
         printf '#define main(...) main_%s(__VA_ARGS__)\n#include "%s"\n#undef main\n' $number "$file" >>"$folder/outside"
     else
