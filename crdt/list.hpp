@@ -47,10 +47,13 @@
 #include <iterator>
 #include <memory>
 #include <optional>
-#include <ranges>
 #include <span>
 
 namespace dunlin {
+
+/// Stands in for std::ranges::input_range. Its header, <ranges>, would make every user's source file slower to compile.
+template <class Range>
+concept readable_range = std::input_iterator<decltype(std::ranges::begin(std::declval<Range&>()))>;
 
 /// A place in a list that stays beside its element, also when others insert, erase or move.
 class list_cursor {
@@ -252,7 +255,7 @@ public:
     }
     void push_back(argument x) { insert(this->size(), x); }
     /// Inserts all values together, so that concurrent inserts cannot come between them.
-    template <std::ranges::input_range Range> void insert_all(std::size_t at, Range const& many) {
+    template <readable_range Range> void insert_all(std::size_t at, Range const& many) {
         std::vector<std::string> bytes;
         for (auto const& x : many) with_bytes(x, [&](bytes_view b) { bytes.emplace_back(b); });
         std::vector<sequence::cell> cells;

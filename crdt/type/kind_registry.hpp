@@ -12,7 +12,6 @@
 #pragma once
 #include "type_ops.hpp"
 #include <boost/unordered/unordered_flat_map.hpp>
-#include <boost/unordered/unordered_map.hpp>
 #include <map>
 
 namespace dunlin {
