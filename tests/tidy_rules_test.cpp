@@ -3,6 +3,7 @@
 #include "tidy/folders.hpp"
 #include "tidy/pages.hpp"
 #include "tidy/parts.hpp"
+#include "tidy/promised_includes.hpp"
 #include "tidy/rules.hpp"
 #include <gtest/gtest.h>
 
@@ -229,6 +230,14 @@ TEST(tidy_rules, an_include_of_an_old_place_is_found) {
     source dot("crdt/causal/dot.hpp", "");
     EXPECT_TRUE(old_places({dot, source("tests/a.cpp", "#include <dunlin/crdt/causal/dot.hpp>\n")}).empty());
     EXPECT_EQ(old_places({dot, source("tests/a.cpp", "#include <dunlin/crdt/dot.hpp>\n")}).size(), 1u);
+}
+
+TEST(tidy_rules, a_promised_include_that_is_gone_is_found) {
+    std::vector<source> all{source("lib/a.hpp", "#include \"../crdt/b.hpp\"\n#include <set>\n// #include <deque>\n"),
+                            source("crdt/b.hpp", "#include <map>\n"), source("crdt/c.hpp", "#include <span>\n")};
+    EXPECT_TRUE(keeps_includes("lib/a.hpp", "map set", all).empty());
+    EXPECT_EQ(keeps_includes("lib/a.hpp", "deque map set span", all).size(), 2u);
+    EXPECT_EQ(keeps_includes("lib/gone.hpp", "", all).size(), 1u);
 }
 
 TEST(tidy_rules, a_function_that_is_gone_is_found_in_a_page) {

@@ -3,6 +3,7 @@
 #include "tidy/folders.hpp"
 #include "tidy/pages.hpp"
 #include "tidy/parts.hpp"
+#include "tidy/promised_includes.hpp"
 #include "tidy/rules.hpp"
 #include <gtest/gtest.h>
 
@@ -56,6 +57,11 @@ TEST(tidy, each_part_of_a_space_is_tested_with_at_most_two_others) {
 
 TEST(tidy, includes_name_the_present_places_of_headers) {
     for (auto const& complaint : old_places(tree())) ADD_FAILURE() << complaint;
+}
+
+TEST(tidy, dunlin_hpp_includes_what_it_included_in_the_first_release) {
+    for (auto const& complaint : keeps_includes("lib/dunlin.hpp", includes_of_first_release, tree()))
+        ADD_FAILURE() << complaint;
 }
 
 TEST(tidy, old_places_of_headers_lead_to_the_present_ones) {

@@ -11,8 +11,6 @@
 //         levels deep. Beyond these limits, add() returns false.
 #pragma once
 #include "type_ops.hpp"
-#include <boost/unordered/unordered_flat_map.hpp>
-#include <boost/unordered/unordered_map.hpp> // not used here, but programs may rely on it (CONTRIBUTING.md)
 #include <map>
 
 namespace dunlin {
