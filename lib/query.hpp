@@ -19,7 +19,7 @@
 // Threads     Use it on the executor of the space.
 #pragma once
 #include "../crdt/indexed.hpp"
-#include "index/indexes.hpp"
+#include "index/index_page.hpp"
 #include "node.hpp"
 
 namespace dunlin {
@@ -74,7 +74,7 @@ struct reported_page {
 /// The part of a query that does not depend on its types.
 class query_body {
     space space_;
-    indexes::one* index_;
+    field_index* index_;
     index_range range_;
 
 public:

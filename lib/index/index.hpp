@@ -9,31 +9,13 @@
 // Cost   put(), erase() and rank() take O(log n). A page takes O(log n + rows).
 #pragma once
 #include "../../crdt/bytes/codec.hpp"
+#include "index_page.hpp"
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 namespace dunlin {
-
-/// Selects rows of an index, and their order.
-struct index_range {
-    std::optional<std::string> from, to; // the least and the greatest value, both included
-    bool descending = false;
-    std::size_t skip = 0, limit = 100;
-};
-
-struct index_row {
-    std::string key, value;
-    friend bool operator==(index_row const&, index_row const&) = default;
-};
-
-struct index_page {
-    std::vector<index_row> rows;
-    std::size_t first = 0, total = 0; // the place of the first row in the range, and how many rows the range has
-    bool exact = true;                // false: some objects are unknown, because their rows in the file are damaged
-    std::uint64_t version = 0;
-};
 
 class object_index {
 public:

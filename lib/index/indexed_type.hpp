@@ -4,7 +4,7 @@
 
 namespace dunlin {
 
-struct indexes::question {
+struct index_question {
     index_range range;
     /// For a watch: the version of the index that it reported last. The question waits for a later version. 0 for a
     /// query that accepts any version.
@@ -16,7 +16,7 @@ struct indexes::question {
     std::pair<std::size_t, std::size_t> window{}; // the places that `range` selected at the last check
 };
 
-struct indexes::one {
+struct field_index {
     indexed_type& of;
     indexed_field field;
     object_index rows{};
@@ -28,7 +28,7 @@ struct indexes::one {
     std::int64_t hidden_ms =
         std::numeric_limits<std::int64_t>::min(); // the latest deadline of the objects left out as expired
     std::size_t moved_from = all, moved_to = 0;   // the range of positions that changed since the last answers
-    std::vector<std::shared_ptr<question>> waiting{};
+    std::vector<std::shared_ptr<index_question>> waiting{};
     static constexpr std::size_t all = ~std::size_t(0);
 
     void all_moved() {
@@ -41,7 +41,7 @@ struct indexes::one {
 /// The indexes of a type, and the objects that must be loaded for them.
 struct indexed_type {
     object_type& type;
-    std::vector<std::unique_ptr<indexes::one>> all;
+    std::vector<std::unique_ptr<field_index>> all;
     load_queue loads{indexes::loads_max};
 };
 

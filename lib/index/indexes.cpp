@@ -11,18 +11,18 @@ indexes::indexes(index_host& host, clock& time, any_io_executor executor, thread
       timer_(time.make_timer(executor_)), timer_at_ms_(never_ms) {}
 indexes::~indexes() = default;
 
-indexes::one& indexes::of(object_type& type, indexed_field const& field) {
+field_index& indexes::of(object_type& type, indexed_field const& field) {
     if (!type.indexes) {
         all_.push_back(std::unique_ptr<indexed_type>(new indexed_type{type, {}}));
         type.indexes = all_.back().get();
     }
     for (auto& x : type.indexes->all)
         if (x->field.offset == field.offset) return *x;
-    type.indexes->all.push_back(std::unique_ptr<one>(new one{*type.indexes, field}));
+    type.indexes->all.push_back(std::unique_ptr<field_index>(new field_index{*type.indexes, field}));
     return *type.indexes->all.back();
 }
 
-indexes::one* indexes::find(object_type const& type, std::string_view field) const {
+field_index* indexes::find(object_type const& type, std::string_view field) const {
     if (type.indexes)
         for (auto& x : type.indexes->all)
             if (type.ops->at_offset(x->field.offset).name == field) return x.get();
@@ -33,8 +33,8 @@ indexes::one* indexes::find(object_type const& type, std::string_view field) con
 
 /// Calls f to change a row, and records which positions have changed, for the waiting queries. If a row is added or
 /// removed, the positions of all later rows change too.
-template <class Change> void indexes::change(one& x, bytes_view key, Change f) {
-    auto place = [&] { return x.waiting.empty() ? one::all : x.rows.place(key).value_or(one::all); };
+template <class Change> void indexes::change(field_index& x, bytes_view key, Change f) {
+    auto place = [&] { return x.waiting.empty() ? field_index::all : x.rows.place(key).value_or(field_index::all); };
     auto before = x.rows.bytes(), from = place();
     bool moved = f(x.rows);
     bytes_ += x.rows.bytes() - before;
@@ -46,7 +46,7 @@ template <class Change> void indexes::change(one& x, bytes_view key, Change f) {
     x.moved_to = std::max({x.moved_to, from, to});
 }
 
-void indexes::clear(one& x) {
+void indexes::clear(field_index& x) {
     auto before = x.rows.bytes();
     x.rows.clear();
     bytes_ += x.rows.bytes() - before;
@@ -54,7 +54,7 @@ void indexes::clear(one& x) {
 }
 
 /// Writes the current value of the object to the index, or removes its row if the object does not exist any more.
-bool indexes::put(one& x, object const& o) {
+bool indexes::put(field_index& x, object const& o) {
     if (!o.shows()) {
         if (o.live()) x.hidden_ms = std::max(x.hidden_ms, std::min(o.fields().deadline_ms(o.value()), o.now_ms()));
         return x.rows.erase(o.key);
@@ -70,19 +70,19 @@ bool indexes::put(one& x, object const& o) {
     return moved;
 }
 
-void indexes::take(one& x, object const& o) {
+void indexes::take(field_index& x, object const& o) {
     change(x, o.key, [&](object_index&) { return put(x, o); });
     if (bytes_ > bytes_max_) give_up_memory(x);
 }
 
 /// Drops one index, because the memory limit is exceeded. Prefers an index that is still being built, because the
 /// complete ones are in use. If there is none, drops `x`.
-void indexes::give_up_memory(one& x) {
+void indexes::give_up_memory(field_index& x) {
     auto victim = &x;
     for (auto& t : all_)
         for (auto& other : t->all)
-            if (x.is != one::reading && other->is == one::reading) victim = other.get();
-    victim->is = one::none;
+            if (x.is != field_index::reading && other->is == field_index::reading) victim = other.get();
+    victim->is = field_index::none;
     ++victim->round;
     clear(*victim);
     refuse(*victim, host_.memory_full(), true);
@@ -90,12 +90,12 @@ void indexes::give_up_memory(one& x) {
 
 /// Removes the rows of expired objects. If an object may still exist after the time in its row, its row is computed
 /// again.
-void indexes::look_at_ends(one& x) {
-    if (x.is == one::none) return;
+void indexes::look_at_ends(field_index& x) {
+    if (x.is == field_index::none) return;
     auto now = time_.wall_now().count();
     // If the clock was set back, objects that were left out as expired exist again. The index must then be rebuilt.
     if (now < x.hidden_ms) {
-        if (x.is == one::whole) begin(x);
+        if (x.is == field_index::whole) begin(x);
         return;
     }
     for (auto& [ends_ms, name] : x.rows.expired(now)) {
@@ -118,15 +118,15 @@ void indexes::look_at_ends(one& x) {
 void indexes::changed(object const& o) {
     if (o.made_by != o.type->ops) return;
     for (auto& x : o.type->indexes->all)
-        if (x->is != one::none) take(*x, o);
+        if (x->is != field_index::none) take(*x, o);
 }
 
 // ---- reading all objects of a type
 
 /// Starts to build the index by reading all objects of its type. The read of the first page is posted, because the
 /// caller may be in the middle of a change.
-void indexes::begin(one& x) {
-    x.is = one::reading;
+void indexes::begin(field_index& x) {
+    x.is = field_index::reading;
     x.lacks = false;
     x.hidden_ms = std::numeric_limits<std::int64_t>::min();
     ++x.round;
@@ -136,7 +136,7 @@ void indexes::begin(one& x) {
     });
 }
 
-void indexes::read_on(one& x, std::int64_t after) {
+void indexes::read_on(field_index& x, std::int64_t after) {
     auto arrived = [this, &x, round = x.round](auto ec, auto const& objects, std::int64_t last, bool end) {
         if (!host_.stopped() && x.round == round) page_arrived(x, ec, objects, last, end);
     };
@@ -147,22 +147,22 @@ void indexes::read_on(one& x, std::int64_t after) {
 /// Adds a page of objects to the index that is being built. An object may have changed since the page was read from the
 /// file, but the index does not miss that change: either the page has the object from memory, or the object is already
 /// queued for loading.
-void indexes::page_arrived(one& x, boost::system::error_code ec, std::vector<std::shared_ptr<object>> const& objects,
-                           std::int64_t last, bool end) {
+void indexes::page_arrived(field_index& x, boost::system::error_code ec,
+                           std::vector<std::shared_ptr<object>> const& objects, std::int64_t last, bool end) {
     auto const round = x.round;
     for (auto& o : objects)
         if (x.round == round) take(x, *o);
     if (x.round != round) return;
     x.lacks = x.lacks || ec == node_errc::object_unknown;
     if (ec && (ec != node_errc::object_unknown || host_.rows_mislead())) {
-        x.is = one::none;
+        x.is = field_index::none;
         return refuse(x, ec, false);
     }
     if (!end)
         return host_.later([this, &x, round, last] {
             if (x.round == round) read_on(x, last);
         });
-    x.is = one::whole;
+    x.is = field_index::whole;
     x.all_moved();
     answer(x);
 }
@@ -174,7 +174,7 @@ void indexes::outdated() {
 void indexes::outdated(indexed_type& t) {
     t.loads.clear();
     for (auto& x : t.all) {
-        x->is = one::none;
+        x->is = field_index::none;
         ++x->round;
         clear(*x);
     }
@@ -199,7 +199,7 @@ void indexes::waits(object_type& type, bytes_view key, std::uint64_t members) {
     auto& t = *type.indexes;
     bool wanted = false;
     for (auto& x : t.all)
-        wanted = wanted || (x->is != one::none &&
+        wanted = wanted || (x->is != field_index::none &&
                             (type.may_end || (members & struct_ops::bit(x->field.number)) || !x->rows.is_held(key)));
     if (wanted) load(t, key);
 }

@@ -22,22 +22,12 @@
 #include "../object/object_cache.hpp"
 #include "index.hpp"
 #include "load_queue.hpp"
-#include <boost/asio/any_completion_handler.hpp>
 #include <boost/system/error_code.hpp>
 #include <memory>
 
 namespace dunlin {
 
-/// An indexed field of a struct, and the function that encodes its value.
-struct indexed_field {
-    std::size_t offset;
-    unsigned number;
-    type_ops const* type;
-    void (*put)(void const* field, encoder& out);
-};
-
-using page_handler = boost::asio::any_completion_handler<void(boost::system::error_code, index_page)>;
-
+struct index_question;
 struct indexed_type;
 
 /// Receives a page of objects in the order of their hashes. `last`: the hash of the last one. `end`: none follows.
@@ -77,23 +67,22 @@ protected:
 
 class indexes {
 public:
-    struct one; // one index
     static constexpr std::size_t loads_max = 64, waiting_max = 65536, page_objects = 512;
 
     /// `bytes_max` is the memory limit for all indexes together.
     indexes(index_host& host, clock& time, any_io_executor executor, thread_check& threads, std::size_t bytes_max);
     ~indexes();
 
-    one& of(object_type& type, indexed_field const& field);
+    field_index& of(object_type& type, indexed_field const& field);
     /// The index on the field with this name; null: no query has asked for this index.
-    one* find(object_type const& type, std::string_view field) const;
+    field_index* find(object_type const& type, std::string_view field) const;
     /// The rows in the range, without waiting. Returns nothing if objects must first be read from the file. In that
     /// case it starts to build a missing index, but only if read() has been called for that index before.
-    std::optional<index_page> page(one& x, index_range const& range);
-    std::optional<std::size_t> rank(one& x, bytes_view key, index_range const& range);
+    std::optional<index_page> page(field_index& x, index_range const& range);
+    std::optional<std::size_t> rank(field_index& x, bytes_view key, index_range const& range);
     /// Calls the handler when the index includes everything that is applied now, and the rows in the range differ from
     /// those at `version`. If `version` is 0, the rows need not differ.
-    void read(one& x, index_range const& range, std::uint64_t version, page_handler handler);
+    void read(field_index& x, index_range const& range, std::uint64_t version, page_handler handler);
 
     /// An object in memory has changed: updates its rows.
     void changed(object const& o);
@@ -112,7 +101,6 @@ public:
     bool hold_back() const { return hold_; }
 
 private:
-    struct question;
     index_host& host_;
     clock& time_;
     any_io_executor executor_;
@@ -125,29 +113,29 @@ private:
     std::int64_t timer_at_ms_;
     std::string scratch_;
 
-    bool is_exact(one const& x) const;
-    template <class Change> void change(one& x, bytes_view key, Change f);
-    void clear(one& x);
-    bool put(one& x, object const& o);
-    void give_up_memory(one& x);
-    void take(one& x, object const& o);
-    void begin(one& x);
-    void read_on(one& x, std::int64_t after);
-    void page_arrived(one& x, boost::system::error_code ec, std::vector<std::shared_ptr<object>> const& objects,
+    bool is_exact(field_index const& x) const;
+    template <class Change> void change(field_index& x, bytes_view key, Change f);
+    void clear(field_index& x);
+    bool put(field_index& x, object const& o);
+    void give_up_memory(field_index& x);
+    void take(field_index& x, object const& o);
+    void begin(field_index& x);
+    void read_on(field_index& x, std::int64_t after);
+    void page_arrived(field_index& x, boost::system::error_code ec, std::vector<std::shared_ptr<object>> const& objects,
                       std::int64_t last, bool end);
     void load(indexed_type& t, bytes_view key);
     void load_more(indexed_type& t);
     void loaded(indexed_type& t, load_queue::load const& l, boost::system::error_code ec, object* o);
     void outdated(indexed_type& t);
-    void look(one& x);
+    void look(field_index& x);
     void notify_soon();
-    bool has_news(one& x, question& q);
-    void answer(one& x);
+    bool has_news(field_index& x, index_question& q);
+    void answer(field_index& x);
     void hold_no_more();
     void wake();
-    void refuse(one& x, boost::system::error_code ec, bool who_watches);
-    void look_at_ends(one& x);
-    index_page page_now(one& x, index_range const& range);
+    void refuse(field_index& x, boost::system::error_code ec, bool who_watches);
+    void look_at_ends(field_index& x);
+    index_page page_now(field_index& x, index_range const& range);
 };
 
 } // namespace dunlin

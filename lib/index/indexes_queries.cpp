@@ -8,9 +8,11 @@
 
 namespace dunlin {
 
-bool indexes::is_exact(one const& x) const { return x.is == one::whole && x.of.loads.empty() && !host_.rebuilding(); }
+bool indexes::is_exact(field_index const& x) const {
+    return x.is == field_index::whole && x.of.loads.empty() && !host_.rebuilding();
+}
 
-index_page indexes::page_now(one& x, index_range const& range) {
+index_page indexes::page_now(field_index& x, index_range const& range) {
     auto p = x.rows.page(range);
     p.exact = !x.lacks;
     p.version = x.version;
@@ -19,28 +21,29 @@ index_page indexes::page_now(one& x, index_range const& range) {
 
 /// The first step of each query: ends the running turn, begins to build the index if it is missing, and drops expired
 /// rows. Waits for no load.
-void indexes::look(one& x) {
+void indexes::look(field_index& x) {
     thread_check::scope inside(threads_);
     host_.end_turn_before_a_look();
-    if (x.is == one::none && x.wanted && !host_.stopped()) begin(x);
+    if (x.is == field_index::none && x.wanted && !host_.stopped()) begin(x);
     look_at_ends(x);
     notify_soon();
 }
 
-std::optional<index_page> indexes::page(one& x, index_range const& range) {
+std::optional<index_page> indexes::page(field_index& x, index_range const& range) {
     look(x);
     return is_exact(x) ? std::optional(page_now(x, range)) : std::nullopt;
 }
 
-std::optional<std::size_t> indexes::rank(one& x, bytes_view key, index_range const& range) {
+std::optional<std::size_t> indexes::rank(field_index& x, bytes_view key, index_range const& range) {
     look(x);
     return is_exact(x) && !x.lacks ? x.rows.rank(key, range) : std::nullopt;
 }
 
-void indexes::read(one& x, index_range const& range, std::uint64_t version, page_handler handler) {
+void indexes::read(field_index& x, index_range const& range, std::uint64_t version, page_handler handler) {
     thread_check::scope inside(threads_);
     host_.end_turn_before_a_look();
-    auto q = std::make_shared<question>(question{range, version, x.of.loads.last_number(), std::move(handler)});
+    auto q =
+        std::make_shared<index_question>(index_question{range, version, x.of.loads.last_number(), std::move(handler)});
     q->looks_anyway = version != x.version;
     q->window = x.rows.window(range);
     auto slot = boost::asio::get_associated_cancellation_slot(q->handler);
@@ -57,7 +60,7 @@ void indexes::read(one& x, index_range const& range, std::uint64_t version, page
     x.waiting.push_back(std::move(q));
     x.wanted = true;
     if (host_.stopped()) return refuse(x, node_errc::stopped, true);
-    if (x.is == one::none) begin(x);
+    if (x.is == field_index::none) begin(x);
     x.of.loads.resume();
     load_more(x.of);
     answer(x);
@@ -65,7 +68,7 @@ void indexes::read(one& x, index_range const& range, std::uint64_t version, page
 
 /// True if the rows in the range of the question may have changed: a row moved within the range, or the range now
 /// selects other positions. The positions change when rows are added or removed in the range or before it.
-bool indexes::has_news(one& x, question& q) {
+bool indexes::has_news(field_index& x, index_question& q) {
     if (!q.version) return true;
     if (q.version == x.version) return false;
     auto now = x.rows.window(q.range);
@@ -75,16 +78,16 @@ bool indexes::has_news(one& x, question& q) {
     return is;
 }
 
-void indexes::answer(one& x) {
-    if (x.is != one::whole || host_.rebuilding() || x.waiting.empty()) return;
+void indexes::answer(field_index& x) {
+    if (x.is != field_index::whole || host_.rebuilding() || x.waiting.empty()) return;
     look_at_ends(x);
-    if (x.is != one::whole) return;
+    if (x.is != field_index::whole) return;
     auto& loads = x.of.loads;
     if (!loads.empty()) {
         for (auto& q : x.waiting) hold_ = hold_ || (!loads.stalled() && loads.is_done_through(q->until));
         return;
     }
-    std::erase_if(x.waiting, [&](std::shared_ptr<question> const& q) {
+    std::erase_if(x.waiting, [&](std::shared_ptr<index_question> const& q) {
         if (!has_news(x, *q)) return false;
         boost::asio::post(executor_, [q, p = page_now(x, q->range)]() mutable {
             if (q->given_up) return std::move(q->handler)(boost::asio::error::operation_aborted, index_page());
@@ -92,13 +95,13 @@ void indexes::answer(one& x) {
         });
         return true;
     });
-    x.moved_from = one::all;
+    x.moved_from = field_index::all;
     x.moved_to = 0;
     wake();
 }
 
-void indexes::refuse(one& x, boost::system::error_code ec, bool who_watches) {
-    std::erase_if(x.waiting, [&](std::shared_ptr<question> const& q) {
+void indexes::refuse(field_index& x, boost::system::error_code ec, bool who_watches) {
+    std::erase_if(x.waiting, [&](std::shared_ptr<index_question> const& q) {
         if (q->version && !who_watches) return false;
         boost::asio::post(executor_, [q, ec] { std::move(q->handler)(ec, index_page()); });
         return true;
@@ -115,7 +118,7 @@ void indexes::stop() {
 void indexes::notify() {
     if (!std::exchange(moved_, false) || host_.stopped()) return;
     for (auto& t : all_)
-        for (auto& x : t->all) x->is == one::none && !x->waiting.empty() ? begin(*x) : answer(*x);
+        for (auto& x : t->all) x->is == field_index::none && !x->waiting.empty() ? begin(*x) : answer(*x);
 }
 
 /// Posts notify(), because the caller may be in the middle of a change.

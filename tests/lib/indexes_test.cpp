@@ -31,7 +31,7 @@ struct kept_indexes : testing::Test, index_host {
     object_type& runners = types.of(struct_of<ranked_runner>());
     std::map<std::string, std::shared_ptr<object>> objects;
     indexes all{*this, clock, executor, threads, 100'000};
-    indexes::one& by_laps = all.of(runners, laps());
+    field_index& by_laps = all.of(runners, laps());
 
     std::vector<std::pair<std::string, open_handler>> loads;
     int listings = 0;
