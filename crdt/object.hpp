@@ -92,14 +92,8 @@ void add_members(std::vector<struct_ops::member>& to, std::string const& prefix,
         auto at = offset + std::size_t(reinterpret_cast<char*>(&(reinterpret_cast<T*>(place)->*pointer)) - place);
         if constexpr (described<member>)
             add_members<member>(to, prefix + name + ".", at);
-        else if constexpr (field_type<member>) {
-            auto& type = member::of();
-            require(type.size() == sizeof(member),
-                    "a class over a field has members of its own, which nobody would keep: give it fields "
-                    "in a struct with DUNLIN_OBJECT instead");
-            auto full = prefix + name;
-            to.push_back({full, field_id(full, type.kind()), at, &type, unsigned(to.size())});
-        }
+        else if constexpr (field_type<member>)
+            add_member(to, prefix, name, at, member::of(), sizeof(member));
     });
 }
 

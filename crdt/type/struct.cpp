@@ -3,6 +3,14 @@
 
 namespace dunlin {
 
+void add_member(std::vector<struct_ops::member>& to, std::string const& prefix, char const* name, std::size_t offset,
+                type_ops const& type, std::size_t size) {
+    require(type.size() == size, "a class over a field has members of its own, which nobody would keep: give it fields "
+                                 "in a struct with DUNLIN_OBJECT instead");
+    auto full = prefix + name;
+    to.push_back({full, field_id(full, type.kind()), offset, &type, unsigned(to.size())});
+}
+
 struct_ops::struct_ops(std::string name) : struct_ops(std::move(name), 8, [](void*) {}, [](void*) {}, {}) {}
 
 struct_ops::struct_ops(std::string name, std::size_t size, void (*maker)(void*), void (*destroyer)(void*),

@@ -122,4 +122,8 @@ private:
     void say_deadline(void* v, delta_writer& f, std::size_t from, std::uint64_t& written) const;
 };
 
+/// Appends the field called prefix + name to the members of a struct. `size` is the size of the field's C++ type.
+void add_member(std::vector<struct_ops::member>& to, std::string const& prefix, char const* name, std::size_t offset,
+                type_ops const& type, std::size_t size);
+
 } // namespace dunlin

@@ -34,6 +34,10 @@ std::uint64_t hash_bytes(bytes_view b) {
     return mix(mix(low ^ first ^ h, high ^ second) ^ h, first);
 }
 
+// Not inline, so that programs need not compile the code of the map and its sets.
+minus_zeros::minus_zeros(char kind) : kind_(kind) {}
+minus_zeros::~minus_zeros() = default;
+
 void minus_zeros::add(bytes_view key) {
     if (auto plain = with_plain_zeros(kind_, key); plain != key) by_plain_[plain].emplace(key);
 }

@@ -88,7 +88,8 @@ class minus_zeros {
     std::map<std::string, std::set<std::string>, std::less<>> by_plain_;
 
 public:
-    explicit minus_zeros(char kind) : kind_(kind) {}
+    explicit minus_zeros(char kind);
+    ~minus_zeros();
     static bool may_be_in(bytes_view key) {
         return key.find(bytes_view("\x7F\xFF\xFF\xFF\xFF\xFF\xFF\xFF", 8)) != key.npos;
     }

@@ -8,7 +8,8 @@
 // reported to the struct.
 #pragma once
 #include "type_ops.hpp"
-#include <algorithm>
+#include <string>
+#include <vector>
 
 namespace dunlin {
 
@@ -25,34 +26,14 @@ public:
     explicit undeclared_fields(header* of = nullptr) : of_(of) {}
     undeclared_fields(undeclared_fields const&) = delete;
     undeclared_fields& operator=(undeclared_fields const&) = delete;
-    ~undeclared_fields() {
-        for (auto& x : items_) forget(x);
-    }
-    void* make(std::uint32_t id, std::string const& name, type_ops const& type) {
-        auto it = std::lower_bound(items_.begin(), items_.end(), id, [](item const& x, auto i) { return x.id < i; });
-        if (it != items_.end() && it->id == id) return it->value;
-        auto h = new (::operator new(sizeof(header) + type.size())) header;
-        h->up = this;
-        type.make(h + 1);
-        if (of_) type.attach(h + 1, *h, 0);
-        return items_.insert(it, item{id, &name, &type, h + 1})->value;
-    }
-    item const* find(std::uint32_t id) const {
-        auto it = std::lower_bound(items_.begin(), items_.end(), id, [](item const& x, auto i) { return x.id < i; });
-        return it != items_.end() && it->id == id ? &*it : nullptr;
-    }
+    ~undeclared_fields();
+    /// Returns the value of the field with this id. Adds the field if it is missing.
+    void* make(std::uint32_t id, std::string const& name, type_ops const& type);
+    item const* find(std::uint32_t id) const;
     /// Undoes the changes of this turn that were not flushed.
-    void rollback() {
-        for (auto& x : items_) {
-            x.type->rollback(x.value);
-            x.head().dirty = 0;
-        }
-        tidy();
-    }
+    void rollback();
     /// Removes the fields in which nothing is left.
-    void tidy() {
-        std::erase_if(items_, [](item& x) { return x.type->vacant(x.value) && (forget(x), true); });
-    }
+    void tidy();
     auto begin() const { return items_.begin(); }
     auto end() const { return items_.end(); }
 
@@ -78,10 +59,6 @@ public:
 private:
     header* of_;
     std::vector<item> items_; // sorted by id
-    static void forget(item& x) {
-        x.type->destroy(x.value);
-        ::operator delete(&x.head());
-    }
 };
 
 } // namespace dunlin
