@@ -34,5 +34,6 @@
 // These includes are part of the interface: a program that includes dunlin.hpp does not need to repeat them.
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/error.hpp>
+#include <boost/intrusive/set.hpp>
 #include <boost/unordered/unordered_map.hpp>
 #include <set>

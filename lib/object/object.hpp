@@ -16,8 +16,8 @@
 #pragma once
 #include "../../crdt/type/struct.hpp"
 #include "../watch/watch_group.hpp"
-#include <boost/intrusive/list.hpp>
-#include <boost/intrusive/set.hpp>
+#include <boost/intrusive/list_hook.hpp>
+#include <boost/intrusive/set_hook.hpp>
 #include <boost/json/fwd.hpp>
 #include <string>
 
@@ -59,11 +59,6 @@ protected:
     ~object_host() = default;
 };
 
-struct by_hash { // the order of listings, the same on all nodes
-    bool operator()(object const& a, object const& b) const;
-    bool operator()(object const& a, std::uint64_t h) const;
-    bool operator()(std::uint64_t h, object const& b) const;
-};
 using order_hook = boost::intrusive::set_member_hook<boost::intrusive::optimize_size<true>>;
 
 /// One type of objects in one space.
@@ -82,7 +77,7 @@ struct object_type {
     bool may_end = false, may_end_below = false;
     indexed_type* indexes = nullptr; // the indexes of this type (indexes.hpp); null: none
     struct order;
-    std::shared_ptr<order> by_hash; // the objects of this type that are in memory
+    std::shared_ptr<order> by_hash; // the objects of this type that are in memory (hash_order.hpp)
 };
 
 /// Names one object, in memory or not. Ordered by name, never by address, so that the order is reproducible.
@@ -163,21 +158,5 @@ private:
     ~object() = default;
 };
 static_assert(sizeof(object) % 8 == 0);
-
-using used_list = boost::intrusive::list<object, boost::intrusive::member_hook<object, object::hook, &object::used>,
-                                         boost::intrusive::constant_time_size<false>>;
-using unsaved_list =
-    boost::intrusive::list<object, boost::intrusive::member_hook<object, object::hook, &object::unsaved>,
-                           boost::intrusive::constant_time_size<false>>;
-
-using order_list =
-    boost::intrusive::multiset<object, boost::intrusive::member_hook<object, order_hook, &object::place>,
-                               boost::intrusive::compare<by_hash>, boost::intrusive::constant_time_size<false>>;
-struct object_type::order {
-    order_list list;
-};
-inline bool by_hash::operator()(object const& a, object const& b) const { return a.hash < b.hash; }
-inline bool by_hash::operator()(object const& a, std::uint64_t h) const { return a.hash < h; }
-inline bool by_hash::operator()(std::uint64_t h, object const& b) const { return h < b.hash; }
 
 } // namespace dunlin

@@ -1,4 +1,5 @@
 #include "object_cache.hpp"
+#include "hash_order.hpp"
 #include <bit>
 
 namespace dunlin {

@@ -14,11 +14,15 @@
 #pragma once
 #include "object_table.hpp"
 #include <boost/asio/any_completion_handler.hpp>
+#include <boost/intrusive/list.hpp>
 #include <boost/system/error_code.hpp>
 #include <map>
 #include <optional>
 
 namespace dunlin {
+
+using used_list = boost::intrusive::list<object, boost::intrusive::member_hook<object, object::hook, &object::used>,
+                                         boost::intrusive::constant_time_size<false>>;
 
 /// Receives the object, pinned.
 using open_handler = boost::asio::any_completion_handler<void(boost::system::error_code, object*)>;

@@ -3,6 +3,7 @@
 #include "../../crdt/expiry.hpp"
 #include "../../crdt/type/table.hpp"
 #include "../schema/schema.hpp"
+#include "hash_order.hpp"
 
 namespace dunlin {
 

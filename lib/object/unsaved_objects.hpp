@@ -10,8 +10,13 @@
 #include "../store/store_rows.hpp"
 #include "object.hpp"
 #include <array>
+#include <boost/intrusive/list.hpp>
 
 namespace dunlin {
+
+using unsaved_list =
+    boost::intrusive::list<object, boost::intrusive::member_hook<object, object::hook, &object::unsaved>,
+                           boost::intrusive::constant_time_size<false>>;
 
 class unsaved_objects {
 public:

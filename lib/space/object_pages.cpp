@@ -1,4 +1,5 @@
 #include "object_pages.hpp"
+#include "../object/hash_order.hpp"
 #include <algorithm>
 #include <set>
 

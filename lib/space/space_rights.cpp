@@ -1,5 +1,6 @@
 // The space's part in moving the rights of bounded counters (rights.hpp). It reports changes of the roster. When the
 // node stops, it returns the rights of this run to the node's reserve, so that the next run can spend them.
+#include "../object/hash_order.hpp"
 #include "space_body.hpp"
 
 namespace dunlin {

@@ -1,5 +1,6 @@
 // What a space does when the program uses a type of objects for the first time.
 #include "../../net/explain.hpp"
+#include "../object/hash_order.hpp"
 #include "../schema/schema.hpp"
 #include "space_body.hpp"
 

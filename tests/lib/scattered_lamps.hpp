@@ -1,6 +1,7 @@
 // Scattered lamps: a fixture with objects in all three places: in memory, in rows, and as pending deltas.
 #pragma once
 #include "stored_lamps.hpp"
+#include <dunlin/lib/object/hash_order.hpp>
 #include <dunlin/lib/space/object_pages.hpp>
 
 namespace dunlin {

@@ -5,6 +5,7 @@
 #include <dunlin/crdt/counter.hpp>
 #include <dunlin/crdt/latest.hpp>
 #include <dunlin/crdt/object.hpp>
+#include <dunlin/lib/object/hash_order.hpp>
 #include <dunlin/lib/object/object_codec.hpp>
 #include <gtest/gtest.h>
 
