@@ -32,6 +32,7 @@
 #include "query.hpp"
 
 // These includes are part of the interface: a program that includes dunlin.hpp does not need to repeat them.
+#include <atomic>
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/error.hpp>
 #include <boost/intrusive/set.hpp>

@@ -59,8 +59,8 @@ TEST(tidy, includes_name_the_present_places_of_headers) {
     for (auto const& complaint : old_places(tree())) ADD_FAILURE() << complaint;
 }
 
-TEST(tidy, dunlin_hpp_includes_what_it_included_in_the_first_release) {
-    for (auto const& complaint : keeps_includes("lib/dunlin.hpp", includes_of_first_release, tree()))
+TEST(tidy, dunlin_hpp_keeps_the_includes_that_programs_rely_on) {
+    for (auto const& complaint : keeps_includes("lib/dunlin.hpp", promised_includes, tree()))
         ADD_FAILURE() << complaint;
 }
 

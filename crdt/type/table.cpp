@@ -34,7 +34,7 @@ std::uint64_t hash_bytes(bytes_view b) {
     return mix(mix(low ^ first ^ h, high ^ second) ^ h, first);
 }
 
-// Not inline, so that programs need not compile the code of the map and its sets.
+// Not inline, so that programs need not compile the std::map and std::set of by_plain_.
 minus_zeros::minus_zeros(char kind) : kind_(kind) {}
 minus_zeros::~minus_zeros() = default;
 
