@@ -186,6 +186,8 @@ log       log_takes_every_row_for_new            lib_tests   store.*apart
 checkpoint  checkpoint_upto_one_too_high         lib_tests   store_crash.no_power_cut*
 checkpoint  checkpoint_states_before_their_entries  sim_tests  *crash_points.*lose_nothing*
 checkpoint  checkpoint_checkpoint_row_forgets_the_dirty   sim_tests   *crash_points.*lose_nothing*
+memory    hash_order_splits_at_the_wrong_hash    lib_tests   objects_by_hash.stay_sorted*
+memory    hash_order_keeps_empty_blocks          lib_tests   objects_by_hash.take_blocks*
 eviction  eviction_forgets_before_the_commit     sim_tests   recovery.shows_what_leaves*
 eviction  eviction_drops_what_is_dirty           sim_tests   *crash_points.*lose_nothing*
 recovery  recovery_trusts_the_cache_after_a_failed_sync  sim_tests  reopen.loses_no_dropped*

@@ -3,12 +3,16 @@
 
 namespace dunlin {
 
-object::object(object_host& h, object_type& t, std::string_view k)
-    : host(h), type(&t), made_by(t.ops), key(k), hash(object_hash(t.name, k)) {}
+object::object(object_host& h, object_type& t, std::string_view k, std::uint64_t key_hash)
+    : host(h), type(&t), made_by(t.ops), key(k), hash(key_hash) {}
 
 object* object::make(object_host& host, object_type& t, std::string_view key) {
+    return make(host, t, key, object_hash(t.name, key));
+}
+
+object* object::make(object_host& host, object_type& t, std::string_view key, std::uint64_t key_hash) {
     auto block = ::operator new(sizeof(object) + sizeof(header) + t.ops->size());
-    auto o = new (block) object(host, t, key);
+    auto o = new (block) object(host, t, key, key_hash);
     auto h = new (&o->head()) header;
     h->up = o;
     t.ops->make(o->value());
@@ -22,8 +26,9 @@ void object::destroy(object* o) {
     ::operator delete(o);
 }
 
+/// The 64 bytes are for the allocator, and for the entries in object_table and hash_order.
 std::size_t object::bytes() const {
-    return sizeof(object) + sizeof(header) + made_by->size() + made_by->heap_bytes(value()) + 40 +
+    return sizeof(object) + sizeof(header) + made_by->size() + made_by->heap_bytes(value()) + 64 +
            (key.size() > 15 ? key.size() + 16 : 0);
 }
 

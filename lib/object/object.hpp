@@ -8,7 +8,7 @@
 // A ref, a watch or the running turn pins an object, so that it stays in memory. Among the unpinned objects, the least
 // recently used is evicted first. An object is `dirty` if it has changed since its state was last queued for the file.
 // `since` is the log position of the first entry that its stored state lacks.
-// Size     The first two parts take 200 bytes.
+// Size     The first two parts take 192 bytes.
 // Threads  Used only on the executor of the space.
 //
 // Folder lib/object/: objects in memory and as bytes, and deltas for those that are not in memory. Read next:
@@ -17,15 +17,14 @@
 #include "../../crdt/type/struct.hpp"
 #include "../watch/watch_group.hpp"
 #include <boost/intrusive/list_hook.hpp>
-#include <boost/intrusive/set_hook.hpp>
 #include <boost/json/fwd.hpp>
 #include <string>
 
 namespace dunlin {
 
-struct indexed_type;
-
+class hash_order;
 class object;
+struct indexed_type;
 
 /// What an object needs from its space.
 class object_host {
@@ -59,8 +58,6 @@ protected:
     ~object_host() = default;
 };
 
-using order_hook = boost::intrusive::set_member_hook<boost::intrusive::optimize_size<true>>;
-
 /// One type of objects in one space.
 struct object_type {
     std::string name;
@@ -75,9 +72,8 @@ struct object_type {
     /// `may_end`: an object of this type may have a deadline (crdt/expiry.hpp), at any depth. `may_end_below`: it may
     /// have one in an element of a map.
     bool may_end = false, may_end_below = false;
-    indexed_type* indexes = nullptr; // the indexes of this type (indexes.hpp); null: none
-    struct order;
-    std::shared_ptr<order> by_hash; // the objects of this type that are in memory (hash_order.hpp)
+    indexed_type* indexes = nullptr;     // the indexes of this type (indexes.hpp); null: none
+    std::shared_ptr<hash_order> by_hash; // the objects of this type that are in memory
 };
 
 /// Names one object, in memory or not. Ordered by name, never by address, so that the order is reproducible.
@@ -98,7 +94,6 @@ public:
     object_type* type;
     struct_ops const* made_by; // type->ops when this object was made; type->ops may be replaced later
     std::string key;
-    order_hook place;          // links this object into type->by_hash
     std::uint64_t hash;        // object_hash(type name, key)
     hook used;                 // links this object into the list of unpinned objects (object_cache.hpp)
     hook unsaved;              // links this object into unsaved_objects while it is dirty
@@ -121,6 +116,8 @@ public:
     bool past_kept : 1 = false;
 
     static object* make(object_host& h, object_type& t, std::string_view key);
+    /// The same, for a caller that has computed object_hash() already.
+    static object* make(object_host& h, object_type& t, std::string_view key, std::uint64_t key_hash);
     static void destroy(object* o);
 
     header& head() { return *reinterpret_cast<header*>(this + 1); }
@@ -154,7 +151,7 @@ public:
 private:
     bool beginning_ : 1 = false;
 
-    object(object_host& h, object_type& t, std::string_view k);
+    object(object_host& h, object_type& t, std::string_view k, std::uint64_t key_hash);
     ~object() = default;
 };
 static_assert(sizeof(object) % 8 == 0);

@@ -1,13 +1,18 @@
 #include "object_cache.hpp"
+#include "../store/store_rows.hpp"
 #include "hash_order.hpp"
 #include <bit>
 
 namespace dunlin {
 
 object& object_cache::make(object_type& type, std::string_view key) {
-    auto o = object::make(owner_, type, key);
+    return make(type, key, object_hash(type.name, key));
+}
+
+object& object_cache::make(object_type& type, std::string_view key, std::uint64_t hash) {
+    auto o = object::make(owner_, type, key, hash);
+    type.by_hash->insert(*o); // first: if it throws, forget() must not find the object in the table
     table_.insert(*o);
-    type.by_hash->list.insert(*o);
     measure(*o);
     release(*o);
     host_.object_is_made(*o);
@@ -19,8 +24,18 @@ void object_cache::forget(object& o) {
     hold(o);
     bytes_ -= o.counted_bytes;
     table_.erase(o);
-    o.type->by_hash->list.erase(o.type->by_hash->list.iterator_to(o));
+    o.type->by_hash->erase(o);
     object::destroy(&o);
+}
+
+/// Quicker than forget() for each object, because it need not search for the objects in the table and in the order.
+void object_cache::forget_all() {
+    for (auto o : std::exchange(table_, {}).all()) {
+        host_.object_is_forgotten(*o);
+        o->type->by_hash->clear();
+        object::destroy(o);
+    }
+    bytes_ = leaving_bytes_ = 0;
 }
 
 void object_cache::pin(object& o) {

@@ -52,7 +52,10 @@ public:
     std::vector<object*> all() const { return table_.all(); }
     std::size_t size() const { return table_.size(); }
     object& make(object_type& type, std::string_view key);
+    /// The same, for a caller that has computed object_hash() already.
+    object& make(object_type& type, std::string_view key, std::uint64_t hash);
     void forget(object& o);
+    void forget_all();
     void pin(object& o);
     /// Removes one pin. True: it was the last pin, and the caller must release or forget the object.
     [[nodiscard]] bool unpin(object& o);

@@ -26,7 +26,7 @@ object_type& type_registry::make(std::string_view name, struct_ops const* ops) {
     auto t = std::make_unique<object_type>();
     t->name = name;
     t->name_hash = hash_bytes(name);
-    t->by_hash = std::make_shared<object_type::order>();
+    t->by_hash = std::make_shared<hash_order>();
     t->holds_rights = with_rights_.contains(name);
     if (ops)
         adopt(*t, *ops);

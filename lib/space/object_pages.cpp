@@ -14,15 +14,14 @@ static std::int64_t last_hash(list_page const& rows) {
 /// objects show the caller that the page is not the last one.
 template <class F> void object_pages::each_resident(object_type& type, std::int64_t after, std::int64_t last,
                                                     std::size_t limit, F f) const {
-    auto& list = type.by_hash->list;
     std::size_t n = 0;
     std::uint64_t before = 0;
-    for (auto it = after < 0 ? list.begin() : list.upper_bound(std::uint64_t(after), by_hash());
-         it != list.end() && std::int64_t(it->hash) <= last; ++it) {
-        f(*it);
-        if (++n > limit && it->hash != before) return;
-        before = it->hash;
-    }
+    type.by_hash->each_after(after, [&](object& o) {
+        if (std::int64_t(o.hash) > last) return false;
+        f(o);
+        bool same_hash = std::exchange(before, o.hash) == o.hash;
+        return ++n <= limit || same_hash;
+    });
 }
 
 // ---- for programs

@@ -52,9 +52,7 @@ void space_body::own(writer_id const& w) {
     closings_found(*local(*types_.find(run_closer::type_name), run_closer::key));
 }
 
-space_body::~space_body() {
-    for (auto o : objects_.all()) objects_.forget(*o);
-}
+space_body::~space_body() { objects_.forget_all(); }
 
 void space_body::stop() {
     if (stopped_) return;

@@ -295,7 +295,7 @@ private:
     bool put_rights_back(object& o) override;
     void begin_load(type_and_key const& name) override;
     void load(object_type& type, std::string const& key) override;
-    void loaded(object_type& type, std::string const& key, boost::system::error_code ec, object_state&& row);
+    void loaded(object_type& type, object_name const& name, boost::system::error_code ec, object_state&& row);
     void now_unknown(object_type& type, std::string const& key) override;
     void finish_open(object_type& type, std::string const& key, boost::system::error_code ec, object* o);
     void make_room() override;

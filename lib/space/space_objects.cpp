@@ -114,9 +114,8 @@ void space_body::load(object_type& type, std::string const& key) {
     // At start, this also makes the load finish after that of the schema, which is needed to change an object.
     bool behind = !schema_.get() || store_->half_full() || checkpointer_.is_behind() ||
                   log_.unsaved_bytes() > setup_.log_bytes / 2;
-    store_->load(name,
-                 answers_.to([this, &type, key](auto ec, object_state row) { loaded(type, key, ec, std::move(row)); }),
-                 behind);
+    auto then = [this, &type, name](auto ec, object_state row) { loaded(type, name, ec, std::move(row)); };
+    store_->load(std::move(name), answers_.to(std::move(then)), behind);
 }
 
 void space_body::file_full() {
@@ -125,12 +124,10 @@ void space_body::file_full() {
     for (auto& name : waiting) finish_open(*name.type, name.key, store_errc::disk_full, nullptr);
 }
 
-void space_body::loaded(object_type& type, std::string const& key, boost::system::error_code ec, object_state&& row) {
+void space_body::loaded(object_type& type, object_name const& name, boost::system::error_code ec, object_state&& row) {
     thread_check::scope inside(threads());
-    if (rebuilding()) {
-        auto shared = std::make_shared<object_state>(std::move(row));
-        return after_joining_.push_back([this, &type, key, shared] { load(type, key); });
-    }
+    auto& key = name.key;
+    if (rebuilding()) return after_joining_.push_back([this, &type, key] { load(type, key); });
     if (ec) return finish_open(type, key, ec, nullptr);
     if (auto o = find(type, key)) return finish_open(type, key, {}, o);
     if (rows_mislead() && loaded_) return finish_open(type, key, node_errc::object_unknown, nullptr);
@@ -138,7 +135,7 @@ void space_body::loaded(object_type& type, std::string const& key, boost::system
         now_unknown(type, key);
         return finish_open(type, key, node_errc::object_unknown, nullptr);
     }
-    auto& o = objects_.make(type, key);
+    auto& o = objects_.make(type, key, name.hash);
     std::optional<std::uint64_t> since;
     if (!cold_.complete(o, row, since)) {
         objects_.forget(o);

@@ -29,7 +29,7 @@ void space_body::put_all_back() {
         rights_.stop();
         for (auto& [name, t] : types_)
             if (may && t->holds_rights)
-                for (auto& o : t->by_hash->list) rights_.put_back(o);
+                for (auto o : t->by_hash->all()) rights_.put_back(*o);
     } catch (boost::system::system_error const&) {
         // The overloaded space has refused a change. The remaining rights stay in the pockets of this run.
         rights_.stop();

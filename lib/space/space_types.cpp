@@ -36,10 +36,8 @@ void space_body::relocate(object_type& type, struct_ops const& ops) {
         bool dirty, leaving;
         boost::intrusive_ptr<watch_group> watches;
     };
-    std::vector<object*> old;
-    for (auto& o : type.by_hash->list) old.push_back(&o);
     std::vector<kept> all;
-    for (auto o : old) {
+    for (auto o : type.by_hash->all()) {
         all.push_back(
             {o->key, codec_.encode_for_peers(*o), o->since, o->pins, o->writing, o->dirty, o->leaving, o->watches});
         objects_.forget(*o);

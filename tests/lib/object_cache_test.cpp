@@ -1,6 +1,7 @@
 // Which objects stay in memory, and who waits for one that is being loaded.
 #include "plain_host.hpp"
 #include <dunlin/lib/dunlin.hpp>
+#include <dunlin/lib/object/hash_order.hpp>
 #include <dunlin/lib/object/object_cache.hpp>
 #include <dunlin/lib/object/type_registry.hpp>
 #include <gtest/gtest.h>
@@ -24,9 +25,7 @@ struct cached_objects : testing::Test, cache_host {
     std::set<std::string> with_rights;
     bool may_put_back = true;
 
-    ~cached_objects() {
-        for (auto o : all.all()) all.forget(*o);
-    }
+    ~cached_objects() { all.forget_all(); }
     void object_is_made(object&) override {}
     void object_is_forgotten(object& o) override { forgotten.push_back(o.key); }
     void save_state(object& o) override {
@@ -55,6 +54,18 @@ TEST_F(cached_objects, leave_in_the_order_of_their_last_use) {
     EXPECT_EQ(forgotten, (keys{"b", "c"}));
     EXPECT_EQ(all.find(lamps, "a"), &a);
     EXPECT_EQ(all.bytes(), one);
+}
+
+TEST_F(cached_objects, can_all_be_forgotten_at_once) {
+    for (int k = 0; k < 300; ++k) make(std::to_string(k));
+    all.forget_all();
+    EXPECT_EQ(forgotten.size(), 300u);
+    EXPECT_EQ(all.size(), 0u);
+    EXPECT_EQ(all.bytes(), 0u);
+    EXPECT_TRUE(all.nothing_is_idle());
+    auto& again = make("7");
+    EXPECT_EQ(all.find(lamps, "7"), &again);
+    EXPECT_EQ(lamps.by_hash->all(), std::vector{&again});
 }
 
 TEST_F(cached_objects, stay_while_they_are_pinned) {

@@ -12,7 +12,6 @@ template <class Host> struct scattered_lamps : stored_lamps, Host {
     std::map<std::string, std::shared_ptr<object>, std::less<>> residents;
     std::uint64_t entries = 1;
 
-    ~scattered_lamps() { lamps.by_hash->list.clear(); }
     std::vector<object_type*> all_types() const override { return {&lamps}; }
     object* in_memory(object_type&, std::string_view key) override {
         auto at = residents.find(key);
@@ -20,7 +19,7 @@ template <class Host> struct scattered_lamps : stored_lamps, Host {
     }
     void fold(object&) override {}
 
-    void add_resident(std::string const& key) { lamps.by_hash->list.insert(*(residents[key] = lit_once(key, slot))); }
+    void add_resident(std::string const& key) { lamps.by_hash->insert(*(residents[key] = lit_once(key, slot))); }
     void add_row(std::string const& key, row_presence is = row_presence::present) {
         row(key) = {is, 0, codec.encode(*lit_once(key, slot)), {}};
     }

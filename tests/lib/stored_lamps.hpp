@@ -29,7 +29,7 @@ public:
         if (!is_new) return type;
         type.name = name;
         type.ops = &struct_of<stored_lamp>();
-        type.by_hash = std::make_shared<object_type::order>();
+        type.by_hash = std::make_shared<hash_order>();
         return type;
     }
     kind_registry& kinds() override { return kinds_; }
