@@ -247,6 +247,8 @@ foreach(folder crdt net lib)
   dunlin_files(benches benchmarks/${folder}/*.cpp)
   dunlin_program(${folder}_bench ${benches})
   target_link_libraries(${folder}_bench PRIVATE benchmark::benchmark_main)
+  # Otherwise the place that the linker gives to a short loop can double its time.
+  target_compile_options(${folder}_bench PRIVATE -falign-functions=64)
 endforeach()
 
 # The demo starts the service `lobby`. ./run demo builds only these two, so they do not use the precompiled headers of the tests.
