@@ -56,7 +56,8 @@ class desk {
     void end_turn() {
         encoder out;
         writers_.begin(0);
-        delta_writer f{out, writers_, dot(0, ++number_), number_};
+        ++number_;
+        delta_writer f{out, writers_, dot(0, number_), number_};
         o_->fields().flush(o_->value(), f);
         o_->in_turn = false;
     }
