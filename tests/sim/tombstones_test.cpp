@@ -120,21 +120,24 @@ TEST(tombstones, stay_while_their_writer_has_not_seen_the_erase) {
     for (std::size_t i = 0; i < 3; ++i) EXPECT_EQ(in_bag(c, i), 2) << i;
 }
 
+// The seed decides which side joins the state of the other first, and some faults show in only one of these orders.
 TEST(tombstones, are_not_needed_by_nodes_that_exchange_whole_states) {
-    closed_cluster c(seed(1705));
-    change(c, 1, "alice", add_keys);
-    ASSERT_SETTLES(c);
-    c.partition({0, 1}, {2});
-    change(c, 0, "alice", erase_keys);
-    c.advance(3min);
-    ASSERT_EQ(bytes_of_bag(c, 0) + bytes_of_bag(c, 1), 0u);
-    change(c, 2, "alice", [](player& p) { p.bag["p1"] += 2; });
-    fill_log(c, 0);
-    fill_log(c, 2);
-    ASSERT_GT(std::min(cut_entries(c, 0), cut_entries(c, 2)), 100u);
-    c.heal();
-    ASSERT_SETTLES(c);
-    for (std::size_t i = 0; i < 3; ++i) EXPECT_EQ(in_bag(c, i), 2) << i;
+    for (std::uint64_t n = 1710; n < 1715; ++n) {
+        closed_cluster c(seed(n));
+        change(c, 1, "alice", add_keys);
+        ASSERT_SETTLES(c);
+        c.partition({0, 1}, {2});
+        change(c, 0, "alice", erase_keys);
+        c.advance(3min);
+        ASSERT_EQ(bytes_of_bag(c, 0) + bytes_of_bag(c, 1), 0u);
+        change(c, 2, "alice", [](player& p) { p.bag["p1"] += 2; });
+        fill_log(c, 0);
+        fill_log(c, 2);
+        ASSERT_GT(std::min(cut_entries(c, 0), cut_entries(c, 2)), 100u);
+        c.heal();
+        ASSERT_SETTLES(c);
+        for (std::size_t i = 0; i < 3; ++i) EXPECT_EQ(in_bag(c, i), 2) << i;
+    }
 }
 
 // Node 0 has freed the tombstone and deleted the row of "p1" when it is killed. Its start replays only the second
