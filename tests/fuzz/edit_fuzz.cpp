@@ -6,6 +6,7 @@
 // must not split a character. If that version was the current one, the stored text must equal the new version.
 #include "../lib/plain_host.hpp"
 #include "driver.hpp"
+#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
 #include <dunlin/crdt/latest.hpp>
