@@ -2,7 +2,7 @@
 // it is the same on all nodes.
 //
 // The objects are listed in blocks. Each block is a sorted array for one range of hashes, like a leaf of a B+ tree. A
-// search reads only the index of the blocks and one array. A binary tree of the objects themselves is slower, because
+// search reads only the map of the blocks and one array. A binary tree of the objects themselves is slower, because
 // most of its steps miss the CPU's cache.
 // Size  About 24 bytes per object; more after many erases, until neighbouring blocks are merged.
 // Cost  insert() and erase() take O(log n).

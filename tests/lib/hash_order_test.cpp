@@ -1,4 +1,5 @@
 // The objects of a type in the order of their hashes, compared with a std::multimap.
+#include "../heap_bytes.hpp"
 #include "plain_host.hpp"
 #include <dunlin/crdt/counter.hpp>
 #include <dunlin/crdt/object.hpp>
@@ -88,6 +89,21 @@ TEST_F(objects_by_hash, take_blocks_in_proportion_to_their_number) {
     EXPECT_LE(order.blocks(), 30U);
     while (!model.empty()) erase(0);
     EXPECT_EQ(order.blocks(), 1U);
+}
+
+// A merge must not allocate, so each block needs its full room from the start.
+TEST_F(objects_by_hash, fill_a_new_block_without_allocating) {
+    constexpr std::uint64_t half = hash_order::block_max / 2;
+    for (std::uint64_t hash = 1; hash < 3 * half; ++hash) insert(hash);
+    order.clear();
+    auto const first_of_split = model.find(half);
+    for (auto at = first_of_split; at != model.end(); ++at) order.insert(*at->second);
+    ASSERT_EQ(order.blocks(), 2U);
+
+    auto const before = heap_bytes();
+    for (auto at = model.begin(); at != first_of_split; ++at) order.insert(*at->second);
+    EXPECT_LE(heap_bytes(), before);
+    expect_all();
 }
 
 } // namespace hash_order_test
