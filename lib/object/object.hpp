@@ -103,7 +103,7 @@ public:
     boost::intrusive_ptr<watch_group> watches; // watches of this object; null: none
     std::unique_ptr<undeclared_fields> undeclared;
     std::unique_ptr<undo_log> past; // undo log that can revert begin_anew()
-    /// Only for a large object: the deltas that the next save appends to its row, instead of writing the whole state.
+    /// Only for a large, dirty object: all deltas that its row lacks. If null, the next save writes the whole state.
     std::unique_ptr<std::string> records;
     std::uint32_t pins = 0;
     std::uint32_t unpinned = 0; // counts the calls of unpin()

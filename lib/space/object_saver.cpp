@@ -4,19 +4,22 @@
 
 namespace dunlin {
 
-void object_saver::keep_delta(object& o, bool was_dirty, entry const& e, entry_body const& body, bytes_view delta) {
-    if (o.counted_bytes < large_object_bytes || !codec_.has_file()) return;
-    if (!was_dirty) o.records = std::make_unique<std::string>();
-    if (!o.records) return;
-    *o.records += codec_.record_of(e, body, delta, 0);
-    if (o.records->size() > o.counted_bytes / 2) o.records.reset();
+std::unique_ptr<std::string> object_saver::records_with(object& o, entry const& e, entry_body const& body,
+                                                        bytes_view delta) {
+    auto records = std::move(o.records);
+    if (o.counted_bytes < large_object_bytes || !codec_.has_file()) return nullptr;
+    if (!o.dirty) records = std::make_unique<std::string>();
+    if (!records) return nullptr;
+    *records += codec_.record_of(e, body, delta, 0);
+    return records->size() > o.counted_bytes / 2 ? nullptr : std::move(records);
 }
 
 void object_saver::save(object& o) {
+    auto write = write_of(o);
     o.dirty = false;
     if (o.unsaved.is_linked()) o.unsaved.unlink();
     ++o.writing;
-    rows_.write(write_of(o), [this, name = type_and_key{o.type, o.key}](auto& r) { state_saved(name, r); });
+    rows_.write(std::move(write), [this, name = type_and_key{o.type, o.key}](auto& r) { state_saved(name, r); });
 }
 
 void object_saver::save_cold(object const& o, std::string state) {
@@ -28,9 +31,10 @@ void object_saver::save_cold(object const& o, std::string state) {
 
 /// The smallest write that brings the row of an object in memory up to date.
 store_write object_saver::write_of(object& o) {
+    auto records = std::move(o.records);
     if (o.fields().vacant(o.value())) return write_of(o, {});
-    if (auto records = std::exchange(o.records, nullptr))
-        return delta_write{codec_.name_of(o), std::move(*records), 0, first_deadline(o)};
+    // An earlier write that has no answer yet may still fail. Deltas that are appended after it would leave a gap.
+    if (records && !o.writing) return delta_write{codec_.name_of(o), std::move(*records), 0, first_deadline(o)};
     host_.fold(o);
     auto state = codec_.encode(o);
     if (state.size() > o.counted_bytes) objects_.measure(o); // the object has grown since it was last measured

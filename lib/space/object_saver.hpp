@@ -48,9 +48,9 @@ public:
     object_saver(saver_host& host, row_access& rows, object_codec const& codec, object_cache& objects)
         : host_(host), rows_(rows), codec_(codec), objects_(objects) {}
 
-    /// Keeps the delta of a large object, to write it instead of the whole state. `was_dirty` is true if the object had
-    /// unsaved changes before this entry.
-    void keep_delta(object& o, bool was_dirty, entry const& e, entry_body const& body, bytes_view delta);
+    /// Returns all deltas that the row lacks, with `delta` as the last. Returns null if the whole state must be written
+    /// instead. Call it before the object is marked as dirty for this delta.
+    std::unique_ptr<std::string> records_with(object& o, entry const& e, entry_body const& body, bytes_view delta);
     /// Writes an object that is in memory.
     void save(object& o);
     /// Writes `state` to the row of a cold object, of which `o` is a copy. An empty state deletes the row.

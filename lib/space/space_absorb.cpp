@@ -54,9 +54,7 @@ std::size_t space_body::join_entry(entry const& e, entry_body const& body, std::
             delta_reader a{in, {slots.data(), slots.size()}, at, e.stamp, self_, &types_.kinds(), &table_, &tombstones};
             type.ops->join_delta(o->value(), a);
             o->changed |= type.ops->touched_by(one.delta);
-            bool was_dirty = o->dirty;
-            mark_dirty(*o, position);
-            saver_.keep_delta(*o, was_dirty, e, body, one.delta);
+            mark_dirty(*o, position, e, body, one.delta);
             joined.push_back(o);
             if (type.holds_rights) rights_.changed_by_peer(*o, rights::wishes(type, types_.kinds(), one.delta));
             return true;

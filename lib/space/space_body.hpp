@@ -14,6 +14,8 @@
 // Files    The functions are defined in space_*.cpp. Each heading in the class below names the files.
 // Threads  Used only on the space's executor, which may differ from the node's. The store answers via `on_executor`.
 //
+// length: one class, whose declarations cannot be split over files.
+//
 // Folder lib/space/: the life of a space: turns, entries of peers, saving, and the order of all this. Read next:
 // space_turn.cpp (a change is made here) and space_absorb.cpp (a change comes from a peer).
 #pragma once
@@ -315,6 +317,7 @@ private:
     /// True if `o` may be saved. It may not if it is unknown, because its row must not be overwritten then.
     bool may_save(object const& o) const { return store_ && !cold_.is_unknown(o); }
     void mark_dirty(object& o, std::uint64_t position);
+    void mark_dirty(object& o, std::uint64_t position, entry const& e, entry_body const& body, bytes_view delta);
     void mark_unsaved(object& o, std::uint64_t position) override;
     bool may_checkpoint() const override;
     void checkpoint() { checkpointer_.begin(log_.next_position()); }

@@ -7,11 +7,21 @@ namespace dunlin {
 
 // ---- objects that have changed
 
-/// Notes that the row of the object lacks the entries from this log position on.
+/// Notes that the row of the object lacks the entries from this log position on. Its whole state will be written.
 void space_body::mark_dirty(object& o, std::uint64_t position) {
+    o.records.reset();
     closer_.changed(o);
     if (o.type->may_end) deadlines_changed(o);
     if (!o.dirty && may_save(o)) checkpointer_.add(o, position);
+}
+
+/// The same, for a caller that has the delta. Only this function sets `records`, and every other way to mark a change
+/// drops them. So they never lack a delta.
+void space_body::mark_dirty(object& o, std::uint64_t position, entry const& e, entry_body const& body,
+                            bytes_view delta) {
+    auto records = saver_.records_with(o, e, body, delta);
+    mark_dirty(o, position);
+    if (o.dirty) o.records = std::move(records);
 }
 
 void space_body::mark_unsaved(object& o, std::uint64_t position) {

@@ -141,10 +141,7 @@ void space_body::mark_written(std::vector<object*> const& written, entry const& 
         return;
     }
     each_object_delta(entries_.body().delta, [&](object_delta const& one) {
-        auto o = find(types_.named(one.type), one.key);
-        bool was_dirty = o->dirty;
-        mark_dirty(*o, position);
-        saver_.keep_delta(*o, was_dirty, e, entries_.body(), one.delta);
+        mark_dirty(*find(types_.named(one.type), one.key), position, e, entries_.body(), one.delta);
         return true;
     });
 }

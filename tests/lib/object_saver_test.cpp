@@ -23,7 +23,8 @@ struct saved_objects : stored_lamps, cache_host, saver_host {
     void seal(object& o) {
         ++entries;
         auto delta = delta_of(o, dot(self, entries));
-        saver.keep_delta(o, std::exchange(o.dirty, true), {table.id(self), entries, entries, {}}, {}, delta);
+        o.records = saver.records_with(o, {table.id(self), entries, entries, {}}, {}, delta);
+        o.dirty = true;
     }
     object& light(std::string const& key) {
         auto o = objects.find(lamps, key);
@@ -113,6 +114,17 @@ TEST_F(saved_objects, that_are_large_are_written_whole_only_after_many_changes) 
     save(o);
     EXPECT_TRUE(row("a").deltas.empty());
     EXPECT_EQ(lamp_of(*codec.read(lamps, "a", row("a"))).label.value(), text + "!");
+}
+
+TEST_F(saved_objects, get_no_deltas_behind_a_write_that_may_fail) {
+    auto& o = objects.make(lamps, "a");
+    lamp_of(o).label = std::string(200'000, 'x');
+    seal(o);
+    objects.measure(o);
+    saver.save(o);
+    save(light("a"));
+    EXPECT_TRUE(row("a").deltas.empty());
+    EXPECT_EQ(lit_in_row("a"), 1);
 }
 
 TEST_F(saved_objects, that_are_cold_get_the_state_that_a_join_has_made) {
