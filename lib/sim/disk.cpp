@@ -27,6 +27,7 @@ struct handle {
     std::size_t inode;
     std::uint64_t generation;
     bool syncs_folder, temporary;
+    char const* path; // SQLite keeps it until the file is closed
 };
 
 handle& at(sqlite3_file* f) { return *reinterpret_cast<handle*>(f); }
@@ -159,7 +160,17 @@ struct disk_vfs {
     }
     // xFileControl must return SQLITE_NOTFOUND for operations that it does not handle. With SQLITE_OK, SQLite would
     // ignore every PRAGMA.
-    static int control(sqlite3_file*, int, void*) { return SQLITE_NOTFOUND; }
+    static int control(sqlite3_file* f, int what, void*) {
+        if (what != fcntl_drop_cached_wal) return SQLITE_NOTFOUND;
+        return guarded([&] {
+            handle wal = at(f);
+            wal.inode = wal.of->model_.find(std::string(wal.path) + "-wal");
+            if (wal.inode == disk_model::none || gone(wal)) return SQLITE_OK;
+            int rc = wal.of->model_.is_synced(wal.inode) ? SQLITE_OK : sync(&wal.file, 0);
+            if (!gone(wal)) wal.of->change({disk_op::evict, false, wal.inode, 0, {}});
+            return rc;
+        });
+    }
     static int sector(sqlite3_file*) { return int(disk_model::sector_bytes); }
     static int traits(sqlite3_file*) { return SQLITE_IOCAP_POWERSAFE_OVERWRITE; }
 
@@ -187,7 +198,7 @@ struct disk_vfs {
             // As on Unix: if this handle may have created a journal or WAL, its first sync syncs the folder too.
             int const journals = SQLITE_OPEN_MAIN_JOURNAL | SQLITE_OPEN_SUPER_JOURNAL | SQLITE_OPEN_WAL;
             bool const folder = (flags & SQLITE_OPEN_CREATE) && (flags & journals);
-            ::new (static_cast<void*>(f)) handle{{methods()}, &d, inode, d.generation_, folder, !path};
+            ::new (static_cast<void*>(f)) handle{{methods()}, &d, inode, d.generation_, folder, !path, path};
             if (out) *out = flags;
             return SQLITE_OK;
         });

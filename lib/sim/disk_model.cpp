@@ -77,6 +77,13 @@ void disk_model::apply(disk_event const& e) {
     case disk_op::lose:
         inodes_[e.file].pending.clear();
         return;
+    case disk_op::evict: {
+        auto& n = inodes_[e.file];
+        if (!n.pending.empty()) return; // the kernel keeps dirty pages
+        if (n.named) used_ = used_ - n.current.size() + n.sure.size();
+        n.current = n.sure;
+        return;
+    }
     case disk_op::mark:
         return;
     }

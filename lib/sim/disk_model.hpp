@@ -5,6 +5,7 @@
 //   sync              makes the pending changes of a file durable. With `folder`, it also makes all names durable
 //   create, remove    add or remove a name. This becomes durable at the next sync of the folder
 //   lose              drops the dirty pages, as a failed sync does. Reads still see them, but they never become durable
+//   evict             removes a synced file from the cache. Reads then see only what is durable
 //
 // After a power cut, each 512-byte sector may have any content that it had since the last sync of the file, as with a
 // real page cache. So writes are lost, reordered and torn in every combination. The file may have any size that it had
@@ -30,7 +31,7 @@ struct image {
     bool operator==(image const&) const = default;
 };
 
-enum class disk_op : std::uint8_t { create, remove, write, truncate, sync, lose, mark };
+enum class disk_op : std::uint8_t { create, remove, write, truncate, sync, lose, mark, evict };
 
 struct disk_event {
     disk_op what;
@@ -77,6 +78,7 @@ public:
     std::size_t find(std::string_view name) const;
     std::size_t next_file() const { return inodes_.size(); }
     std::string const& read(std::size_t file) const { return inodes_[file].current; }
+    bool is_synced(std::size_t file) const { return inodes_[file].pending.empty(); }
     /// The size of all files that have a name now.
     std::uint64_t used_bytes() const { return used_; }
 

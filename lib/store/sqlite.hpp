@@ -2,3 +2,8 @@
 // file, and no public header does: so no type of SQLite shows in dunlin's interface.
 #pragma once
 #include <sqlite3.h>
+
+namespace dunlin {
+/// The operation of xFileControl by which a simulated disk does the work of drop_cached_wal() (wal_check.hpp).
+constexpr int fcntl_drop_cached_wal = 0x64756E6C;
+} // namespace dunlin

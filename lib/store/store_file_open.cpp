@@ -141,6 +141,7 @@ boost::system::error_code store_file::open(store_options const& options) {
     if (int rc = checked(sqlite3_open_v2(options.path.c_str(), &connection_->db, flags,
                                          options.vfs.empty() ? nullptr : options.vfs.c_str())))
         error = meaning(rc);
+    if (int rc = error ? SQLITE_OK : checked(drop_cached_wal(connection_->db))) error = meaning(rc);
     if (!error) error = check_file();
     if (!error && !options_.forget_power_loss && mixes_pages(connection_->db)) error = store_errc::damaged_file;
     if (!error) error = set_up();

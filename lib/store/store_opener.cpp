@@ -42,8 +42,8 @@ boost::system::error_code store_opener::open_or_move(store_options const& option
                                                      store_summary& summary) {
     noting_sink sink(to);
     auto error = file_.open(options);
-    // After a failed sync, the kernel may show pages of the WAL that are not on the disk. So the WAL is copied into the
-    // database and emptied before anything is read.
+    // A failed checkpoint may have copied only some frames. So the WAL is copied into the database and emptied before
+    // anything is read.
     if (!error && failed_ && !file_.empty_wal())
         error = file_.broken() ? file_.broken_reason() : make_error_code(store_errc::disk_full);
     if (!error) error = file_.scan(sink, summary);

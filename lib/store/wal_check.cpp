@@ -2,8 +2,11 @@
 #include "../../crdt/bytes/codec.hpp"
 #include <boost/endian/conversion.hpp>
 #include <boost/unordered/unordered_flat_map.hpp>
+#include <cerrno>
 #include <cstring>
+#include <fcntl.h>
 #include <string>
+#include <unistd.h>
 
 namespace dunlin {
 namespace {
@@ -101,6 +104,20 @@ std::uint64_t frames_before_rot(wal& log) {
 }
 
 } // namespace
+
+int drop_cached_wal(sqlite3* database) {
+    int rc = sqlite3_file_control(database, "main", fcntl_drop_cached_wal, nullptr);
+    if (rc != SQLITE_NOTFOUND) return rc;
+    // SQLite holds no lock on the WAL, so closing this descriptor releases none.
+    int fd = ::open(sqlite3_filename_wal(sqlite3_db_filename(database, "main")), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0) return SQLITE_OK; // there is no WAL, or SQLite will fail to open it too
+    bool failed = ::fsync(fd) != 0 && errno != EINVAL && errno != EROFS;
+#ifdef POSIX_FADV_DONTNEED
+    ::posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+#endif
+    ::close(fd);
+    return failed ? SQLITE_IOERR_FSYNC : SQLITE_OK;
+}
 
 bool mixes_pages(sqlite3* database) {
     auto data = file_of(database, SQLITE_FCNTL_FILE_POINTER);

@@ -1,4 +1,4 @@
-// WAL check: detects a database that mixes old and new pages.
+// WAL check: prevents and detects a database that mixes old and new pages.
 //
 // A checkpoint copies the frames of the WAL into the database. But the frames stay in the WAL until later commits
 // overwrite them. At the next start SQLite replays them, up to the first damaged frame. So if a bit of the WAL has
@@ -12,6 +12,13 @@
 #include "sqlite.hpp"
 
 namespace dunlin {
+
+/// Syncs the WAL and drops it from the kernel's cache. Call it before the first read of a file. Returns SQLite's code.
+///
+/// After a failed sync, Linux keeps the pages in its cache but never writes them, even if another process opens the
+/// file. SQLite would take such frames for a commit. It would copy them into the database, or append confirmed commits
+/// behind them. A power cut would then damage the database, or lose these commits.
+int drop_cached_wal(sqlite3* database);
 
 /// Returns true if the database mixes old and new pages. It reads the whole WAL. Call it after the first read of a
 /// file, and before its first commit. Use it only if every commit was synced. Otherwise the effect of a power cut looks
