@@ -16,6 +16,7 @@
 #include "space.hpp"
 #include "stats.hpp"
 #include "store/store_error.hpp"
+#include "tuning/thresholds.hpp"
 
 namespace dunlin {
 
@@ -36,6 +37,7 @@ struct surroundings {
     std::uint32_t run = 0;                     // number of this run; 0: taken from the clock
     std::size_t closes_runs = 0;               // close ended runs when there are this many; 0: the default
     std::chrono::milliseconds closes_every{0}; // after this time, fewer than closes_runs are enough
+    dunlin::thresholds thresholds = {};
 };
 
 class node {

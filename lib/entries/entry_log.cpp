@@ -27,7 +27,7 @@ entry_log::item const& entry_log::saved(std::uint64_t position, std::uint64_t id
     row_found(id, {span{e.at.slot(), e.at.number(), e.at.number()}});
     if (row_of_.empty() || row_of_.back().row != id) row_of_.push_back({position, id});
     if (stamps_.empty() || stamps_.back().row < id) stamps_.push_back({id, e.stamp});
-    while (first_position_ < position && tail_bytes_ - unsaved_bytes_ > kept_saved_bytes) pop_front();
+    while (first_position_ < position && tail_bytes_ - unsaved_bytes_ > kept_saved_bytes_) pop_front();
     return e;
 }
 

@@ -13,12 +13,15 @@
 // log_reader.hpp (what a peer gets).
 #pragma once
 #include "../../net/gossip/heads.hpp"
+#include "../tuning/thresholds.hpp"
 #include <deque>
 
 namespace dunlin {
 
 class entry_log {
 public:
+    explicit entry_log(thresholds const& t = usual_thresholds) : kept_saved_bytes_(t.log_tail_bytes) {}
+
     struct item {
         dot at;
         std::uint64_t stamp, prior;
@@ -86,7 +89,7 @@ public:
 
 private:
     void forget_above(version_vector const& heads);
-    static constexpr std::size_t kept_saved_bytes = 256 << 10;
+    std::size_t kept_saved_bytes_;
     struct row {
         std::uint64_t id;
         std::vector<span> spans;

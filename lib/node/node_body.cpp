@@ -82,6 +82,7 @@ std::shared_ptr<space_body> node_body::make_space(std::string const& name, any_i
     setup.memory_setting = setting_text("memory", std::to_string(options_.memory()));
     setup.log_bytes = options_.log_budget();
     setup.alone = alone();
+    if (outside_) setup.thresholds = outside_->thresholds;
     if (outside_ && outside_->closes_runs)
         setup.closing = {outside_->closes_runs, outside_->closes_every, 16 * outside_->closes_runs};
     route_to_node(setup);

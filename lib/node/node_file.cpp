@@ -55,6 +55,7 @@ store_options node_body::file_options() const {
     store_options o;
     o.path = data_path_;
     o.vfs = outside_ ? outside_->vfs : "";
+    if (outside_) o.thresholds = outside_->thresholds;
     o.log_budget_bytes = options_.log_budget();
     // Keep the cache small: it is not counted in options.memory, and the kernel caches the same pages.
     o.cache_bytes =

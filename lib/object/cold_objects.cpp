@@ -1,4 +1,5 @@
 #include "cold_objects.hpp"
+#include "../../net/system/rare_path.hpp"
 
 namespace dunlin {
 
@@ -31,10 +32,11 @@ bool cold_objects::complete(object& o, object_state const& row, std::optional<st
     bool whole = (row.state.empty() || codec_.decode(o, row.state)) && codec_.apply(o, row.deltas);
     auto old = replayed.take(number, o.key);
     if (!whole || !codec_.apply(o, old.records, row.upto)) return false;
-    if (!old.records.empty()) since = 0;
+    if (rare_path<"open: replayed deltas are applied">(!old.records.empty())) since = 0;
     auto recent = received.take(number, o.key);
     if (recent.records.empty()) return true;
     require(codec_.apply(o, recent.records), "deltas that were checked could not be applied");
+    rare_path<"open: pending deltas are applied">();
     if (!since) since = recent.since;
     return true;
 }

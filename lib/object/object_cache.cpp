@@ -1,4 +1,5 @@
 #include "object_cache.hpp"
+#include "../../net/system/rare_path.hpp"
 #include "../store/store_rows.hpp"
 #include "hash_order.hpp"
 #include <bit>
@@ -81,6 +82,7 @@ bool object_cache::make_room(std::size_t bytes_max) {
     for (; looked_at < looked_at_max && bytes_ - leaving_bytes_ > bytes_max && !idle_.empty(); ++looked_at) {
         auto& o = idle_.front();
         if (host_.has_rights(o)) {
+            rare_path<"eviction: the object has rights">();
             release(o);
             if (returned < returned_max && host_.put_rights_back(o)) ++returned;
         } else {
@@ -96,7 +98,7 @@ bool object_cache::make_room(std::size_t bytes_max) {
 void object_cache::evict(object& o) {
     if (!o.dirty && !o.writing) return forget(o);
     leave(o);
-    if (o.dirty) host_.save_state(o);
+    if (rare_path<"eviction: the object is saved first">(o.dirty)) host_.save_state(o);
 }
 
 void object_cache::leave(object& o) {

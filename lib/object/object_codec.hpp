@@ -10,6 +10,7 @@
 #pragma once
 #include "../../net/wire/entry.hpp"
 #include "../store/name_numbers.hpp"
+#include "../tuning/thresholds.hpp"
 #include "object_state.hpp"
 #include "type_registry.hpp"
 
@@ -21,8 +22,11 @@ std::string view_of_writer(writer_id const& w);
 class object_codec {
 public:
     /// `file`: null if there is none. Objects that are made here belong to `host`.
-    object_codec(name_numbers* file, type_source& types, writers& table, object_host& host)
-        : file_(file), types_(types), table_(table), host_(host) {}
+    object_codec(name_numbers* file, type_source& types, writers& table, object_host& host,
+                 dunlin::thresholds const& t = usual_thresholds)
+        : file_(file), types_(types), table_(table), host_(host), thresholds_(t) {}
+    /// The thresholds that decide in which form an object is stored.
+    dunlin::thresholds const& thresholds() const { return thresholds_; }
     bool has_file() const { return file_; }
     /// Sets the slot of this run in the table of writers.
     void own(std::uint32_t self) { self_ = self; }
@@ -71,6 +75,7 @@ private:
     type_source& types_;
     writers& table_;
     object_host& host_;
+    dunlin::thresholds const& thresholds_;
     std::uint32_t self_ = writers::none, space_ = 0;
     /// The number of each writer in the file. Cached here, because asking the store takes a lock.
     mutable boost::unordered_flat_map<writer_id, std::uint32_t> numbers_;

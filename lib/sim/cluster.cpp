@@ -28,20 +28,7 @@ cluster::cluster(std::size_t nodes, std::uint64_t seed, adjuster const& adjust, 
     : world_(seed), network_(world_) {
     auto secret = world_.chance("cluster key");
     key_ = cluster_key::make(secret).text();
-    for (std::size_t i = 0; i < nodes; ++i) {
-        auto name = "n" + std::to_string(i);
-        auto who = world_.chance("identity", i);
-        auto& m = *members_.emplace_back(std::make_unique<member>(world_, name, identity::make(who)));
-        network_.attach(name);
-        m.settings.name(name).data("node.db").listen(name + ":1");
-        std::string before;
-        for (std::size_t k = 0; k < i; ++k) before += (k ? ",n" : "n") + std::to_string(k) + ":1";
-        if (!before.empty() && !adjust) m.settings.join(before);
-        if (adjust) {
-            adjust(i, m.settings);
-            if (m.settings.join().empty() && !before.empty()) m.settings.join(before);
-        }
-    }
+    for (std::size_t i = 0; i < nodes; ++i) add(adjust);
     // SQLite seeds its own random generator from the default VFS. So make a simulated disk the default VFS: then these
     // random numbers depend on the seed too.
     if (nodes) registration_ = std::make_unique<disk_registration>(members_.front()->disk);
@@ -52,6 +39,19 @@ cluster::~cluster() {
     for (auto& m : members_)
         if (m->run) world_.kill(*m->run);
     for (auto& m : members_) m->node.reset();
+}
+
+std::size_t cluster::add(adjuster const& adjust) {
+    auto const i = size();
+    auto name = "n" + std::to_string(i);
+    auto who = world_.chance("identity", i);
+    auto& m = *members_.emplace_back(std::make_unique<member>(world_, name, identity::make(who)));
+    network_.attach(name);
+    m.settings.name(name).data("node.db").listen(name + ":1");
+    if (adjust) adjust(i, m.settings);
+    if (m.settings.join().empty())
+        for (std::size_t k = 0; k < i; ++k) m.settings.join("n" + std::to_string(k) + ":1");
+    return i;
 }
 
 std::size_t cluster::twin(std::size_t i, image const& file, bool same_run) {
@@ -102,11 +102,13 @@ bool cluster::restart(std::size_t i, nanoseconds limit) {
     };
     outside.identity = [&m](std::string const&) { return m.own; };
     outside.run = std::exchange(m.same_run, 0);
+    outside.thresholds = thresholds_;
     outside.closes_runs = closes_runs_;
     outside.closes_every = closes_every_;
     outside.new_identity = [&m](std::string const&) { m.own = identity::make(*m.chance); };
     m.node = std::make_unique<dunlin::node>(any_io_executor(m.run->get_executor()), m.settings, outside);
     m.node->on_alarm([&m](std::string const& text) { m.alarms.push_back(text); });
+    if (before_start_) before_start_(i, *m.node);
     auto ended = std::make_shared<std::optional<boost::system::error_code>>();
     m.node->start([ended](boost::system::error_code ec) { *ended = ec; });
     if (!world_.run_until([&] { return ended->has_value(); }, limit)) return false;

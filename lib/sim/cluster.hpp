@@ -42,6 +42,8 @@ class cluster {
     std::string key_;
     std::vector<std::unique_ptr<member>> members_;
     std::unique_ptr<disk_registration> registration_;
+    thresholds thresholds_;
+    std::function<void(std::size_t, dunlin::node&)> before_start_;
     std::size_t closes_runs_ = 0;
     std::chrono::milliseconds closes_every_{0};
 
@@ -102,6 +104,12 @@ public:
         closes_runs_ = over;
         closes_every_ = every;
     }
+    /// Sets the thresholds of the nodes that are started after this call.
+    void set_thresholds(thresholds const& t) { thresholds_ = t; }
+    /// Makes restart() call f(i, node) when it has made node i, before the node starts.
+    void before_start(std::function<void(std::size_t, dunlin::node&)> f) { before_start_ = std::move(f); }
+    /// Adds a host for a new node that joins all others, and returns its number. The host is not started yet.
+    std::size_t add(adjuster const& adjust = {});
     /// Gives the later runs of node i other random numbers. Needed for a node whose file was lost: with the old random
     /// numbers it would become the same writer again.
     void skip_runs(std::size_t i, std::uint64_t runs = 1000);

@@ -1,5 +1,5 @@
 #include "checkpointer.hpp"
-#include "../store/store_file.hpp"
+#include "../../net/system/rare_path.hpp"
 
 namespace dunlin {
 
@@ -15,10 +15,10 @@ void checkpointer::save_all(std::uint64_t before) {
     while (auto o = unsaved_.next(before)) host_.save_state(*o);
 }
 
-bool checkpointer::has_many_new() const { return new_bytes_ > std::max(log_bytes_max_, store_file::log_bytes_least); }
+bool checkpointer::has_many_new() const { return new_bytes_ > std::max(log_bytes_max_, thresholds_.log_bytes_least); }
 
 std::size_t checkpointer::log_bytes_wanted() const {
-    return std::min(log_bytes_max_, std::max<std::size_t>(store_file::log_bytes_least, 4 * host_.resident_bytes()));
+    return std::min(log_bytes_max_, std::max<std::size_t>(thresholds_.log_bytes_least, 4 * host_.resident_bytes()));
 }
 
 void checkpointer::begin(std::uint64_t until) {
@@ -32,10 +32,11 @@ void checkpointer::step(std::uint64_t until) {
     if (!host_.may_checkpoint()) return void(running_ = false);
     // End the turn first, because a stored state must not hold changes of a running turn.
     host_.end_running_turn();
-    constexpr int chunk = 64;
-    int n = 0;
+    auto const chunk = thresholds_.checkpoint_step_objects;
+    std::size_t n = 0;
     for (object* o = nullptr; n < chunk && (o = unsaved_.next(until)); ++n) host_.save_state(*o);
     while (n < chunk && host_.save_waiting_deltas(until)) ++n;
+    rare_path<"checkpoint: it takes several steps">(n == chunk);
     bool replaying = host_.load_replayed();
     // A checkpoint may fill only half of the store's queue. The other half is reserved for changes of users.
     bool may = host_.has_queue_room();
@@ -49,9 +50,10 @@ void checkpointer::step(std::uint64_t until) {
 }
 
 bool checkpointer::finish() {
-    constexpr std::size_t objects_max = 1'000, bytes_max = 4 << 20;
+    constexpr std::size_t bytes_max = 4 << 20;
     if (!log_bytes_ && !running_) return false;
-    if (!unsaved_.are_at_most(objects_max, bytes_max)) return false;
+    bool are_few = unsaved_.are_at_most(thresholds_.checkpoint_at_stop_objects, bytes_max);
+    if (rare_path<"checkpoint: too much has changed for one at a stop">(!are_few)) return false;
     save_all(~std::uint64_t(0));
     return true;
 }

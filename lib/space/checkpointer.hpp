@@ -12,6 +12,7 @@
 // Threads  Used only on the executor of the space.
 #pragma once
 #include "../object/unsaved_objects.hpp"
+#include "../tuning/thresholds.hpp"
 #include <functional>
 
 namespace dunlin {
@@ -47,7 +48,8 @@ protected:
 class checkpointer {
 public:
     /// `log_bytes_max`: the most that the log may grow before the next checkpoint is due.
-    checkpointer(checkpoint_host& host, std::size_t log_bytes_max) : host_(host), log_bytes_max_(log_bytes_max) {}
+    checkpointer(checkpoint_host& host, std::size_t log_bytes_max, thresholds const& t = usual_thresholds)
+        : host_(host), log_bytes_max_(log_bytes_max), thresholds_(t) {}
 
     // ---- changed objects
     /// Notes that the object has changes, from this log position on, that are not in its row yet.
@@ -71,6 +73,7 @@ public:
 private:
     checkpoint_host& host_;
     std::size_t log_bytes_max_;
+    thresholds const& thresholds_;
     unsaved_objects unsaved_;
     /// Both sizes are reset when a checkpoint begins. `log_bytes_` is the growth of the log. `new_bytes_` is the size
     /// of the objects that were changed for the first time since they came into memory.

@@ -1,4 +1,5 @@
 #include "delta_saver.hpp"
+#include "../../net/system/rare_path.hpp"
 #include "../expiry/expiry_sweeper.hpp"
 
 namespace dunlin {
@@ -16,6 +17,7 @@ bool delta_saver::save(pending_deltas::place const& where) {
         host_.begin_load(name);
         return false;
     }
+    rare_path<"save: pending deltas are appended to a row">();
     auto records = cold_.received.take(where.type, name.key).records;
     auto look = expiry_sweeper::look_at_row_ms(*name.type, host_.now_ms());
     host_.row_is_queued(look);
@@ -70,8 +72,7 @@ std::optional<std::uint64_t> delta_saver::oldest() const {
 }
 
 bool delta_saver::are_few() const {
-    constexpr std::size_t objects_max = 1'000;
-    return !cold_.replayed.size() && cold_.received.size() <= objects_max;
+    return !cold_.replayed.size() && cold_.received.size() <= codec_.thresholds().checkpoint_at_stop_objects;
 }
 
 bool delta_saver::save_all() {

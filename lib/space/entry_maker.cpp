@@ -1,16 +1,13 @@
 #include "entry_maker.hpp"
+#include "../../net/system/rare_path.hpp"
 
 namespace dunlin {
-
-namespace {
-constexpr std::size_t dependencies_max = 4096; // the most dependencies that one entry lists
-}
 
 std::vector<object*> entry_maker::flush(std::vector<object*> const& all, std::size_t& from, std::size_t bytes,
                                         std::uint64_t stamp, std::vector<ephemeral_update>& ephemerals,
                                         std::function<void(object& o, bool erased)> const& flushed) {
     stamp_ = stamp;
-    ahead_ = fresh_.size() ? (fresh_.size() - 1) / dependencies_max : 0;
+    ahead_ = fresh_.size() ? (fresh_.size() - 1) / dependencies_max_ : 0;
     auto const writers_wanted = bytes == one_entry ? one_entry : writers_erased_max / 2;
     builder_.begin(self_);
     named_.begin(self_);
@@ -27,7 +24,7 @@ std::vector<object*> entry_maker::flush(std::vector<object*> const& all, std::si
         bool erased = o->head().dirty & header::erased;
         if (write_delta(*o, f, bytes)) in_entry.push_back(o);
         flushed(*o, erased);
-        if (f.more) break; // the rest of this object's delta goes into the next entry
+        if (rare_path<"turn: the delta of an object goes on in the next entry">(f.more)) break;
         o->in_turn = false;
         ++from;
     }
@@ -67,7 +64,7 @@ inline bool entry_maker::write_delta(object& o, delta_writer& f, std::size_t byt
 /// would refuse the entry otherwise. Such a dependency can be missing because the first entry of a run lists only the
 /// latest heads, not all writers.
 void entry_maker::depend_on_named() {
-    require(named_.slots().size() + dependencies_max <= entry_bounds::writers_max,
+    require(named_.slots().size() + dependencies_max_ <= entry_bounds::writers_max,
             "one change takes away what over 61,439 writers wrote, and no entry can say that; erase in smaller steps");
     for (auto slot : named_.slots().subspan(1)) builder_.index(slot, table_);
     auto& depends = known_[self_].dependencies;
@@ -89,7 +86,7 @@ entry_maker::made entry_maker::next() {
     }
     auto& built = is_last ? builder_ : *alone;
     auto const number = known_[self_].number + 1, prior = known_[self_].prior();
-    fresh_.take(dependencies_max, [&](std::uint32_t slot) {
+    fresh_.take(dependencies_max_, [&](std::uint32_t slot) {
         if (slot == self_) return;
         require(built.depend(slot, known_[slot].number, table_), "an entry of our own has no room for a dependency");
     });

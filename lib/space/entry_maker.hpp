@@ -11,6 +11,7 @@
 #include "../../net/gossip/heads.hpp"
 #include "../entries/new_dependencies.hpp"
 #include "../object/object.hpp"
+#include "../tuning/thresholds.hpp"
 #include <functional>
 
 namespace dunlin {
@@ -21,7 +22,8 @@ public:
     static constexpr std::size_t one_entry = ~std::size_t(0);
 
     /// `fresh`: the writers whose entries this node has applied since it last made an entry.
-    entry_maker(heads& known, new_dependencies& fresh) : known_(known), table_(known.table()), fresh_(fresh) {}
+    entry_maker(heads& known, new_dependencies& fresh, thresholds const& t = usual_thresholds)
+        : dependencies_max_(t.entry_dependencies), known_(known), table_(known.table()), fresh_(fresh) {}
     /// Sets the writer slot of this run.
     void own(std::uint32_t self) { self_ = self; }
     /// The previous run of this node. The first entry of this run names it.
@@ -48,6 +50,7 @@ public:
     std::size_t take_tombstones() { return std::exchange(tombstones_, 0); }
 
 private:
+    std::size_t dependencies_max_; // the most dependencies that one entry lists
     heads& known_;
     writers& table_;
     new_dependencies& fresh_;

@@ -1,4 +1,5 @@
 #include "object_saver.hpp"
+#include "../../net/system/rare_path.hpp"
 #include "../expiry/expiry_sweeper.hpp"
 #include "../object/packing.hpp"
 
@@ -7,7 +8,7 @@ namespace dunlin {
 std::unique_ptr<std::string> object_saver::records_with(object& o, entry const& e, entry_body const& body,
                                                         bytes_view delta) {
     auto records = std::move(o.records);
-    if (o.counted_bytes < large_object_bytes || !codec_.has_file()) return nullptr;
+    if (o.counted_bytes < codec_.thresholds().large_object_bytes || !codec_.has_file()) return nullptr;
     if (!o.dirty) records = std::make_unique<std::string>();
     if (!records) return nullptr;
     *records += codec_.record_of(e, body, delta, 0);
@@ -34,7 +35,8 @@ store_write object_saver::write_of(object& o) {
     auto records = std::move(o.records);
     if (o.fields().vacant(o.value())) return write_of(o, {});
     // An earlier write that has no answer yet may still fail. Deltas that are appended after it would leave a gap.
-    if (records && !o.writing) return delta_write{codec_.name_of(o), std::move(*records), 0, first_deadline(o)};
+    if (rare_path<"save: deltas are appended to a large object">(records && !o.writing))
+        return delta_write{codec_.name_of(o), std::move(*records), 0, first_deadline(o)};
     host_.fold(o);
     auto state = codec_.encode(o);
     if (state.size() > o.counted_bytes) objects_.measure(o); // the object has grown since it was last measured
@@ -47,7 +49,7 @@ store_write object_saver::write_of(object const& o, std::string state) {
         host_.row_is_queued(0);
         return erase_write{codec_.name_of(o)};
     }
-    let_pack(o, state);
+    let_pack(o, state, codec_.thresholds());
     return state_write{codec_.name_of(o), std::move(state), first_deadline(o)};
 }
 
@@ -63,8 +65,8 @@ void object_saver::state_saved(type_and_key const& name, write_result const& r) 
     if (o && o->writing) --o->writing;
     // After a failed write the row is still old. So mark the object as unsaved since log position 0. That keeps the
     // checkpoint row from rising until the object is written.
-    if (r.error && o) host_.mark_unsaved(*o, 0);
-    if (r.wants_fold && o) host_.mark_unsaved(*o, host_.log_position());
+    if (rare_path<"save: the write of an object fails">(r.error && o)) host_.mark_unsaved(*o, 0);
+    if (rare_path<"save: a row has too many deltas">(r.wants_fold && o)) host_.mark_unsaved(*o, host_.log_position());
     if (r.error) host_.state_not_saved(name, r);
     // The object is not evicted during a join. The join skips the rows of objects in memory and joins those objects at
     // its end, so they must still be there.

@@ -43,8 +43,6 @@ protected:
 
 class object_saver {
 public:
-    static constexpr std::size_t large_object_bytes = 64 << 10; // from this size on, only changes are saved
-
     object_saver(saver_host& host, row_access& rows, object_codec const& codec, object_cache& objects)
         : host_(host), rows_(rows), codec_(codec), objects_(objects) {}
 

@@ -213,7 +213,7 @@ private:
     version_vector durable_; // the entries that are on disk
     std::uint32_t self_ = writers::none, store_space_ = 0;
     stamp_clock stamps_{*setup_.clock, heads_, setup_.alarm};
-    entry_log log_;
+    entry_log log_{setup_.thresholds};
     bool stopped_ = false, loaded_ = false;
     bool changes_ended_ = false; // the node is stopping, so changes are refused
     unsigned const forks_;       // forks() when the space was made; differs from forks() in a forked child
@@ -225,7 +225,7 @@ private:
     type_registry types_;
     space_counts counts_; // counts of entries, opens and loads, for the statistics
     figure_sender figures_;
-    object_codec codec_{store_, types_, table_, *this};
+    object_codec codec_{store_, types_, table_, *this, setup_.thresholds};
     object_cache objects_{*this, *this};
     cold_objects cold_{codec_};
     bool room_posted_ = false; // make_room() is posted, because there is more to evict
@@ -236,13 +236,13 @@ private:
     object_lister lister_{*this, rows_, cold_, codec_};
     object_saver saver_{*this, rows_, codec_, objects_};
     delta_saver deltas_{*this, rows_, codec_, cold_};
-    checkpointer checkpointer_{*this, setup_.log_above_checkpoint()};
+    checkpointer checkpointer_{*this, setup_.log_above_checkpoint(), setup_.thresholds};
 
     // the turn, and the callers that wait
     turn turn_;
     std::optional<thread_check::scope> inside_atomic_;
     new_dependencies unnamed_;
-    entry_maker entries_{heads_, unnamed_};
+    entry_maker entries_{heads_, unnamed_, setup_.thresholds};
     series made_;             // our last entry, for gossip; kept here so that turns reuse its buffer
     bool hold_entry_ = false; // the next entry must not be sent before it is on disk
     space_waits waits_{*this, setup_.executor, *setup_.clock, threads()};

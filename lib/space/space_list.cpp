@@ -55,7 +55,7 @@ void space_body::state_is_read(std::uint64_t request, state_piece&& piece) {
 
 /// Reads the states of the next objects, those with hashes above `after`.
 void space_body::read_objects(std::int64_t after, std::function<void(state_page&&)> then) {
-    lister_.list_states(after, setup_.piece_objects, [this, then = std::move(then)](state_page&& page) {
+    lister_.list_states(after, setup_.thresholds.piece_objects, [this, then = std::move(then)](state_page&& page) {
         page.whole = page.whole && !is_unknown(*schema_.get());
         then(std::move(page));
     });

@@ -1,6 +1,7 @@
 // How a space finds, loads, pins, evicts and erases its objects.
 #include "../../crdt/type/table.hpp"
 #include "../../net/explain.hpp"
+#include "../../net/system/rare_path.hpp"
 #include "../schema/schema.hpp"
 #include "space_body.hpp"
 #include "space_texts.hpp"
@@ -43,7 +44,7 @@ void space_body::make_room() {
             room_posted_ = false;
             make_room();
         });
-    deltas_.limit(setup_.pending_bytes_max());
+    deltas_.limit(std::min(setup_.pending_bytes_max(), setup_.thresholds.pending_bytes));
 }
 
 void space_body::take_in_again() {
@@ -72,7 +73,7 @@ void space_body::open(object_type& type, std::string key, open_handler handler) 
     if (auto why = ended()) return answer(why, nullptr);
     if (key.empty() || key.size() > 512 || !is_utf8(key))
         return answer(explained(node_errc::bad_name, object_text(type, key), explained_by_others), nullptr);
-    if (rebuilding()) {
+    if (rare_path<"open: it waits for the end of a join">(rebuilding())) {
         auto shared = std::make_shared<open_handler>(std::move(handler));
         return after_joining_.push_back([this, &type, key, shared] { open(type, key, std::move(*shared)); });
     }
@@ -102,7 +103,7 @@ void space_body::begin_load(type_and_key const& name) {
 void space_body::load(object_type& type, std::string const& key) {
     // The file has failed and may lack changes of this run: an object that is loaded from it would lose them.
     if (store_error_) return post([this, &type, key] { finish_open(type, key, store_errc::reopen_needed, nullptr); });
-    if (rows_.load_after({&type, key})) {
+    if (rare_path<"open: it waits for a write to the row">(rows_.load_after({&type, key}))) {
         if (store_->state() == store_state::disk_full) post([this] { file_full(); });
         return;
     }
@@ -153,6 +154,7 @@ void space_body::loaded(object_type& type, object_name const& name, boost::syste
 void space_body::now_unknown(object_type& type, std::string const& key) {
     gossip_->want_state();
     indexes_.unknown(type);
+    rare_path<"open: a row is damaged">();
     if (cold_.set_unknown({&type, key}, heads_.applied()))
         setup_.alarm("the row of " + object_text(type, key) + " is damaged: it is unknown here until a peer sends it");
 }

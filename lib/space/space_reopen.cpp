@@ -12,6 +12,7 @@
 //
 // If saved entries were damaged on the disk, the file no longer matches the memory. Then nothing more is saved. The
 // next start uses only the file, and gets the rest from peers.
+#include "../../net/system/rare_path.hpp"
 #include "../entries/entry_delta.hpp"
 #include "space_body.hpp"
 #include <boost/asio/post.hpp>
@@ -83,6 +84,7 @@ void space_body::log_is_reread() {
         entry e{table_.id(i.at.slot()), i.at.number(), i.stamp, i.body};
         require(body.read(e.body), "an entry that was checked could not be read");
         write_entry(e.writer, i, p);
+        rare_path<"reopen: an entry is written again">();
         each_object_delta(body.delta, [&](object_delta const& one) {
             auto& type = types_.named(one.type);
             // If a peer's state was joined after this entry, the rows of all objects include the entry already.

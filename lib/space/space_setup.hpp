@@ -20,7 +20,7 @@ struct space_setup {
     std::size_t memory_bytes = std::size_t(256) << 20;
     std::string memory_setting = "options.memory"; // how errors name the limit, e.g. DUNLIN_MEMORY '1000000'
     std::size_t log_bytes = std::size_t(256) << 20;
-    std::size_t piece_objects = 512; // objects in each piece of a state that is sent to a peer
+    dunlin::thresholds thresholds;
     std::chrono::milliseconds sync_deadline{3000};
     closing_pace closing;
     /// The next run of this node must get a higher number than the first argument, for example because that run is

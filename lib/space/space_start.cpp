@@ -1,5 +1,6 @@
 // Starts a space from its file. The node calls found(), then replay() for each series of entries above the checkpoint
 // row, then start().
+#include "../../net/system/rare_path.hpp"
 #include "../schema/schema.hpp"
 #include "space_body.hpp"
 
@@ -134,9 +135,6 @@ void space_body::start(std::function<void()> done) {
     });
 }
 
-/// Replayed deltas cause a checkpoint at start only if at most this many objects have such deltas.
-constexpr std::size_t folded_at_start_max = 10'000;
-
 /// Finishes work that a crash has interrupted: restarts a join, or deletes the rows of a partly received state.
 void space_body::start_is_complete() {
     loaded_ = true;
@@ -148,7 +146,10 @@ void space_body::start_is_complete() {
     if (rows_mislead()) gossip_->want_state();
     expiry_sweeper_.start(cold_.replayed.size() != 0);
     // Without this checkpoint, every start would replay the rows that a crash left above the checkpoint row.
-    if (objects_hold_ || (cold_.replayed.size() && cold_.replayed.size() <= folded_at_start_max)) checkpoint();
+    auto const waiting = cold_.replayed.size();
+    bool are_many =
+        rare_path<"start: replayed deltas go on waiting">(waiting > setup_.thresholds.checkpoint_at_start_objects);
+    if (objects_hold_ || (waiting && !are_many)) checkpoint();
     if (synced()) waits_.synced(); // a node that is alone has no peer to wait for
 }
 

@@ -1,4 +1,5 @@
 // The space's part in freeing the tombstones of counters: it implements the calls that tombstone_collector.hpp makes.
+#include "../../net/system/rare_path.hpp"
 #include "space_body.hpp"
 
 namespace dunlin {
@@ -22,6 +23,7 @@ bool space_body::is_checkpointed(std::uint64_t position, std::uint64_t& row) {
 }
 
 void space_body::tombstones_are_freed(object& o) {
+    rare_path<"collection: tombstones are freed">();
     figures_.changed();
     objects_.measure(o);
     if (store_) {

@@ -1,5 +1,6 @@
 // How a space collects the changes of the program in a turn, and makes an entry of them.
 #include "../../crdt/set.hpp"
+#include "../../net/system/rare_path.hpp"
 #include "../entries/entry_delta.hpp"
 #include "../schema/schema.hpp"
 #include "space_body.hpp"
@@ -9,7 +10,6 @@
 namespace dunlin {
 
 namespace {
-constexpr std::size_t entry_bytes_wanted = 512 << 10;
 constexpr std::size_t atomic_bytes_max = 3 << 20; // limit for the delta of one atomic; an entry has at most 4 MiB
 
 /// The space whose atomic runs in this thread. An atomic never suspends, so there is at most one.
@@ -68,7 +68,7 @@ void space_body::end_turn() {
         store_ && !store_error_ && store_->state() == store_state::open && log_.saved_position() < log_.next_position();
     bool waits = answers && turn_.makes_entry() && (store_->half_full() || log_.unsaved_bytes() > setup_.log_bytes / 2);
     turn_.end_has_come(waits);
-    if (!waits) seal();
+    if (!rare_path<"turn: it stays open until the next commit">(waits)) seal();
 }
 
 /// Adds the types of the changed objects to the schema. This is done at the end of the turn, when it is known which
@@ -83,7 +83,7 @@ void space_body::describe_turn() {
 std::uint64_t space_body::seal() {
     thread_check::scope inside(threads());
     require(!turn_.is_atomic(), "seal() or snapshot() was called inside an atomic: call it before or after");
-    return seal_turn(entry_bytes_wanted);
+    return seal_turn(setup_.thresholds.entry_bytes);
 }
 
 void space_body::end_turn_before_a_look() {
@@ -124,7 +124,7 @@ std::uint64_t space_body::make_entry(std::vector<object*> const& changed, std::s
         // The first entry of a run names the last entry of the previous run. It is held back from peers until it and
         // all its dependencies are on disk.
         auto position = publish(made.of, made.prior, store_ && (made.is_first || hold_entry_));
-        if (!made.is_last) continue;
+        if (rare_path<"turn: an entry has only dependencies">(!made.is_last)) continue;
         mark_written(written, made.of, position);
         for (auto o : written) note_change(*o, std::exchange(o->changed, 0), false, dot(self_, made.of.number));
         return made.of.number;
@@ -135,7 +135,7 @@ void space_body::mark_written(std::vector<object*> const& written, entry const& 
     if (cold_.has_unknown())
         for (auto o : written) cold_.needs(*o->type, o->key, dot(self_, e.number));
     bool large = false;
-    for (auto o : written) large = large || o->counted_bytes >= object_saver::large_object_bytes;
+    for (auto o : written) large = large || o->counted_bytes >= setup_.thresholds.large_object_bytes;
     if (!store_ || !large) {
         for (auto o : written) mark_dirty(*o, position);
         return;

@@ -1,5 +1,6 @@
 // What a space does when the program uses a type of objects for the first time.
 #include "../../net/explain.hpp"
+#include "../../net/system/rare_path.hpp"
 #include "../object/hash_order.hpp"
 #include "../schema/schema.hpp"
 #include "space_body.hpp"
@@ -46,6 +47,7 @@ void space_body::relocate(object_type& type, struct_ops const& ops) {
     for (auto& k : all) {
         auto& o = objects_.make(type, k.key);
         require(codec_.decode_from_peer(o, k.state), "an object could not be read with its own schema");
+        rare_path<"types: an object in memory gets the struct of the program">();
         o.writing = k.writing;
         if (k.dirty) mark_dirty(o, k.since);
         objects_.replace(o, k.pins, k.leaving);

@@ -1,4 +1,5 @@
 #include "state_intake.hpp"
+#include "../../net/system/rare_path.hpp"
 #include "../call/while_alive.hpp"
 
 namespace dunlin {
@@ -24,9 +25,13 @@ void state_intake::finish(bool may_join) {
         receiver_.give_up();
         return host_.state_finished(false);
     }
+    rare_path<"join: at a node without a file">(!codec_.has_file());
+    rare_path<"join: a first state is written in place">(receiver_->in_place);
+    rare_path<"join: a state replaces rows that have fallen behind">(progress_.replaces_rows());
     begin_joining();
     if (!codec_.has_file()) return switch_over();
     if (receiver_->in_place) return joiner_->join_in_place(names_to_join_in_place());
+    rare_path<"join: with the rows of the file">();
     progress_.begin(receiver_->heads);
     host_.save_progress();
     joiner_->join_rows();
@@ -56,6 +61,7 @@ void state_intake::file_was_lost() {
 }
 
 void state_intake::join_again() {
+    rare_path<"join: it is repeated after a crash or a failure">();
     receiver_.resume();
     begin_joining();
     if (!progress_.read_heads(receiver_->heads)) return join_failed("what is staged cannot be read");
@@ -100,7 +106,7 @@ void state_intake::list_rows(rows_of whose, std::int64_t after, std::function<vo
         then(std::move(rows));
     };
     auto list = [this, space, after, read = std::move(read)] {
-        rows_.list({space, 0, after, 256, 1 << 20, true}, read);
+        rows_.list({space, 0, after, codec_.thresholds().join_page_rows, 1 << 20, true}, read);
     };
     // The rows that the join has queued for writing have smaller hashes than its next page. So the next page can be
     // read before they are written, unless too much is queued.
@@ -125,6 +131,7 @@ join_host::cold_object state_intake::take_cold(type_and_key const& name, object_
     bool is_whole = row.is != row_presence::damaged && !cold_.is_unknown(name);
     auto o = is_whole && !progress_.replaces_rows() ? cold_.copy(*type, key, row) : nullptr;
     if (!o && !progress_.replaces_rows()) {
+        rare_path<"join: a row is damaged">();
         host_.now_unknown(*type, key);
         if (!cold_.replace(name, reach)) return {};
     }

@@ -1,12 +1,11 @@
 #include "tombstone_collector.hpp"
+#include "../../net/system/rare_path.hpp"
 #include "../call/while_alive.hpp"
 
 namespace dunlin {
 
 namespace {
-constexpr std::size_t swept_in_a_step = 64, marked_max = 65'536;
-/// New tombstones with fewer bytes than this start a collection only after collection_pause has passed.
-constexpr std::size_t many_tombstone_bytes = 256 << 10;
+constexpr std::size_t marked_max = 65'536;
 constexpr std::chrono::seconds collection_pause{30}, poll_time{30};
 
 /// Walks over the tombstones of the object. Returns true if it finds any, or if the object is unpinned and empty.
@@ -32,7 +31,7 @@ void tombstone_collector::look() {
     if (stage_ != stage::idle) return;
     auto const time = now();
     bool is_worth_it = new_bytes_ > std::min(host_.resident_bytes() + cold_bytes_, setup_.memory_bytes) / 8 &&
-                       (new_bytes_ >= many_tombstone_bytes || time >= not_before_);
+                       (new_bytes_ >= setup_.thresholds.collection_bytes || time >= not_before_);
     if ((!is_worth_it && time < due_) || !host_.may_free_tombstones()) return;
     stage_ = stage::marking;
     new_bytes_ = cold_bytes_ = 0;
@@ -51,7 +50,8 @@ void tombstone_collector::read_page() {
         for (auto& o : objects) mark(*o);
         host_.later([this] { load_has_ended(); });
     };
-    host_.each_object(nullptr, after_.value_or(-1), swept_in_a_step, while_alive(host_.life(), read));
+    host_.each_object(nullptr, after_.value_or(-1), setup_.thresholds.collection_step_objects,
+                      while_alive(host_.life(), read));
 }
 
 void tombstone_collector::mark(object& listed) {
@@ -61,6 +61,7 @@ void tombstone_collector::mark(object& listed) {
     marked_.push_back({listed.type, listed.key});
     if (!is_copy) return;
     loaded_bytes_ += listed.bytes();
+    rare_path<"collection: a cold object has tombstones">();
     ++loads_;
     auto loaded = [this](boost::system::error_code, object* o) {
         if (o) {
@@ -75,7 +76,8 @@ void tombstone_collector::mark(object& listed) {
 
 void tombstone_collector::load_has_ended() {
     if (--loads_) return;
-    if (after_ && marked_.size() + swept_in_a_step <= marked_max && loaded_bytes_ < setup_.memory_bytes / 8)
+    if (after_ && marked_.size() + setup_.thresholds.collection_step_objects <= marked_max &&
+        loaded_bytes_ < setup_.memory_bytes / 8)
         return read_page();
     if (marked_.empty()) return end();
     stage_ = stage::waiting;
@@ -110,7 +112,7 @@ void tombstone_collector::sweep() {
     stage_ = stage::sweeping;
     host_.end_running_turn();
     if (!host_.may_free_tombstones()) return give_up();
-    for (std::size_t n = 0; n < swept_in_a_step && !marked_.empty(); ++n) {
+    for (std::size_t n = 0; n < setup_.thresholds.collection_step_objects && !marked_.empty(); ++n) {
         auto o = host_.in_memory(*marked_.back().type, marked_.back().key);
         marked_.pop_back();
         if (o && !o->in_turn && has_garbage(*o, {&informed_})) host_.tombstones_are_freed(*o);

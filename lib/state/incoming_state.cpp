@@ -93,7 +93,7 @@ bool incoming_state::read_objects(decoder& in, std::uint32_t space, rows& out) {
         auto o = codec_.make(type, key);
         std::string row;
         if (!codec_.decode_from_peer(*o, state) || !codec_.for_row(state, row)) return false;
-        if (codec_.has_file()) let_pack(*o, row);
+        if (codec_.has_file()) let_pack(*o, row, codec_.thresholds());
         auto first = in_place ? expiry_sweeper::first_deadline_ms(*o) : 0;
         ends(first);
         if (in_place) note_change(type, std::string(key), !o->shows());

@@ -1,4 +1,5 @@
 #include "state_sender.hpp"
+#include "../../net/system/rare_path.hpp"
 #include <algorithm>
 
 namespace dunlin {
@@ -107,6 +108,7 @@ void state_sender::give_tail(std::uint64_t request, std::uint64_t token, log_ran
     out.u8(std::uint8_t(piece_kind::entries));
     out.u(range.list.size());
     for (auto& s : range.list) {
+        rare_path<"state: entries follow its objects">();
         s.write(out);
         t->have.raise(known_.table().find(s.writer), s.last());
     }

@@ -6,8 +6,8 @@ namespace dunlin {
 
 static constexpr char first_byte = char(255);
 
-void may_be_packed(std::string& state) {
-    if (state.size() >= packed_bytes_min) state.insert(state.begin(), first_byte);
+void may_be_packed(std::string& state, thresholds const& t) {
+    if (state.size() >= t.packed_bytes) state.insert(state.begin(), first_byte);
 }
 
 /// zstd gives each block its own entropy code. The state of a text or list consists of columns with very different

@@ -15,10 +15,8 @@
 
 namespace dunlin {
 
-constexpr std::size_t packed_bytes_min = 4096; // smaller states are not packed: a row needs a page anyway
-
 /// Marks a state as one that the store may compress, by putting the byte 255 before it. Small states get no mark.
-void may_be_packed(std::string& state);
+void may_be_packed(std::string& state, thresholds const& t = usual_thresholds);
 
 /// Returns the bytes to write into the row for this state. The result may point into `packed`.
 bytes_view pack(bytes_view state, std::string& packed);

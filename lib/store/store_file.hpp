@@ -53,12 +53,7 @@ struct part_directory;
 
 class store_file {
 public:
-    static constexpr std::size_t log_row_bytes_max = 256 << 10;
-    static constexpr std::size_t inline_state_bytes_max = 16 << 10;
-    static constexpr std::size_t tail_bytes_max = 2 << 10;
-    static constexpr std::size_t part_bytes_max = 1 << 20;
     static constexpr std::size_t cut_rows_max = 100;
-    static constexpr std::size_t log_bytes_least = 2 << 20; // the log may be this long even if the objects are small
     /// The log keeps the entries of only this many recent writers, because a start reads the name of each writer in it.
     static constexpr std::size_t log_writers_max = 1024;
     static constexpr std::size_t page_bytes = 4096;

@@ -1,5 +1,6 @@
 // Store file log: fills the rows of the log, cuts old rows, and maintains the checkpoint row. Rows above the checkpoint
 // row are never cut.
+#include "../../net/system/rare_path.hpp"
 #include "store_connection.hpp"
 #include "store_file.hpp"
 #include "store_format.hpp"
@@ -45,7 +46,10 @@ write_result store_file::apply(log_write const& w) {
     auto& span = w.span;
     if (w.bytes.size() > log_write_bytes_max || span.space > name_number_max || span.last < span.first)
         return result.error = store_errc::too_large, result;
-    if (!row_bytes_.empty() && row_bytes_.size() + w.bytes.size() > log_row_bytes_max) end_row();
+    if (!row_bytes_.empty() && row_bytes_.size() + w.bytes.size() > options_.thresholds.log_row_bytes) {
+        rare_path<"file: a commit has several log rows">();
+        end_row();
+    }
     result.row = now_.next_row;
     result.offset = std::uint32_t(row_bytes_.size());
     row_bytes_ += w.bytes;
@@ -60,13 +64,13 @@ write_result store_file::apply(log_write const& w) {
 /// Returns the size in bytes to which the log is cut. If a peer lacks entries of more than twice the size of all
 /// objects, it gets the objects instead. So no peer needs a longer log.
 std::uint64_t store_file::log_bytes_kept() {
-    auto budget = options_.log_budget_bytes;
-    if (now_.log_bytes <= std::min<std::uint64_t>(log_bytes_least, budget)) return budget;
+    std::uint64_t const budget = options_.log_budget_bytes, least = options_.thresholds.log_bytes_least;
+    if (now_.log_bytes <= std::min(least, budget)) return budget;
     use all(connection_->all_pages), unused(connection_->free_pages);
     if (step(all) != SQLITE_ROW || step(unused) != SQLITE_ROW) return budget;
     auto used = std::uint64_t(all.integer(0) - unused.integer(0)) * page_bytes;
     auto of_log = room_for_rows(std::max<std::uint64_t>(1, now_.next_row - now_.first_row), now_.log_bytes);
-    return std::min(budget, std::max<std::uint64_t>(log_bytes_least, 2 * (used - std::min(used, of_log))));
+    return std::min(budget, std::max<std::uint64_t>(least, 2 * (used - std::min(used, of_log))));
 }
 
 /// Cuts the oldest rows while the log is above its budget, or while they are too old. Never cuts above the checkpoint

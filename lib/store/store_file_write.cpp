@@ -1,4 +1,5 @@
 // Store file write: writes a batch of the queue in one transaction.
+#include "../../net/system/rare_path.hpp"
 #include "packed.hpp"
 #include "store_connection.hpp"
 #include "store_file.hpp"
@@ -58,6 +59,7 @@ commit_result store_file::commit() {
     // would have been committed separately. The outcome is disk_full only if the disk was full and the rollback has
     // worked. Otherwise it is unknown.
     now_ = before_;
+    rare_path<"file: a commit fails">();
     if (!sqlite3_get_autocommit(connection_->db)) use(connection_->rollback).step();
     bool clean = (failed_ & 0xFF) == SQLITE_FULL && sqlite3_get_autocommit(connection_->db);
     if (clean && quarantine_changed_) clean = read_quarantine() == SQLITE_OK;
@@ -180,16 +182,18 @@ write_result store_file::apply(state_write const& w) {
     object_row row{h, w.object.type, w.object.key, upto, {}, {}, {}};
     std::string parts, packed;
     auto state = pack(w.state, packed);
-    if (is_packed(state)) raise_format();
-    if (state.size() <= inline_state_bytes_max)
+    if (rare_path<"file: a state is packed">(is_packed(state))) raise_format();
+    if (state.size() <= options_.thresholds.inline_state_bytes)
         row.state = state;
     else {
         part_directory directory;
-        for (bytes_view rest = state; !rest.empty(); rest.remove_prefix(std::min(rest.size(), part_bytes_max))) {
-            auto piece = rest.substr(0, part_bytes_max);
+        auto const part_bytes = options_.thresholds.part_bytes;
+        for (bytes_view rest = state; !rest.empty(); rest.remove_prefix(std::min(rest.size(), part_bytes))) {
+            auto piece = rest.substr(0, part_bytes);
             directory.parts.push_back({insert_part(h, piece), piece.size()});
         }
         directory.base_count = directory.parts.size();
+        rare_path<"file: a state has several parts">(directory.base_count > 1);
         parts = encode_directory(directory);
         row.parts = parts;
     }
@@ -204,8 +208,8 @@ write_result store_file::apply(state_write const& w) {
 /// is written O(log n) times, and a load reads O(log n) parts.
 bool store_file::append_deltas(object_row& row, part_directory& directory, bytes_view deltas, std::string& tail) {
     tail.assign(row.tail).append(deltas);
-    bool fits = directory.parts.empty() ? row.state.size() + tail.size() <= inline_state_bytes_max
-                                        : tail.size() <= tail_bytes_max;
+    bool fits = directory.parts.empty() ? row.state.size() + tail.size() <= options_.thresholds.inline_state_bytes
+                                        : tail.size() <= options_.thresholds.tail_bytes;
     if (!fits) {
         while (directory.parts.size() > directory.base_count && directory.parts.back().bytes < 2 * tail.size()) {
             auto last = directory.parts.back();
@@ -216,6 +220,7 @@ bool store_file::append_deltas(object_row& row, part_directory& directory, bytes
             tail.insert(0, bytes);
             step(use(connection_->part_erase).bind(1, last.id));
             directory.parts.pop_back();
+            rare_path<"file: parts with deltas are merged">();
         }
         directory.parts.push_back({insert_part(row.h, tail), tail.size()});
         tail.clear();
@@ -269,7 +274,7 @@ write_result store_file::apply(delta_write const& w) {
     row.parts = parts;
     put_object(row, exists, row_ends_ms_ && w.ends_ms ? std::min(row_ends_ms_, w.ends_ms) : row_ends_ms_ + w.ends_ms);
     auto base = row.state.size() + directory.base_bytes(), deltas = row.tail.size() + directory.delta_bytes();
-    result.wants_fold = deltas > std::max<std::uint64_t>(base / 2, 4096);
+    result.wants_fold = deltas > std::max<std::uint64_t>(base / 2, options_.thresholds.deltas_in_row_bytes);
     result.row = row.upto;
     return result;
 }

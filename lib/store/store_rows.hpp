@@ -15,6 +15,7 @@
 #pragma once
 #include "../../crdt/bytes/codec.hpp"
 #include "../../net/system/crypto.hpp"
+#include "../tuning/thresholds.hpp"
 #include <boost/system/error_code.hpp>
 #include <cstdint>
 #include <map>
@@ -253,6 +254,7 @@ struct store_options {
     std::map<std::uint32_t, std::string> moves_marked;
     bool only_existing = false;     // open() fails on an empty file instead of setting it up
     bool forget_power_loss = false; // tests only: synchronous=NORMAL, so a power loss may undo confirmed commits
+    dunlin::thresholds thresholds = {};
 };
 
 enum class commit_outcome : std::uint8_t {

@@ -284,7 +284,7 @@ TEST(golden, has_a_database_whose_rows_the_store_reads) {
         EXPECT_TRUE(page.end);
         for (auto& i : page.items) {
             read.object(i, name.second);
-            large += i.object.state.size() > store_file::inline_state_bytes_max;
+            large += i.object.state.size() > usual_thresholds.inline_state_bytes;
             tails += !i.object.deltas.empty();
         }
     }

@@ -110,14 +110,14 @@ TEST(store_file, keeps_a_log_in_proportion_to_its_objects) {
         return o.file.log_bytes();
     };
     auto few = write_log(1, 100);
-    EXPECT_LE(few, store_file::log_bytes_least) << "of 10 MB, beside no object at all";
-    EXPECT_GT(few, store_file::log_bytes_least - 2 * row.size());
+    EXPECT_LE(few, usual_thresholds.log_bytes_least) << "of 10 MB, beside no object at all";
+    EXPECT_GT(few, usual_thresholds.log_bytes_least - 2 * row.size());
     o.write({state_write{named("large"), std::string(3'000'000, 's')}});
     auto more = write_log(101, 100);
     EXPECT_GT(more, 5'000'000u);
     EXPECT_LT(more, 7'000'000u);
     o.write({erase_write{named("large")}});
-    EXPECT_LE(write_log(201, 3), store_file::log_bytes_least);
+    EXPECT_LE(write_log(201, 3), usual_thresholds.log_bytes_least);
 }
 
 } // namespace

@@ -61,7 +61,7 @@ struct member {
         writer.node[0] = std::uint8_t(number + 1), writer.run = 1, writer.nonce = 7;
         dunlin::space_setup setup;
         setup.name = "main", setup.executor = on, setup.clock = &clock, setup.chance = &chance;
-        setup.node = writer.node, setup.alone = true, setup.log_bytes = log_bytes, setup.piece_objects = 1;
+        setup.node = writer.node, setup.alone = true, setup.log_bytes = log_bytes, setup.thresholds.piece_objects = 1;
         setup.send = [this](dunlin::peer_number to, dunlin::space_message&& m) { said.emplace_back(to, std::move(m)); };
         body = std::make_shared<dunlin::space_body>(std::move(setup));
         body->own(writer);

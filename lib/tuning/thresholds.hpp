@@ -1,0 +1,49 @@
+// Thresholds: the sizes, counts and times at which a node takes another path through its code.
+//
+// They only affect speed: any values must give the same results. A service always runs with the defaults. The
+// simulator draws them from its seed, often tiny, so that short histories cross them (tests/sim/menu.hpp). The pace of
+// closings is in closing_pace (lib/members/closing.hpp). Limits, beyond which there is an error, are not thresholds.
+//
+// When you add a threshold, draw it in the simulator, and mark the path behind it (net/system/rare_path.hpp).
+//
+// Folder lib/tuning/: the thresholds of a node.
+#pragma once
+#include <cstddef>
+#include <cstdint>
+
+namespace dunlin {
+
+struct thresholds {
+    // ---- entries
+    std::size_t entry_bytes = 512 << 10;    // a larger turn becomes several entries
+    std::size_t entry_dependencies = 4096;  // more dependencies go into entries of their own
+    std::size_t log_tail_bytes = 256 << 10; // older entries are read from the file when a peer asks for them
+
+    // ---- saving objects
+    std::size_t large_object_bytes = 64 << 10;     // from this size on, only the deltas of an object are saved
+    std::size_t packed_bytes = 4096;               // smaller states are not packed: a row needs a page anyway
+    std::size_t pending_bytes = ~std::size_t(0);   // more pending deltas are saved, even if there is memory for them
+    std::size_t checkpoint_step_objects = 64;      // a checkpoint lets other work run after so many objects
+    std::size_t checkpoint_at_stop_objects = 1000; // if more objects have changed, the next start replays the log
+    std::size_t checkpoint_at_start_objects = 10'000; // if the log has deltas for more objects, they go on waiting
+
+    // ---- the file
+    std::size_t log_row_bytes = 256 << 10;     // more entries of one commit begin another row of the log
+    std::size_t log_bytes_least = 2 << 20;     // the log may be this long even if the objects are small
+    std::size_t inline_state_bytes = 16 << 10; // a larger state is stored in parts
+    std::size_t part_bytes = 1 << 20;          // the size of these parts
+    std::size_t tail_bytes = 2 << 10;          // more deltas behind a state in parts become a part too
+    std::size_t deltas_in_row_bytes = 4096;    // fewer deltas in a row are no reason to write the whole state
+
+    // ---- whole states
+    std::size_t piece_objects = 512;  // objects in each piece of a state that is sent to a peer
+    std::size_t join_page_rows = 256; // rows that a join reads at a time
+
+    // ---- collecting tombstones
+    std::size_t collection_bytes = 256 << 10; // fewer bytes of new tombstones wait for the end of a pause
+    std::size_t collection_step_objects = 64; // a collection lets other work run after so many objects
+};
+
+inline constexpr thresholds usual_thresholds;
+
+} // namespace dunlin
