@@ -2,11 +2,11 @@
 #
 #   tests/released/NAME/*.cpp          released/NAME/*: programs as users of that release wrote and built them
 #   tests/released/released_test.cpp   released_tests: these programs still run, and files of that release still open
-#   tests/released/upgrade_test.cpp    upgrade_tests: old nodes of each file format, built from git history, run with current nodes
+#   tests/released/upgrade_test.cpp    upgrade_tests: old nodes of each release, built from git history, run with current nodes
 dunlin_files(programs tests/released/*/*.cpp)
 dunlin_test_program(released_tests tests/released/released_test.cpp)
 dunlin_gtest_program(upgrade_tests tests/released/upgrade_test.cpp)
-dunlin_test(long upgrades upgrade_tests) # a single test, so that the old node is built only once
+dunlin_test(long upgrades upgrade_tests) # a single test, so that each old node is built only once
 set_tests_properties(upgrades PROPERTIES SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\]" COST 1000) # slow, so it starts first
 foreach(file ${programs})
   get_filename_component(name ${file} NAME_WE)
@@ -16,6 +16,10 @@ foreach(file ${programs})
   # This does not use dunlin_program, because users have neither our warning flags nor our precompiled headers.
   add_executable(${program} EXCLUDE_FROM_ALL ${file} $<$<TARGET_EXISTS:dunlin_ahead>:$<TARGET_OBJECTS:dunlin_ahead>>)
   target_link_libraries(${program} PRIVATE ${simulator})
+  file(STRINGS ${file} uses_gateway REGEX "^#include <dunlin/lib/gateway/")
+  if(uses_gateway)
+    target_link_libraries(${program} PRIVATE dunlin_gateway)
+  endif()
   set_target_properties(${program} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/released/${release} OUTPUT_NAME ${name})
   add_dependencies(released_tests ${program})
   if(name STREQUAL node)

@@ -26,6 +26,14 @@ inline std::string text_of(fs::path const& file) {
     return {std::istreambuf_iterator<char>(in), {}};
 }
 
+/// Copies the data file of a release, with its WAL and its identity, to `to`.
+inline void copy_data(std::string const& release, std::string const& to) {
+    for (std::string ending : {"", "-wal", ".identity"}) {
+        fs::copy(sources() / release / ("data.db" + ending), to + ending);
+        fs::permissions(to + ending, fs::perms::owner_read | fs::perms::owner_write);
+    }
+}
+
 /// JSON in which sets, which have no order, are sorted, and a whole number is the same with and without a point.
 inline boost::json::value in_order(boost::json::value v) {
     if (auto d = v.if_double(); d && std::abs(*d) < 1e15 && *d == std::trunc(*d)) v = std::int64_t(*d);
@@ -53,8 +61,9 @@ public:
         if (!said) ADD_FAILURE() << "it has ended or does not answer; it said on standard error:\n" << text_of(log_);
         return said.value_or("");
     }
+    void say(std::string const& question) { process_.say(question); }
     std::string ask(std::string const& question) {
-        process_.say(question);
+        say(question);
         return line();
     }
     boost::json::value report() {

@@ -42,9 +42,7 @@ class files_of_releases : public testing::TestWithParam<std::string> {};
 /// The node is of that release and built today: its structs are those that the file was written with.
 TEST_P(files_of_releases, open_without_loss) {
     dunlin::test::temporary_folder folder;
-    for (auto& entry : fs::directory_iterator(sources() / GetParam()))
-        if (entry.path().filename().string().starts_with("data.db")) fs::copy(entry.path(), folder.path);
-    fs::permissions(folder.path / "data.db.identity", fs::perms::owner_read | fs::perms::owner_write);
+    copy_data(GetParam(), folder.path / "data.db");
     auto expected = in_order(boost::json::parse(text_of(sources() / GetParam() / "data.json")));
 
     environment const set{{"DUNLIN_DATA", folder.path / "data.db"}, {"DUNLIN_SYNC_DEADLINE", "0"}};

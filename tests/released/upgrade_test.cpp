@@ -1,5 +1,5 @@
-// A cluster that is upgraded while it works: nodes of each file format, built from the history, beside those of today.
-// Real processes on loopback, with a key. CONTRIBUTING.md names a commit for each format.
+// A cluster that is upgraded while it works: nodes of each release, built from the history, beside those of today.
+// Real processes on loopback, with a key. CONTRIBUTING.md names the commit of each release.
 #include "release.hpp"
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
@@ -7,13 +7,15 @@
 #include <deque>
 #include <map>
 #include <regex>
+#include <set>
 
 namespace released {
 namespace {
 
 struct format {
     std::string number, commit, release;
-    friend void PrintTo(format const& f, std::ostream* out) { *out << "format " << f.number; }
+    bool has_texts() const { return number != "1"; }
+    friend void PrintTo(format const& f, std::ostream* out) { *out << "format " << f.number << " of " << f.commit; }
 };
 
 /// Rows like: | 1 | `d2e9398` | `2026-12` |
@@ -26,7 +28,19 @@ std::vector<format> formats() {
     return all;
 }
 
-TEST(formats, are_listed_with_a_commit_each) { EXPECT_FALSE(formats().empty()); }
+std::vector<format> formats_with_texts() {
+    auto all = formats();
+    std::erase_if(all, [](format const& f) { return !f.has_texts(); });
+    return all;
+}
+
+TEST(formats, are_listed_for_each_release) {
+    std::set<std::string> listed, folders;
+    for (auto& f : formats()) listed.insert(f.release);
+    for (auto& entry : fs::directory_iterator(sources()))
+        if (entry.is_directory()) folders.insert(entry.path().filename());
+    EXPECT_EQ(listed, folders);
+}
 
 /// A free port of a node, which stays its own while it is restarted: it is bound here too, and nobody listens.
 class own_port {
@@ -56,6 +70,7 @@ protected:
     std::deque<member> members_;
     std::map<std::string, std::int64_t> changes_; // by the name they were made under
     std::int64_t balance_ = 0;                    // of the account that all use
+    std::vector<std::string> words_;              // that were added to the texts and lists, and not erased
 
     void SetUp() override {
         auto& [number, commit, release] = GetParam();
@@ -96,6 +111,30 @@ protected:
             EXPECT_EQ(members_[i].runs->ask(question), "changed " + by);
             changes_[by] = n, balance_ += 90 * n;
         }
+        if (GetParam().has_texts()) edit_all(round);
+    }
+    /// All nodes edit the same texts and lists at the same time.
+    void edit_all(std::string const& round) {
+        constexpr int count = 4;
+        for (auto& m : members_) {
+            m.runs->say("edit " + m.name + round + " " + std::to_string(count) + " " + std::to_string(members_.size()));
+            for (int k = 0; k < count; ++k) words_.push_back("<" + m.name + round + "." + std::to_string(k) + ">");
+        }
+        for (auto& m : members_) EXPECT_EQ(m.runs->line(), "edited " + m.name + round);
+    }
+    /// Restarts `m` until the space of the texts has closed runs once more. A run counts only if it has written.
+    void close_runs(member& m, std::string const& file, member& witness) {
+        auto const before = witness.runs->ask("closings");
+        auto const until = crash::now() + std::chrono::minutes(5);
+        for (int runs = 0; witness.runs->ask("closings") == before && !HasFailure(); ++runs) {
+            ASSERT_LT(crash::now(), until) << "no runs were closed";
+            if (runs > 64) continue; // enough runs have ended, and the nodes must stay linked to agree
+            m.runs->quit(), m.runs.reset();
+            start(m, file);
+            auto by = m.name + "-" + std::to_string(words_.size());
+            EXPECT_EQ(m.runs->ask("edit " + by + " 1 2"), "edited " + by);
+            words_.push_back("<" + by + ".0>");
+        }
     }
     /// Each node spends what it has no right to: the rights come from the others.
     void spend_all() {
@@ -130,6 +169,14 @@ protected:
                 EXPECT_EQ(number(all.at(space + " whole shared").at("keyed.counts").at(by)), n) << space << " " << by;
         }
         EXPECT_EQ(number(all.at("passing account shared").at("balance")), balance_);
+        if (!GetParam().has_texts()) return;
+        for (std::string field : {"body", "stops", "tasks", "notes"}) {
+            std::string const content(all.at("papers shared " + field).as_string());
+            EXPECT_EQ(content.find("gone"), content.npos) << field << ": " << content;
+            for (auto& word : words_)
+                EXPECT_TRUE(content.find(word) != content.npos && content.find(word) == content.rfind(word))
+                    << word << " is not exactly once in " << field << ": " << content;
+        }
     }
 };
 
@@ -165,6 +212,27 @@ TEST_P(upgrade, nodes_of_both_join_a_cluster_of_the_other) {
 }
 
 INSTANTIATE_TEST_SUITE_P(all, upgrade, testing::ValuesIn(formats()));
+
+class upgrade_with_texts : public upgrade {};
+
+/// The released file has closed runs already. So the next closings need no day's notice, and they free markers.
+TEST_P(upgrade_with_texts, old_and_new_nodes_close_runs_together) {
+    copy_data(GetParam().release, folder_.file("a.db"));
+    auto const content = boost::json::parse(text_of(sources() / GetParam().release / "data.json"));
+    balance_ = content.at("passing account shared").at("balance").as_int64();
+    add("a", old_);
+    add("b", today_);
+    change_all("1");
+    close_runs(members_[1], today_, members_[0]);
+    change_all("2");
+    expect_equal();
+    close_runs(members_[0], old_, members_[1]);
+    change_all("3");
+    spend_all();
+    expect_equal();
+}
+
+INSTANTIATE_TEST_SUITE_P(all, upgrade_with_texts, testing::ValuesIn(formats_with_texts()));
 
 } // namespace
 } // namespace released
