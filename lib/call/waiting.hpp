@@ -11,6 +11,7 @@
 // Folder lib/call/: how asynchronous calls take handlers, and on which thread. Read next: any_waiter.hpp, and
 // while_alive.hpp for handlers whose owner may be gone.
 #pragma once
+#include "../../crdt/bytes/boost_version.hpp"
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/associated_cancellation_slot.hpp>
 #include <boost/asio/associated_executor.hpp>
@@ -18,6 +19,7 @@
 #include <boost/asio/deferred.hpp>
 #include <boost/asio/dispatch.hpp>
 #include <boost/asio/post.hpp>
+#include <boost/asio/system_executor.hpp>
 #include <boost/system/error_code.hpp>
 #include <functional>
 #include <memory>
@@ -66,11 +68,15 @@ template <class Executor> void run_on(Executor const& executor, answered_waiter 
 void run_on(boost::asio::any_io_executor const& executor, answered_waiter who, bool now);
 
 template <class Handler, class Value, class... Result> class waiter_with final : public waiter_for<Value> {
-    boost::asio::associated_executor_t<Handler> executor_;
+    // For a handler without an executor. Since Boost 1.90, Asio's own default is an executor that refuses post().
+    using fallback = boost::asio::system_executor;
+
+    boost::asio::associated_executor_t<Handler, fallback> executor_;
     Handler handler_;
 
 public:
-    explicit waiter_with(Handler&& h) : executor_(boost::asio::get_associated_executor(h)), handler_(std::move(h)) {
+    explicit waiter_with(Handler&& h)
+        : executor_(boost::asio::get_associated_executor(h, fallback())), handler_(std::move(h)) {
         this->slot = boost::asio::get_associated_cancellation_slot(handler_);
     }
     void call() override { std::move(handler_)(std::move(this->error), Result(std::move(this->value))...); }

@@ -2,6 +2,7 @@
 #include <boost/beast/core/string.hpp>
 #include <boost/beast/http/basic_parser.hpp>
 #include <boost/beast/http/rfc7230.hpp>
+#include <boost/version.hpp>
 
 namespace dunlin::web {
 
@@ -86,6 +87,9 @@ private:
             return refuse("the header field " + std::string(view(name)) + " is there twice", ec);
         *to = value.empty() ? std::string_view("") : view(value);
     }
+#if BOOST_VERSION >= 109000 // earlier versions pass trailer fields to on_field_impl
+    void on_trailer_field_impl(http::field, beast_text, beast_text, error_code&) override {}
+#endif
     void on_header_impl(error_code&) override {
         into->keep_alive = keep_alive();
         into = nullptr;
