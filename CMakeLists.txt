@@ -39,8 +39,15 @@ endif()
 # Make imported targets global, so that a project that uses add_subdirectory sees them.
 set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON)
 list(PREPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
+foreach(policy CMP0144 CMP0167) # newer versions of CMake find Boost by its own package, also in BOOST_ROOT
+  if(POLICY ${policy})
+    cmake_policy(SET ${policy} NEW)
+  endif()
+endforeach()
 find_package(Boost 1.81 REQUIRED COMPONENTS json)
 find_package(SQLite3 3.37 REQUIRED)
+# CMake 4.3 has a new name for the target, and warns about the old one. Whoever uses an installation may have another CMake.
+set(sqlite $<IF:$<TARGET_EXISTS:SQLite3::SQLite3>,SQLite3::SQLite3,SQLite::SQLite3>)
 find_package(Threads REQUIRED)
 find_package(sodium REQUIRED)
 if(is_part)
@@ -72,8 +79,9 @@ if(is_part) # the parent project's -Werror is meant for its own code, not for du
   target_compile_options(dunlin_warnings INTERFACE -w)
 else()
   target_compile_options(dunlin_warnings INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion
-    # The flags above do not enable the first two warnings in g++. clang gives the other two for [x = x] and in libstdc++ 12.
-    $<$<CXX_COMPILER_ID:Clang>:-Wno-overloaded-virtual;-Wno-sign-conversion;-Wno-shadow;-Wno-deprecated-declarations>)
+    -Wno-overloaded-virtual # clang and newer versions of g++ have it in -Wall
+    # The flags above do not enable the first warning in g++. clang gives the other two for [x = x] and in libstdc++ 12.
+    $<$<CXX_COMPILER_ID:Clang>:-Wno-sign-conversion;-Wno-shadow;-Wno-deprecated-declarations>)
 endif()
 
 # To speed up a clean build, precompile the third-party headers that nearly every file includes. This is off with a compiler
@@ -94,6 +102,8 @@ function(dunlin_ahead target)
   if(TARGET dunlin_ahead)
     target_precompile_headers(${target} REUSE_FROM ${ahead})
     target_compile_definitions(${target} PRIVATE GTEST_HAS_PTHREAD=1) # as GoogleTest asks for
+    # g++ collects its garbage only above 1 GB, because each collection visits all precompiled headers.
+    target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1000000>)
   endif()
 endfunction()
 
@@ -136,11 +146,11 @@ if(DUNLIN_TESTS AND NOT DUNLIN_INSTALL) # then the demo starts earlier: it does 
 endif()
 dunlin_layer(crdt crdt PUBLIC Boost::headers Boost::json)
 dunlin_layer(net net PUBLIC dunlin_crdt Threads::Threads PRIVATE sodium::sodium)
-dunlin_layer(lib lib PUBLIC dunlin_net PRIVATE SQLite::SQLite3 zstd::zstd)
+dunlin_layer(lib lib PUBLIC dunlin_net PRIVATE ${sqlite} zstd::zstd)
 set_target_properties(dunlin_lib PROPERTIES UNITY_BUILD_BATCH_SIZE 20) # it has five times as many files as the others
 set(linked dunlin_lib) # the library that dunlin_program links
 if(NOT simulator STREQUAL dunlin_lib)
-  dunlin_layer(simulator lib/sim PUBLIC dunlin_lib PRIVATE SQLite::SQLite3)
+  dunlin_layer(simulator lib/sim PUBLIC dunlin_lib PRIVATE ${sqlite})
 endif()
 dunlin_layer(gateway lib/gateway PUBLIC dunlin_lib PRIVATE $<TARGET_NAME_IF_EXISTS:OpenSSL::SSL>)
 set(pages ${layers}/lib/gateway/inspector)
@@ -183,4 +193,5 @@ if(DUNLIN_TESTS)
 endif()
 if(DUNLIN_INSTALL)
   include(cmake/install.cmake)
+  include(cmake/boost_version.cmake)
 endif()

@@ -1,7 +1,6 @@
 # The targets that use dunlin::gateway: its tests, an example and two fuzz targets. Other files link it to further programs.
 dunlin_files(tests tests/gateway/*_test.cpp)
 dunlin_test_program(gateway_tests ${tests})
-dunlin_batches(gateway_tests)
 foreach(program gateway_tests gateway fuzz_edit fuzz_request)
   target_link_libraries(${program} PRIVATE dunlin_gateway)
 endforeach()

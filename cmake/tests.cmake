@@ -23,12 +23,13 @@
 #   quick      in the quick build, before each commit; the GoogleTest tests with this label also run under ASan
 #   long       in the quick build: suites named heavy_*, and programs that run for a long time
 #   sanitized  only under ASan: tests that look for invalid memory accesses
-# Each label has a target of the same name, which builds its tests. The target `sanitized` builds all that runs under ASan.
+# Each label has a target of the same name, which builds its tests. The target `test_programs` builds those quick tests that
+# also run under ASan. Examples and snippets do not, because the test programs call the same functions.
 enable_testing()
 include(GoogleTest)
 find_package(GTest REQUIRED)
 find_package(benchmark REQUIRED)
-foreach(label quick long sanitized)
+foreach(label quick long sanitized test_programs)
   add_custom_target(${label})
 endforeach()
 
@@ -52,20 +53,43 @@ function(dunlin_prints label name expected target)
   add_dependencies(${label} ${target})
 endfunction()
 
-# With DUNLIN_UNITY, several test files are compiled as one unit. So two files of a folder must not define the same name, unless
-# each has its own namespace, as in tests/crdt. The files below are compiled alone, because they would affect the others.
-set(alone crdt/print_test.cpp crdt/struct_test.cpp lib/removals_test.cpp sim/exhaustive_test.cpp sim/histories_test.cpp
-  sim/removal_test.cpp sim/removal_histories_test.cpp)
-list(TRANSFORM alone PREPEND ${PROJECT_SOURCE_DIR}/tests/)
-set_source_files_properties(${alone} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+# In a batch, files look like headers and see each other's names. The preset dev compiles each file alone and keeps the warnings
+# about this.
+set(batch_flags)
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  set(batch_flags -Wno-subobject-linkage -Wno-shadow)
+endif()
+
+# With DUNLIN_UNITY, the sources of the target are compiled four at a time. They must not define the same name.
 function(dunlin_batches target)
   set_target_properties(${target} PROPERTIES UNITY_BUILD ${DUNLIN_UNITY} UNITY_BUILD_BATCH_SIZE 4)
-  # In a batch, files look like headers and see each other's names. The preset dev compiles each file alone and keeps these
-  # warnings.
-  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-    set_target_properties(${target} PROPERTIES UNITY_BUILD_CODE_BEFORE_INCLUDE
-      "#pragma GCC diagnostic ignored \"-Wsubobject-linkage\"\n#pragma GCC diagnostic ignored \"-Wshadow\"")
+  if(DUNLIN_UNITY)
+    target_compile_options(${target} PRIVATE ${batch_flags})
   endif()
+endfunction()
+
+# dunlin_test_batches(OUT NAME SOURCES...): SOURCES, with generated batches of at most 20 files in place of the *_test.cpp.
+# tests/one_unit.sh says which names must differ. The files in `alone` would affect the others.
+set(alone tests/crdt/print_test.cpp tests/crdt/struct_test.cpp)
+function(dunlin_test_batches out name)
+  set(tests ${ARGN})
+  list(FILTER tests INCLUDE REGEX "_test\\.cpp$")
+  list(REMOVE_ITEM tests ${alone})
+  set(sources ${ARGN})
+  list(REMOVE_ITEM sources ${tests})
+  list(LENGTH tests count)
+  math(EXPR batches "(${count} + 19) / 20")
+  math(EXPR size "(${count} + ${batches} - 1) / ${batches}")
+  math(EXPR last "${count} - 1")
+  foreach(first RANGE 0 ${last} ${size})
+    list(SUBLIST tests ${first} ${size} files)
+    set(batch ${PROJECT_BINARY_DIR}/${name}_${first}.cpp)
+    add_custom_command(OUTPUT ${batch} COMMAND bash tests/one_unit.sh ${files} > ${batch}
+      DEPENDS tests/one_unit.sh ${files} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} VERBATIM)
+    set_source_files_properties(${batch} PROPERTIES COMPILE_OPTIONS "${batch_flags}" SKIP_UNITY_BUILD_INCLUSION ON)
+    list(APPEND sources ${batch})
+  endforeach()
+  set(${out} ${sources} PARENT_SCOPE)
 endfunction()
 
 add_library(source_dir OBJECT EXCLUDE_FROM_ALL tests/source_dir.cpp)
@@ -73,7 +97,7 @@ target_compile_definitions(source_dir PRIVATE DUNLIN_SOURCE_DIR="${PROJECT_SOURC
 
 function(dunlin_gtest_program name)
   dunlin_program(${name} ${ARGN} $<TARGET_OBJECTS:source_dir>)
-  target_link_libraries(${name} PRIVATE SQLite::SQLite3 sodium::sodium GTest::gtest_main)
+  target_link_libraries(${name} PRIVATE ${sqlite} sodium::sodium GTest::gtest_main)
   set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
 endfunction()
 
@@ -101,13 +125,18 @@ function(dunlin_test_program name)
   if(DUNLIN_TEST_OBJECTS AND name IN_LIST large_programs)
     dunlin_relinked_program(${name})
   else()
-    dunlin_gtest_program(${name} ${ARGN})
+    set(sources ${ARGN})
+    if(DUNLIN_UNITY AND (name IN_LIST large_programs OR name STREQUAL crdt_tests))
+      dunlin_test_batches(sources ${name} ${ARGN})
+    endif()
+    dunlin_gtest_program(${name} ${sources})
     set(parts ${ARGN})
     list(FILTER parts INCLUDE REGEX "TARGET_OBJECTS")
     file(GENERATE OUTPUT ${name}.objects CONTENT "$<TARGET_OBJECTS:${name}>;${parts}")
   endif()
   gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST TEST_PREFIX ${name}/ TEST_FILTER "-heavy_*:*/heavy_*" PROPERTIES LABELS quick)
   add_dependencies(quick ${name})
+  add_dependencies(test_programs ${name})
   foreach(file ${ARGN})
     if(file MATCHES "_test\\.cpp$")
       file(STRINGS ${file} heavy REGEX "^(TEST|TYPED_TEST|INSTANTIATE_)[A-Z_]*\\(heavy_" LIMIT_COUNT 1)
@@ -140,14 +169,13 @@ foreach(folder crdt net lib sim)
   list(FILTER parts EXCLUDE REGEX "_(test|main)\\.cpp$")
   if(parts)
     add_library(${folder}_parts OBJECT EXCLUDE_FROM_ALL ${parts})
-    target_link_libraries(${folder}_parts PRIVATE ${linked} dunlin_warnings SQLite::SQLite3 sodium::sodium)
+    target_link_libraries(${folder}_parts PRIVATE ${linked} dunlin_warnings ${sqlite} sodium::sodium)
     dunlin_ahead(${folder}_parts)
     dunlin_batches(${folder}_parts)
     set(parts $<TARGET_OBJECTS:${folder}_parts>)
   endif()
   if(tests)
     dunlin_test_program(${folder}_tests ${tests} ${parts})
-    dunlin_batches(${folder}_tests)
   endif()
 endforeach()
 
@@ -267,7 +295,6 @@ set_tests_properties(demo PROPERTIES RUN_SERIAL ON)
 
 dunlin_files(tests examples/*_test.cpp)
 dunlin_test_program(examples_tests ${tests})
-dunlin_batches(examples_tests)
 dunlin_files(examples examples/*.cpp)
 list(FILTER examples EXCLUDE REGEX "(_test|/lobby|/demo[a-z_]*)\\.cpp$")
 foreach(file ${examples})
@@ -281,8 +308,6 @@ include(cmake/snippets.cmake)
 include(cmake/released.cmake)
 include(cmake/gateway.cmake)
 include(cmake/stack.cmake)
-# Examples and snippets do not run under ASan, because these test programs call the same functions.
-add_dependencies(sanitized crdt_tests net_tests lib_tests sim_tests examples_tests released_tests gateway_tests gateway_points_tests)
 include(cmake/recipes.cmake)
 include(cmake/compile_errors.cmake)
 include(cmake/clang_tidy.cmake)

@@ -4,6 +4,9 @@
 #   link.sh installed         static libraries in a prefix, a .tar.gz and a .deb; shared ones in a prefix and a .tar.gz
 #   link.sh subproject        add_subdirectory: what it brings into a project and what it leaves as it was (`readme` builds one)
 #   link.sh readme            the README, step by step: FetchContent of a git URL, hello, and a cluster of two nodes
+#   link.sh readme PREFIX     the same with find_package, and the dunlin that is installed in PREFIX
+#   link.sh gateway PREFIX    the example of the gateway with that dunlin, and the requests of docs/gateway.md
+#   link.sh boost PREFIX      that dunlin refuses a program with another version of Boost
 #
 # CXX, CMAKE_GENERATOR and CMAKE_CXX_COMPILER_LAUNCHER are CMake's own variables.
 set -euo pipefail
@@ -57,6 +60,22 @@ with_pkg_config() { # PREFIX
     unset PKG_CONFIG_PATH LD_LIBRARY_PATH
 }
 
+# The program gets the real headers of Boost, but with the next version number.
+refuses_another_boost() { # PREFIX
+    say "another Boost for $1"
+    local flags version header
+    flags=$(PKG_CONFIG_PATH=$1/lib/pkgconfig pkg-config --cflags dunlin)
+    version=$("${CXX:-g++}" -E -P -include boost/version.hpp -x c++ - <<<BOOST_VERSION | tail -n 1)
+    mkdir -p other/boost
+    printf '#pragma once\n#define BOOST_VERSION %s\n#define BOOST_LIB_VERSION "other"\n' $((version + 100)) >other/boost/version.hpp
+    for header in dunlin lib/{sim/cluster,sim/check_type,any_objects,gateway/gateway} net/{error,key,system} crdt/counter; do
+        if "${CXX:-g++}" -std=c++20 -fsyntax-only -Wfatal-errors -Iother $flags -x c++ - <<<"#include <dunlin/$header.hpp>" 2>said; then
+            die "$header.hpp compiles with another Boost"
+        fi
+        grep -oF "built with Boost 1_$((version / 100 % 1000)), but this program includes Boost other" said || die "$(cat said)"
+    done
+}
+
 # Every way that leads to the files has to find them by itself: find_package, and pkg-config with a plain compiler.
 installed() { # BUILD_SHARED_LIBS
     say "install and pack, with BUILD_SHARED_LIBS=$1"
@@ -75,6 +94,7 @@ installed() { # BUILD_SHARED_LIBS
     mkdir tar
     tar -xzf packages/*.tar.gz -C tar --strip-components=1
     with_pkg_config tar
+    refuses_another_boost "$work/tar"
 }
 
 debian_package() {
@@ -110,25 +130,36 @@ wait_for() { # TEXT FILE
     die "nobody said '$1'"
 }
 
-readme() {
+repository() {
     say 'a git repository of what is in the source tree'
     git init -q -b main dunlin
     (cd "$top" && git ls-files -z --cached --others --exclude-standard | xargs -0 ls -d 2>/dev/null | tar -c -T -) | tar -x -C dunlin
     git -C dunlin add -A
     git -C dunlin -c user.name=test -c user.email=test -c commit.gpgsign=false commit -q -m 'The source tree'
+}
+
+readme() { # [PREFIX]
+    local prefix=${1:-} edit="s|https://[^ )]*|$work/dunlin|"
+    if [ -n "$prefix" ]; then
+        edit='/FetchContent/d; s/^# If dunlin is installed.*: //'
+        export CMAKE_PREFIX_PATH=$prefix:${CMAKE_PREFIX_PATH:-} PATH=$prefix/bin:$PATH
+    else
+        repository
+    fi
 
     say hello
     mkdir app
     cd app
     block 'run: hello' >app.cpp
-    block 'file: CMakeLists.txt' | sed "s|https://[^ )]*|$work/dunlin|" >CMakeLists.txt
+    block 'file: CMakeLists.txt' | sed "$edit" >CMakeLists.txt
     block 'shell: build' >build.sh
     expect "$(block 'output: hello')" bash -ec '. ./build.sh >log 2>&1 || { cat log >&2; exit 1; }; tail -n 1 log'
+    if grep -A 10 'CMake.* Warning' log; then die 'CMake has warned'; fi
     expect 'hello, visit 2' env DUNLIN_DATA=hello.db build/app
 
     say 'a cluster'
     block 'fragment: stopped' >app.cpp
-    . <(block 'shell: tools')
+    if [ -n "$prefix" ]; then cmake --build build; else . <(block 'shell: tools'); fi
     . <(block 'shell: start' | free_ports) >said 2>&1
     wait_for "$first knows of 2 visits" said
     wait_for "$second knows of 2 visits" said
@@ -136,6 +167,15 @@ readme() {
     wait
     cat answers
     grep -q '{"visits":2}' answers
+}
+
+gateway() { # PREFIX
+    say 'the gateway'
+    mkdir consumer
+    cp -r "$top/tests/consumers/find_package" "$top/tests/consumers/hello.cpp" "$top/examples/gateway.cpp" consumer
+    cmake -S consumer/find_package -B consumer/build -DCMAKE_PREFIX_PATH="$1"
+    cmake --build consumer/build --target gateway
+    bash "$top/tests/gateway/page.sh" "$work/consumer/build/gateway" "$top/docs/gateway.md"
 }
 
 # The page's ports may be taken: two nodes say which were free.
@@ -158,7 +198,9 @@ installed)
     installed ON
     ;;
 subproject) cmake -S "$top/tests/consumers/add_subdirectory" -B build -DDUNLIN_SOURCE_DIR="$top" ;;
-readme) readme ;;
-*) die "link.sh installed, subproject or readme" ;;
+readme) readme "${2:-}" ;;
+gateway) gateway "$2" ;;
+boost) refuses_another_boost "$2" ;;
+*) die "link.sh installed, subproject, readme [PREFIX], gateway PREFIX or boost PREFIX" ;;
 esac
 say ok

@@ -1,0 +1,40 @@
+# What `./run tests newest` does; sourced by ./run. It installs the newest g++, Boost and CMake of conda-forge in build/newest,
+# builds dunlin with them, and runs the README's programs and the gateway. To get newer versions, delete build/newest.
+newest=$top/build/newest
+
+install_toolchain() {
+    local packages=(gxx cmake ninja pkg-config libboost-devel libsodium libsqlite zstd openssl gtest benchmark)
+    if [ -f "$newest/tools/installed" ]; then return 0; fi
+    if [ -n "${DUNLIN_NO_INSTALL:-}" ]; then die "Please install from conda-forge, in $newest/tools: ${packages[*]}"; fi
+    command -v micromamba >/dev/null || die "Please install micromamba. It fetches the toolchain from conda-forge."
+    say "Installing ${packages[*]} in build/newest/tools"
+    rm -rf "$newest"
+    micromamba create -y -q -p "$newest/tools" --override-channels -c conda-forge "${packages[@]}"
+    touch "$newest/tools/installed"
+}
+
+configures_without_warnings() { # FOLDER ARGUMENTS...
+    local log=$newest/$1.log
+    cmake -B "$newest/$1" "${@:2}" >"$log" 2>&1 && ! grep -q 'CMake.* Warning' "$log" || { cat "$log" && false; }
+}
+
+# Without optimisation, to save time.
+install_dunlin() {
+    rm -rf "$newest/prefix"
+    configures_without_warnings dunlin -DDUNLIN_TESTS=OFF -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-O0 \
+        -DCMAKE_INSTALL_LIBDIR=lib -DCMAKE_INSTALL_PREFIX="$newest/prefix" &&
+        cmake --build "$newest/dunlin" -j "$jobs" -- -k 0 &&
+        cmake --install "$newest/dunlin" >/dev/null
+}
+
+install_toolchain
+export PATH=$newest/tools/bin:$PATH CXX=$newest/tools/bin/g++ CMAKE_PREFIX_PATH=$newest/tools CMAKE_GENERATOR=Ninja
+summary+=("$(ls "$newest/tools/conda-meta" | sed -nE 's/^(gxx|libboost|cmake)-([0-9.]+)-.*/\1 \2/p' | xargs)")
+
+check 'CMake configures the tests without a warning' configures_without_warnings tests
+check 'dunlin builds and installs' install_dunlin
+if [ -d "$newest/prefix" ]; then
+    check "the README's programs run" bash tests/consumers/link.sh readme "$newest/prefix"
+    check 'the gateway answers as its page says' bash tests/consumers/link.sh gateway "$newest/prefix"
+    check 'a program with another Boost is refused' bash tests/consumers/link.sh boost "$newest/prefix"
+fi

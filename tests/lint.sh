@@ -1,0 +1,71 @@
+# What `./run lint` does; sourced by ./run. The linters check the files that are new since release 0.2, committed or not.
+# Older files are exempt, also after a move. The versions are fixed, so that every machine finds the same.
+. tests/count.sh
+release=f4e347cb
+python_linters=(ruff==0.17.8 mypy==2.5.0)
+
+new_files() { # REGEX
+    { git diff --name-only --find-renames --diff-filter=A $release && git ls-files --others --exclude-standard; } | grep -E "$1" || true
+}
+
+# The files of a folder are read as one unit, because most of the time goes into the headers of Boost. A program is read alone.
+units_of() { # FILES...
+    local file
+    for file; do
+        if grep -q '^int main(' "$file"; then echo "$file $file"; else echo "$(dirname "$file") $file"; fi
+    done | awk '{ unit[$1] = unit[$1] " " $2 } END { for (name in unit) print unit[name] }'
+}
+
+tidy_finds_nothing() { # FILES...
+    local names
+    names=$(basename -a "$@" | paste -sd '|')
+    units_of "$@" | xargs -L 1 -P "$jobs" bash tests/clang_tidy.sh "--header-filter=/($names)$" "$top/build/quick/include"
+}
+
+lint_cpp() {
+    local files whole
+    files=$(new_files '\.[ch]pp$')
+    [ -n "$files" ] || return 0
+    ensure_packages
+    if command -v apt-get >/dev/null; then install_missing absent clang-format-14 clang-tidy-19; fi
+    check clang-format clang-format-14 --dry-run --Werror $files
+    # These do not compile by themselves: they are templates for the manual's blocks, wrong on purpose, or instrumented.
+    whole=$(grep -vE '^tests/(snippets|crdt/compile_errors|points|gateway/points)/' <<<"$files") || return 0
+    configure quick # this creates the include folder with dunlin/ in it
+    check clang-tidy tidy_finds_nothing $whole
+}
+
+install_python_linters() {
+    if [ "$(cat build/lint/installed 2>/dev/null)" = "${python_linters[*]}" ]; then return 0; fi
+    if [ -n "${DUNLIN_NO_INSTALL:-}" ]; then die "Please install, in a virtual environment build/lint: ${python_linters[*]}"; fi
+    if ! python3 -c 'import ensurepip' 2>/dev/null && command -v apt-get >/dev/null; then install_missing absent python3-venv; fi
+    say "Installing ${python_linters[*]} in build/lint"
+    python3 -m venv --clear build/lint
+    build/lint/bin/pip install -q --disable-pip-version-check "${python_linters[@]}"
+    echo "${python_linters[*]}" >build/lint/installed
+}
+
+lint_python() {
+    local files typed
+    files=$(new_files '\.pyi?$')
+    [ -n "$files" ] || return 0
+    install_python_linters
+    check ruff build/lint/bin/ruff check --no-cache $files
+    typed=$(grep -v '^tests/' <<<"$files") || return 0
+    check mypy build/lint/bin/mypy --cache-dir build/lint/cache --disallow-untyped-defs --follow-imports=silent $typed
+}
+
+lint_javascript() {
+    local files
+    files=$(new_files '\.[cm]?[jt]sx?$' | xargs)
+    if [ -n "$files" ]; then fail "No linter checks the new files $files. Add ESLint and tsc to tests/lint.sh."; fi
+}
+
+if git cat-file -e "$release^{commit}" 2>/dev/null; then
+    lint_cpp
+    lint_python
+    lint_javascript
+else
+    summary+=("skipped the linters: without commit $release, it is unknown which files are new. Run: git fetch --unshallow")
+fi
+result

@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# one_unit.sh FILES...: prints a source that includes all the files.
+#
+# A compiler spends most of its time on headers and their templates. With this source it does so only once. It has three parts:
+#
+#   headers   first, the headers that the files include
+#   inside    then the files, each in a namespace of its own, because two files may use one name for two things
+#   outside   last, the files that already open a namespace. A header may use the same namespace, so these files are
+#             not wrapped. Each may have its own main(), but all other names must differ between these files
+set -euo pipefail
+headers= inside= outside= number=0
+for file; do
+    file=$(cd "$(dirname "$file")" && pwd -P)/${file##*/}
+    number=$((number + 1))
+    # The headers of the sanitizers are needed only under ASan, and clang may be installed without them.
+    headers+=$(sed -n "/^#include <sanitizer/d; /^#include/{s|\"|&${file%/*}/|;p;}" "$file")$'\n'
+    if grep -qE '^(namespace [a-z0-9_:]+ \{|template <>)' "$file"; then
+        outside+="#define main(...) main_$number(__VA_ARGS__)"$'\n'"#include \"$file\""$'\n#undef main\n'
+    else
+        inside+="namespace file_$number {"$'\n'"#include \"$file\""$'\n}\n'
+    fi
+done
+printf '%s' "$headers" "$inside" "$outside"
