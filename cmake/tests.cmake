@@ -14,6 +14,7 @@
 #   README.md, docs/*.md                         snippets/NAME
 #   tests/released/                              released_tests, upgrade_tests: see cmake/released.cmake
 #   tests/gateway/                               gateway_tests: see cmake/gateway.cmake
+#   tests/soak/                                  soak_service: see cmake/soak.cmake
 #   benchmarks/stack/                            stack_service: see cmake/stack.cmake
 #   benchmarks/peers/                            nothing: `./run bench peers` starts it with Node.js
 #
@@ -308,6 +309,7 @@ include(cmake/snippets.cmake)
 include(cmake/released.cmake)
 include(cmake/gateway.cmake)
 include(cmake/stack.cmake)
+include(cmake/soak.cmake)
 include(cmake/recipes.cmake)
 include(cmake/compile_errors.cmake)
 include(cmake/clang_tidy.cmake)
