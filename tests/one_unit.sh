@@ -8,16 +8,28 @@
 #   outside   last, the files that already open a namespace. A header may use the same namespace, so these files are
 #             not wrapped. Each may have its own main(), but all other names must differ between these files
 set -euo pipefail
+
+# A file that says `using namespace` of its own namespace would show its names to all later files, so it is wrapped too.
+stays_outside() { # FILE
+    local own
+    own=$(sed -nE 's/^namespace ([a-z0-9_:]+) \{.*/\1/p' "$1" | head -n 1)
+    if grep -q '^template <>' "$1"; then return 0; fi
+    [ -n "$own" ] || return 1
+    ! grep -qx "using namespace $own;" "$1" || grep -qs "^namespace $own {" "${1%/*}"/*.hpp || [[ $own = dunlin* ]]
+}
+
 headers= inside= outside= number=0
 for file; do
     file=$(cd "$(dirname "$file")" && pwd -P)/${file##*/}
     number=$((number + 1))
     # The headers of the sanitizers are needed only under ASan, and clang may be installed without them.
     headers+=$(sed -n "/^#include <sanitizer/d; /^#include/{s|\"|&${file%/*}/|;p;}" "$file")$'\n'
-    if grep -qE '^(namespace [a-z0-9_:]+ \{|template <>)' "$file"; then
+    if ! stays_outside "$file"; then
+        inside+="namespace file_$number {"$'\n'"#include \"$file\""$'\n}\n'
+    elif grep -q '^int main(' "$file"; then
         outside+="#define main(...) main_$number(__VA_ARGS__)"$'\n'"#include \"$file\""$'\n#undef main\n'
     else
-        inside+="namespace file_$number {"$'\n'"#include \"$file\""$'\n}\n'
+        outside+="#include \"$file\""$'\n'
     fi
 done
 printf '%s' "$headers" "$inside" "$outside"
