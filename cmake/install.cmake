@@ -22,7 +22,8 @@ endif()
 foreach(folder crdt net lib)
   if(IS_DIRECTORY ${PROJECT_SOURCE_DIR}/${folder})
     install(DIRECTORY ${PROJECT_SOURCE_DIR}/${folder} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/dunlin
-      FILES_MATCHING PATTERN "*.hpp" PATTERN "lib/store/sqlite.hpp" EXCLUDE)
+      FILES_MATCHING PATTERN "*.hpp" PATTERN "lib/store/sqlite.hpp" EXCLUDE
+      PATTERN "crdt/bytes/boost_version.hpp" EXCLUDE) # see boost_version.cmake
   endif()
 endforeach()
 install(FILES ${dunlin_include}/dunlin/dunlin.hpp DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/dunlin)

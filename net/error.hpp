@@ -8,6 +8,7 @@
 // Folder net/: keys, errors, and the clock of the machine. Programs include these headers directly. Besides this one,
 // they need key.hpp and system.hpp.
 #pragma once
+#include "../crdt/bytes/boost_version.hpp"
 #include <boost/system/error_code.hpp>
 #include <boost/system/system_error.hpp>
 #include <string>

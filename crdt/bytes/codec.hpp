@@ -23,6 +23,7 @@
 // Folder crdt/bytes/: how numbers, texts and lists become bytes. Read next: value.hpp and value_list.hpp: what a field
 // can hold.
 #pragma once
+#include "boost_version.hpp"
 #include <bit>
 #include <cstdint>
 #include <cstring>

@@ -16,6 +16,7 @@
 // Folder net/system/: clock, random numbers, coroutines, addresses and ciphers. Read next: task_group.hpp (the owner of
 // coroutines).
 #pragma once
+#include "../../crdt/bytes/boost_version.hpp"
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/buffer.hpp>
