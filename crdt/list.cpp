@@ -188,10 +188,11 @@ public:
     }
     void drop(void*, removal const&) const override {}
     void join(void* v, void const* other, join_context const& j) const override {
-        // If the other state has no elements, there is nothing to add. There is nothing to erase either: a node frees
-        // an erased element only after all nodes, including this one, have erased it.
-        if (!other || !in(other)) return;
-        make_in(v).join(*in(other), j);
+        list_body nothing;
+        if (other && in(other))
+            make_in(v).join(*in(other), j);
+        else if (in(v)) // the other node may have freed the whole list (sequence/freed.hpp)
+            at(v).elements_->join(elements(nothing, kind_, child_), j);
         free_if_vacant(v);
     }
 
@@ -204,10 +205,6 @@ public:
 
     bool holds_sequence(void const* v) const override { return !static_cast<list_body const*>(v)->empty(); }
     bool may_forget() const override { return true; }
-    void forget(void* v, version_vector const& stable, version_vector const& settled) const override {
-        if (in(v)) at(v).elements_->forget(stable, settled);
-        free_if_vacant(v);
-    }
 
     void each_slot(void const* v, slot_set& s) const override {
         if (in(v)) in(v)->each_slot(s);

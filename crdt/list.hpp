@@ -11,8 +11,8 @@
 // the changes that keep it alive. An erase names the changes that it has seen; the element is erased when no change is
 // left. A move inserts a new unit for the element and erases the unit where the element was shown before.
 //
-// An erased value is freed at once. A field that was erased, and a value that had been set or moved, stay until every
-// node knows of the erase, because another node may still change them.
+// An erased value is freed at once. A field that was erased, and a value that had been set or moved, stay for ever,
+// because a node that has not seen the erase may still change them.
 //
 // An element with a deadline (expiry.hpp) that has passed keeps its position until it is erased by an ordinary erase.
 // If it were hidden, the positions of all others would change by themselves, at different times on different nodes.

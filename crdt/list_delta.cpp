@@ -321,7 +321,7 @@ void list_body::elements::raise_place(record& r, unit_id unit, list_version at) 
     if (!is_free || !order.is_there(unit) || at == list_version()) return; // only a malicious delta names such a place
     bool wins = at != r.moved_at ? at > r.moved_at : !order.is_there(r.place) || order.is_before(unit, r.place);
     auto other = wins ? r.place : unit;
-    if (order.is_shown(other)) order.hide_for_good(other);
+    if (order.is_shown(other)) order.hide(other);
     if (!wins) return;
     place(r, unit);
     r.moved_at = at;

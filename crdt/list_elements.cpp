@@ -221,7 +221,7 @@ void list_body::elements::end(record& r, expiry_walk& e) {
 
 // ---- the rest -------------------------------------------------------------------------------------------------------
 
-/// Shows the element at its place if a change keeps it alive. Removes its record if nobody can refer to it any more.
+/// Shows the element at its place if a change keeps it alive. Removes its record if its marker was freed.
 void list_body::elements::show_or_hide(record& r) {
     if (!order.is_there(r.place)) return drop(r);
     bool is_alive = !r.lives.empty();
@@ -237,17 +237,6 @@ void list_body::elements::fold(folded_runs const& d) {
 void list_body::elements::sweep(tombstone_walk& w) {
     for (auto& [unit, r] : records_)
         if (r->child) child->sweep(r->child_value(), w);
-}
-
-void list_body::elements::forget(version_vector const& stable, version_vector const& settled) {
-    order.collect(stable, settled);
-    std::vector<record*> gone;
-    for (auto& [unit, r] : records_)
-        if (!order.is_there(r->place)) gone.push_back(r.get());
-    for (auto r : gone) drop(*r);
-    if (child && child->may_forget())
-        for (auto& [unit, r] : records_)
-            if (r->child) child->forget(r->child_value(), stable, settled);
 }
 
 void list_body::elements::each_slot(slot_set& s) const {

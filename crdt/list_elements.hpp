@@ -10,9 +10,8 @@
 //   value   in a list of values: the value, and the version of the write
 //   child   in a list of fields: the field
 //
-// An element without a record exists as long as its unit is not erased. The record of an erased element stays until the
-// marker of its unit is freed. `lives`, `place` and `value` only move to later versions, so the order in which changes
-// arrive makes no difference.
+// An element without a record exists as long as its unit is not erased. The record of an erased element stays. `lives`,
+// `place` and `value` only move to later versions, so the order in which changes arrive makes no difference.
 //
 // Private to the sources of lists.
 #pragma once
@@ -124,7 +123,6 @@ public:
     void join(elements const& other, join_context const& j);
     void fold(folded_runs const& d);
     void sweep(tombstone_walk& w);
-    void forget(version_vector const& stable, version_vector const& settled);
     /// Erases the expired elements that are due; `e.goes_at_ms` says when an element is due. Also searches the other
     /// elements for nested maps and lists with expired elements.
     void end(expiry_walk& e);

@@ -86,8 +86,8 @@ void list_body::elements::show(showing const& s) {
         early_.erase(path);
 }
 
-/// Passes a received ephemeral value to its element. An erased element keeps the value until its marker is freed,
-/// because a change by another node may bring the element back.
+/// Passes a received ephemeral value to its element. An erased element keeps the value, because a change by another
+/// node may bring the element back.
 void list_body::elements::show(unit_id element, showing const& s) {
     bool has_record = records_.contains(key(element));
     bool may_have_one = s.value && !moved_.contains(key(element)) && order.is_there(element);

@@ -55,7 +55,8 @@ void list_body::elements::encode(state_writer& s) const {
         near = n;
     };
     for (auto r : all) {
-        bool has_child = child && r->child && !child->vacant(r->child_value());
+        // A digest leaves out a field that has only tombstones, because other nodes may have freed them.
+        bool has_child = r->child && (s.live_only() ? child->live(r->child_value()) : !child->vacant(r->child_value()));
         id(r->element);
         if (!s.live_only()) {
             s.out.u8(
@@ -134,7 +135,10 @@ void list_body::elements::decode(state_reader& l) {
 }
 
 void list_body::elements::join(elements const& other, join_context const& j) {
-    order.join(other.order, j.mine, j.table);
+    order.join(other.order, j);
+    // The order may have started from a copy of the other one, whose units hold values that are in records here.
+    for (auto& [unit, r] : records_)
+        if (has_value(r->element)) order.write(r->element, sequence::cell());
     for (auto& [unit, theirs] : other.records_) {
         auto [first, n] = other.order.name(theirs->element);
         auto mine = theirs->is_blank() ? std::nullopt : order.find(first, n);

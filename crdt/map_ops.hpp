@@ -74,7 +74,6 @@ public:
 
     bool holds_sequence(void const* v) const override;
     bool may_forget() const override { return child_.may_forget(); }
-    void forget(void* v, version_vector const& stable, version_vector const& settled) const override;
 
     void each_slot(void const* v, slot_set& s) const override;
     void encode(void const* v, state_writer& s) const override;

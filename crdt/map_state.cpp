@@ -35,12 +35,6 @@ void map_ops::sweep(void* v, tombstone_walk& w) const {
     trim(at(v), [&](void* child) { child_.sweep(child, w); });
 }
 
-void map_ops::forget(void* v, version_vector const& stable, version_vector const& settled) const {
-    auto& x = at(v);
-    if (!x.rows_ || (!may_forget() && x.rows_->unknown_.empty())) return;
-    trim(x, [&](void* child) { child_.forget(child, stable, settled); });
-}
-
 void map_ops::each_slot(void const* v, slot_set& s) const {
     if (auto r = at(v).rows_.get())
         for (std::uint32_t p = 0; p < r->table_.size(); ++p) child_.each_slot(r->value(p), s);

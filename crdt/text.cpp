@@ -213,19 +213,14 @@ public:
     }
     void drop(void*, removal const&) const override {}
     void join(void* v, void const* other, join_context const& j) const override {
-        // If `other` is empty, nothing changes here. Its node may have freed the markers of erased characters, but only
-        // after all nodes, including this one, had erased these characters.
-        if (!other || !at(other).body_) return;
-        body_of(v).join(*at(other).body_, j.mine, j.table);
+        if (other && at(other).body_)
+            body_of(v).join(*at(other).body_, j);
+        else if (at(v).body_) // the other node may have freed the whole text (sequence/freed.hpp)
+            at(v).body_->join(text::body(), j);
         free_if_vacant(v);
     }
     bool holds_sequence(void const* v) const override { return !at(v).empty(); }
     bool may_forget() const override { return true; }
-    void forget(void* v, version_vector const& stable, version_vector const& settled) const override {
-        if (!at(v).body_) return;
-        at(v).body_->collect(stable, settled);
-        free_if_vacant(v);
-    }
 
     void each_slot(void const* v, slot_set& s) const override {
         if (at(v).body_) at(v).body_->each_slot(s);

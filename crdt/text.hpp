@@ -7,8 +7,8 @@
 // A text is a sequence of code points. sequence/body.hpp describes its deltas, and sequence/state.hpp its state.
 //
 // The content is valid UTF-8. Positions count code points from 0. For editors, they can be converted to offsets in
-// UTF-8 or UTF-16. An erased character leaves a marker of its id, until no node can refer to it any more. Formatting
-// and undo are not part of this type; the format has room for both.
+// UTF-8 or UTF-16. An erased character leaves a marker of its id, which stays for ever. Formatting and undo are not
+// part of this type; the format has room for both.
 //
 // Size    An unchanged text takes 16 bytes. From the first change on, it takes about 400 bytes, its content, and 12
 //         bytes for each place where someone typed.
@@ -79,7 +79,7 @@ public:
     enum class keeps { left, right };
     cursor hold(std::size_t at, keeps neighbour = keeps::left) const;
     /// Returns the current position of the cursor. If its character was erased, returns the position where that
-    /// character was. If the character's marker was freed too, returns the position that the last call returned.
+    /// character was. If release 0.2 has freed its marker, returns the position that the last call returned.
     std::size_t position(cursor const& c) const;
     /// Inserts at the cursor, and moves the cursor to the end of the inserted text.
     void insert(cursor& at, std::string_view what);

@@ -215,7 +215,7 @@ void peers_load(benchmark::State& state) {
     auto t = recorded_paper(state);
     if (!t) return;
     peers_replica typed(0);
-    auto last = type_all(typed, *t).size();
+    type_all(typed, *t);
     auto saved = typed.save();
     for (auto _ : state) {
         peers_replica r(1);
@@ -223,12 +223,7 @@ void peers_load(benchmark::State& state) {
     }
     state.counters["file"] = double(saved.size());
     state.counters["memory"] = memory_of_a_note(saved, true);
-    dunlin::version_vector all;
-    all.raise(0, last);
-    typed.space.type.forget(&*typed.space, all, all);
-    expect(state, typed, *t);
-    state.counters["collected"] = double(typed.save().size());
-    state.counters["idle"] = memory_of_a_note(typed.save(), false);
+    state.counters["idle"] = memory_of_a_note(saved, false);
 }
 BENCHMARK(peers_load)->Unit(benchmark::kMillisecond);
 

@@ -139,29 +139,21 @@ BENCHMARK_CAPTURE(sequence_late, one_appends, 1, side::back)->Apply(late_sizes);
 BENCHMARK_CAPTURE(sequence_late, many_append, 500, side::back)->Apply(late_sizes);
 BENCHMARK_CAPTURE(sequence_late, many_prepend, 500, side::front)->Apply(late_sizes);
 
-/// Makes all changes of the session at the replica. If `collects` is true, frees the markers of erased text every 1,000
-/// entries and at the end, as if every node had all changes.
-void play(replica<>& r, trace const& t, bool collects) {
-    dunlin::version_vector all;
+/// Makes all changes of the session at the replica.
+void play(replica<>& r, trace const& t) {
     for (auto& one : t.all) {
         edit(r, one);
         r.seal();
-        if (!collects || r.number % 1000) continue;
-        all.raise(r.self, r.number);
-        r.body.collect(all, all);
     }
-    if (!collects) return;
-    all.raise(r.self, r.number);
-    r.body.collect(all, all);
 }
 
-/// Reads the text from the bytes of a state. Targets: 0.4 ms including decompression, and 0.6 MB of memory. Targets for
-/// the compressed state: 75 kB with everything that merging needs, 50 kB after collection.
-void sequence_state_to_text(benchmark::State& state, bool collected) {
+/// Reads the text from the bytes of a state. Targets: 0.4 ms including decompression, and 0.6 MB of memory. Target for
+/// the compressed state: 75 kB.
+void sequence_state_to_text(benchmark::State& state) {
     auto t = session(state, paper);
     if (!t) return;
     replica<> r(1), other(2);
-    play(r, *t, collected);
+    play(r, *t);
     auto saved = r.save();
     for (auto _ : state) {
         std::string text(seq::body<seq::code_points>::content_of(saved.state));
@@ -171,23 +163,21 @@ void sequence_state_to_text(benchmark::State& state, bool collected) {
     state.counters["bytes"] = double(saved.state.size());
     state.counters["memory"] = double(other.body.heap_bytes());
 }
-BENCHMARK_CAPTURE(sequence_state_to_text, everything, false)->Unit(benchmark::kMillisecond);
-BENCHMARK_CAPTURE(sequence_state_to_text, collected, true)->Unit(benchmark::kMillisecond);
+BENCHMARK(sequence_state_to_text)->Unit(benchmark::kMillisecond);
 
 /// Loads a state completely, which includes building the tree.
-void sequence_load(benchmark::State& state, bool collected) {
+void sequence_load(benchmark::State& state) {
     auto t = session(state, paper);
     if (!t) return;
     replica<> r(1);
-    play(r, *t, collected);
+    play(r, *t);
     auto saved = r.save();
     for (auto _ : state) {
         replica<> other(2);
         if (!other.load(saved)) state.SkipWithError("the state is refused");
     }
 }
-BENCHMARK_CAPTURE(sequence_load, everything, false)->Unit(benchmark::kMillisecond);
-BENCHMARK_CAPTURE(sequence_load, collected, true)->Unit(benchmark::kMillisecond);
+BENCHMARK(sequence_load)->Unit(benchmark::kMillisecond);
 
 /// One insert at a random place, including its delta, should take at most 1.2 us.
 void sequence_insert_into_a_million(benchmark::State& state) {

@@ -9,9 +9,7 @@
 // A batch consists of consecutive entries that each inserted the same number of units. It records which entry inserted
 // which unit.
 //
-// A unit's neighbours are needed only to place insertions that are concurrent with it. So insertions and batches are
-// dropped when every node has them (collect.hpp). The last insertion of each author stays, because the next delta may
-// continue it.
+// Insertions and batches stay for ever. Only a state of release 0.2 may lack those of its older units (freed.hpp).
 #pragma once
 #include "../causal/dot.hpp"
 #include "unit.hpp"
@@ -48,9 +46,39 @@ struct erasure {
     bool join(erasure const& next);
     erasure cut(std::uint64_t up_to);
 };
+
+/// Joins two erasures of one writer, if they can be written as one.
+inline bool erasure::join(erasure const& next) {
+    if (first.author != next.first.author) return false;
+    bool is_behind = first.n + units == next.first.n, is_before = next.first.n + next.units == first.n;
+    if (!is_behind && !is_before) return false;
+    auto way = is_behind ? 1 : -1;
+    bool in_one = step == 0 && next.step == 0 && number == next.number;
+    bool one_each =
+        number + units == next.number && (units == 1 || step == way) && (next.units == 1 || next.step == way);
+    if (!in_one && !one_each) return false;
+    if (is_before) first = next.first;
+    if (one_each) step = way;
+    units += next.units;
+    return true;
+}
+
+/// Removes and returns the part that was erased by the entries up to `up_to`.
+inline erasure erasure::cut(std::uint64_t up_to) {
+    auto done = *this;
+    if (step && up_to - number + 1 < units) done.units = std::uint32_t(up_to - number + 1);
+    units -= done.units;
+    number += done.units;
+    if (step < 0)
+        done.first.n += units;
+    else
+        first.n += done.units;
+    return done;
+}
+
 struct eraser {
     std::uint32_t slot;
-    /// `obsolete` has this writer's erases that are stable, and `fresh` the others. Both are sorted by entry number.
+    /// This writer's erases, sorted by entry number. Only release 0.2 moves them from `fresh` to `obsolete`.
     std::vector<erasure> obsolete{}, fresh{};
 };
 
@@ -58,14 +86,14 @@ class author {
 public:
     dot first;                       // the author's first entry; empty until its first turn is sealed
     std::uint32_t end = 0;           // the number of its next unit
-    std::uint32_t common = 0;        // every node has the units below this number
+    std::uint32_t common = 0;        // release 0.2 has dropped the insertions of the units below this number
     std::uint32_t covered = 0;       // the sender of some delta knew the units below this number; not stored
     mutable std::uint32_t index = 0; // the author's index in the delta or state that is being written
     std::vector<insertion> insertions;
     std::vector<batch> batches;
 
     /// The units below this number are called old: every node has them, or the sender of some delta knew them. A delta
-    /// may insert before an old unit without naming that unit as the right neighbour (collect.hpp).
+    /// may insert before an old unit without naming that unit as the right neighbour (freed.hpp).
     std::uint32_t old_end() const { return std::max(common, covered); }
     /// The insertion of a unit, or null if it is not remembered.
     insertion const* find(std::uint32_t n) const {
@@ -120,8 +148,6 @@ public:
         auto units = (number - b.number + 1) * b.units;
         return units < limit - b.n ? b.n + std::uint32_t(units) : limit;
     }
-    /// Called when every node has the units below `up_to`. Forgets the data that only serves to place concurrent units.
-    void forget(std::uint32_t up_to);
     std::size_t heap_bytes() const {
         return insertions.capacity() * sizeof(insertion) + batches.capacity() * sizeof(batch);
     }

@@ -1,9 +1,9 @@
 #include "body.hpp"
 #include "../error.hpp"
-#include "collect.hpp"
 #include "delta.hpp"
 #include "delta_reader.hpp"
 #include "earlier_state.hpp"
+#include "freed.hpp"
 #include "integrate.hpp"
 #include "join.hpp"
 #include "state.hpp"
@@ -14,7 +14,6 @@ namespace dunlin::sequence {
 template <class C> void body<C>::turn::clear() {
     begin = none;
     was_cleared = has_given_ids = false;
-    skips.clear();
     for (auto b : {&typed, &removed}) {
         drop(*b, b->size());
         if (b->heap_bytes() > 1024) b->trim();
@@ -70,38 +69,12 @@ template <class C> std::uint32_t body<C>::insert_some(std::uint32_t position, pi
     auto left = position ? to.span().at(to.offset - 1) : edge;
     auto right = after ? after.span().at(after.offset) : edge;
     bool follows = left == unit_id{me_, me.end - 1} && !me.insertions.empty() && me.insertions.back().right == right;
-    bool is_obsolete = after && after.span().state() == state::obsolete;
-    if (!follows || is_obsolete) {
-        if (is_obsolete) turn_->skips.push_back({skip_obsolete(after), me.end});
-        bool under_right = after && !is_obsolete && (after.offset || after.span().leans());
-        me.insertions.push_back({me.end, left, right, under_right});
-    }
+    if (!follows) me.insertions.push_back({me.end, left, right, after && (after.offset || after.span().leans())});
     tree_.insert(to, span({me_, me.end}, size.units, state::shown, true), from, pieces, size);
     note_typed(from, pieces);
     me.end += size.units;
-    is_typing_ = !is_obsolete;
+    is_typing_ = true;
     return size.units;
-}
-
-/// Skips the obsolete markers from `after` on. The delta names the first unit behind them as the right neighbour of the
-/// new unit.
-template <class C> typename body<C>::obsolete_run body<C>::skip_obsolete(place after) {
-    auto const first = after.span().at(after.offset);
-    if (shortcuts_ && shortcuts_->runs.contains(first)) return shortcuts_->runs.at(first);
-    obsolete_run s;
-    std::uint32_t spans = 0;
-    for (; after && after.span().state() == state::obsolete; after = tree::next(after), ++spans) {
-        tree_.count_step();
-        auto last = after.span().at(after.span().length - 1);
-        auto same = std::find_if(s.markers.begin(), s.markers.end(), [&](auto& m) { return m.author == last.author; });
-        if (same == s.markers.end())
-            s.markers.push_back(last);
-        else
-            same->n = std::max(same->n, last.n);
-    }
-    if (after) s.right = after.span().at(after.offset);
-    if (spans > short_walk) use_shortcuts().runs.emplace(first, s);
-    return s;
 }
 
 template <class C> void body<C>::erase(std::uint32_t position, std::uint32_t units) {
@@ -215,17 +188,11 @@ template <class C> void body<C>::each_slot(slot_set& s) const {
     for (auto& e : erasers_) s.add(e.slot);
 }
 
-template <class C> std::size_t body<C>::shortcuts::heap_bytes() const {
-    auto bytes = above.heap_bytes() + runs.bucket_count() * (sizeof(unit_id) + sizeof(obsolete_run) + 1);
-    for (auto& run : runs) bytes += run.second.markers.capacity() * sizeof(unit_id);
-    return bytes;
-}
-
 template <class C> std::size_t body<C>::heap_bytes() const {
     auto bytes = tree_.heap_bytes() + authors_.capacity() * sizeof(author) + by_first_.heap_bytes();
     for (auto& a : authors_) bytes += a.heap_bytes();
     for (auto& e : erasers_) bytes += sizeof e + (e.obsolete.capacity() + e.fresh.capacity()) * sizeof(erasure);
-    if (shortcuts_) bytes += sizeof(shortcuts) + shortcuts_->heap_bytes();
+    if (above_) bytes += sizeof(ancestors) + above_->heap_bytes();
     if (turn_) {
         bytes += sizeof(turn) + turn_->typed.heap_bytes() + turn_->removed.heap_bytes();
         for (auto r : {&turn_->erased, &turn_->gone, &turn_->holes}) bytes += r->capacity() * sizeof(range);

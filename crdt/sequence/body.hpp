@@ -4,9 +4,10 @@
 // Concurrent  if two writers insert at the same place, the units of each writer stay together. They are not
 //             interleaved. An erase removes exactly the units that it names.
 //
-// Each unit remembers the two neighbours that it had when it was inserted, until every node has the unit (author.hpp).
-// Another node needs only these two neighbours to place the unit (integrate.hpp). An erased unit leaves a marker, which
-// has its id but no content.
+// Each unit remembers the two neighbours that it had when it was inserted (author.hpp). Another node needs only these
+// two neighbours to place the unit (integrate.hpp). An erased unit leaves a marker, which has its id but no content.
+// Neighbours and markers stay for ever, because a node that was away for any time may insert beside any unit. So the
+// order depends only on the changes that a node has seen. freed.hpp deals with what release 0.2 has freed.
 //
 // A delta lists the authors that it names, and then n operations (notation: bytes/codec.hpp):
 //   delta   := u 8 * n + 4 * inserts + 2 * others + own | [own: u first] | [others: u k, k x {u writer, u number}]
@@ -18,7 +19,8 @@
 //   first    The number of the author's first entry in this sequence. 0 is the entry that contains this delta.
 //   kind     0 erases the units, and 1 inserts them. 2 inserts them as erased, because one turn did both.
 //   how      0 is an ordinary insert. With 1, the right unit had been inserted directly behind the left one. 2 skips
-//            obsolete markers (collect.hpp). 3 inserts behind the author's last unit, with the same right neighbour.
+//            markers, and only release 0.2 writes it (freed.hpp). 3 inserts behind the author's last unit, with the
+//            same right neighbour.
 //   author   0 is none, 1 is the delta's own author, and k + 1 is the k-th of the others.
 //   content  For a text, the UTF-8 of the code points. For a list, one cell for each unit (cell.hpp).
 //
@@ -116,18 +118,11 @@ public:
     void write(unit_id x, piece const& now) { tree_.write(tree_.find(x), now); }
     void show(unit_id x, piece const& content) {
         is_typing_ = false;
-        auto at = tree_.find(x);
-        touch(at);
-        tree_.show(at, 1, &content, 1);
+        tree_.show(tree_.find(x), 1, &content, 1);
     }
     void hide(unit_id x) {
         is_typing_ = false;
         tree_.erase(tree_.find(x), 1, state::erased);
-    }
-    /// Hides the unit for ever. The next delta of its author erases the unit, so that its marker can be freed.
-    void hide_for_good(unit_id x) {
-        hide(x);
-        if (x.author == me_) unused_.push_back(x);
     }
     bool is_before(unit_id x, unit_id y) const { return tree::is_before(tree_.find(x), tree_.find(y)); }
     /// While `ranges` is not null, `join_delta` appends to it the units that the delta erases.
@@ -155,13 +150,8 @@ public:
     static void check_delta(delta_validator& c, char kind = any_value);
     void join_delta(dunlin::delta_reader& a);
 
-    /// Joins another state. `mine` is the version vector of this side.
-    void join(body const& other, version_vector const& mine, writers const* table);
-
-    /// Frees data that no node needs any more (collect.hpp). Call it between two turns. `stable`: the entries that have
-    /// reached all nodes that can still write. `settled`: the entries that each of these nodes has announced as stable,
-    /// after its earlier entries.
-    void collect(version_vector const& stable, version_vector const& settled);
+    /// Joins another state. Units keep their ids.
+    void join(body const& other, join_context const& j);
 
     /// Call this only between two turns.
     void encode(dunlin::state_writer& s) const;
@@ -177,28 +167,14 @@ public:
 private:
     static constexpr std::uint32_t none = ~std::uint32_t(0);
 
-    /// A group of adjacent markers that are all obsolete.
-    struct obsolete_run {
-        unit_id right = edge;         // the first unit behind them
-        std::vector<unit_id> markers; // for each author, the marker with the greatest n
-    };
-    /// Cached results of long walks over ancestors or obsolete markers. Valid until the next call of collect().
-    struct shortcuts {
-        ancestors above;
-        boost::unordered_flat_map<unit_id, obsolete_run, id_hash> runs; // by their first marker
-        std::size_t heap_bytes() const;
-    };
-    static constexpr std::uint32_t short_walk = 8; // a walk of up to this many steps is not cached in `shortcuts`
+    friend struct freeing_node;                    // in tests, it frees markers as release 0.2 does
+    static constexpr std::uint32_t short_walk = 8; // a climb of up to this many steps does not use `above_`
 
     /// What has changed since the last flush.
     struct turn {
-        std::uint32_t begin = none;   // the number of the first unit that this node has inserted in the turn
-        std::uint32_t insertions = 0; // how many insertions this node's author had before the turn
-        buffer<piece> typed;          // the content of all new units, in the order of their ids
-        struct skip : obsolete_run {
-            std::uint32_t n; // the first unit of the insertion that skipped the markers
-        };
-        std::vector<skip> skips;        // the obsolete markers that insertions have skipped, sorted by n
+        std::uint32_t begin = none;     // the number of the first unit that this node has inserted in the turn
+        std::uint32_t insertions = 0;   // how many insertions this node's author had before the turn
+        buffer<piece> typed;            // the content of all new units, in the order of their ids
         std::vector<range> erased;      // the erased units, in the order in which they were erased
         buffer<piece> removed;          // the content of the erased units, for rollback
         std::vector<range> gone, holes; // flush splits `erased` into older units (gone) and this turn's units (holes)
@@ -208,11 +184,6 @@ private:
         turn(turn const&) = delete;
         ~turn() { clear(); }
         bool is_empty() const { return begin == none && erased.empty(); }
-        /// The obsolete markers that were skipped by the insertion that begins with unit n. Null if there are none.
-        skip const* skipped_by(std::uint32_t n) const {
-            auto at = std::partition_point(skips.begin(), skips.end(), [n](auto& s) { return s.n < n; });
-            return at == skips.end() || at->n != n ? nullptr : &*at;
-        }
         void clear();
         static void drop(buffer<piece>& from, std::uint32_t pieces) {
             Content::free(from.data(), pieces);
@@ -230,7 +201,10 @@ private:
         std::vector<unit_id> covered{}; // the sender knew these units, and all earlier units of their authors
         piece const* content = nullptr;
         std::uint32_t pieces = 0;
+        dunlin::delta_reader const* delta = nullptr; // null in a join of states
     };
+    /// What a state lacks, compared with another one, because release 0.2 has freed it (freed.hpp).
+    enum class loss { nothing, markers, needed };
     class delta_writer;
     struct delta_reader;
     class guess;
@@ -247,36 +221,22 @@ private:
     void keep_rest(std::size_t gone_written, std::uint32_t next);
     std::uint32_t author_of(dot first);
     bool is_less(std::uint32_t a, std::uint32_t b, writers const* table) const;
-    place place_of(std::uint32_t author, insertion& x, std::vector<unit_id> const& covered, writers const* table);
+    place place_of(op const& o, insertion& x, writers const* table);
     class gap;
-    void note_covered(unit_id last);
-    place first_known(place const& after, place const& limit, std::vector<unit_id> const& covered);
-    place find_right(place const& after, insertion& x, std::vector<unit_id> const& covered);
-    obsolete_run skip_obsolete(place after);
-    shortcuts& use_shortcuts() {
-        if (!shortcuts_) shortcuts_ = std::make_unique<shortcuts>();
-        return *shortcuts_;
-    }
-    /// Call this before the unit at `at` is shown again, or a unit is inserted behind it. If it is an obsolete marker,
-    /// the cached groups in shortcuts::runs become wrong, so this clears them. Normally no node refers to an obsolete
-    /// marker, but a node that started from an old copy of its file can.
-    void touch(place const& at) {
-        if (shortcuts_ && at.span().state() == state::obsolete) shortcuts_->runs.clear();
-    }
+    place find_right(place const& after, insertion& x, op const& o);
     bool is_next(unit_id x) const;
     void integrate(op const& o, writers const* table);
     void erase_units(range r);
     eraser& eraser_of(std::uint32_t slot);
     void note_erased(std::uint32_t slot, erasure const& x);
     void copy(body const& other);
-
     template <class F> void each_span(range r, F f);
-    std::vector<std::uint64_t> erased_later(version_vector const& stable) const;
-    void mark_obsolete(eraser& e, std::uint64_t up_to, std::vector<std::uint64_t> const& later);
-    void mark_each_obsolete(eraser& e, erasure done, std::vector<std::uint64_t> const& later);
-    std::vector<std::uint64_t> named_units() const;
-    void free_spare_memory();
-    void remove_obsolete(eraser& e, std::uint64_t up_to, std::vector<std::uint64_t> const& named);
+
+    void note_covered(unit_id last);
+    place first_known(place const& after, place const& limit, std::vector<unit_id> const& covered);
+    place first_freed(place const& after, place const& limit, dunlin::delta_reader const& delta);
+    std::uint32_t units_seen(author const& a, version_vector const& mine) const;
+    loss loss_against(body const& other, version_vector const& mine, version_vector const& theirs) const;
 
     std::vector<std::uint32_t> sorted_authors(dunlin::state_writer& s) const;
     std::vector<placed_span> all_spans() const;
@@ -293,11 +253,10 @@ private:
     std::vector<eraser> erasers_; // the erases of each writer, sorted by the writer's slot
     std::uint32_t me_ = none;     // the index in authors_ under which this node inserts
     bool is_typing_ = false;      // nothing has changed since this node's last insertion
-    bool has_collected_ = false;  // collect() has found stable units at least once
+    bool has_collected_ = false;  // author::common is above 0 for some author
     std::unique_ptr<turn> turn_;
-    std::unique_ptr<shortcuts> shortcuts_;
+    std::unique_ptr<ancestors> above_; // made by the first long climb
     std::vector<range>* erased_ = nullptr;
-    std::vector<unit_id> unused_; // this node's units that hide_for_good() has hidden; the next delta erases them
 };
 
 } // namespace dunlin::sequence

@@ -182,7 +182,6 @@ template <class C> std::size_t body<C>::weigh() const {
     auto& t = *turn_;
     auto places = t.erased.size() * 2 + 1;
     if (t.begin != none) places += authors_[me_].insertions.size() - t.insertions;
-    for (auto& s : t.skips) places += s.markers.size();
     auto content = t.typed.size() * sizeof(piece) + C::heap_bytes(t.typed.data(), t.typed.size());
     return 64 + content + places * 48 + std::min(places * 2, authors_.size()) * 20;
 }
@@ -209,18 +208,11 @@ template <class C> std::uint32_t body<C>::write_inserted(delta_writer& w, dot at
             bytes = some;
             end = n + C::measure(content, bytes).units;
         }
-        auto skipped = follows ? nullptr : t.skipped_by(n);
         w.tag(is_hole ? op::inserts_erased : op::inserts, end - n,
-              follows   ? how_follows
-              : skipped ? how_skips
-                        : from.under_right * how_under);
+              follows ? how_follows : from.under_right * how_under);
         if (!follows) {
             w.id(from.left);
-            w.id(skipped ? skipped->right : from.right);
-        }
-        if (skipped) {
-            w.ops().u(skipped->markers.size());
-            for (auto x : skipped->markers) w.id(x);
+            w.id(from.right);
         }
         if (is_hole)
             note_erased(at.slot(), {at.number(), {me_, n}, end - n, 0});
@@ -237,8 +229,6 @@ template <class C> bool body<C>::flush(dunlin::delta_writer& f) {
     if (!has_changed()) return false;
     auto& t = *turn_;
     sort_erased();
-    for (auto x : unused_) t.gone.push_back({x, 1});
-    unused_.clear();
     delta_writer w(*this, f, t.begin);
     std::size_t written = 0;
     for (; written < t.gone.size() && (written == 0 || !w.is_full()); ++written) {

@@ -123,6 +123,7 @@ template <class C> void body<C>::join_delta(dunlin::delta_reader& a) {
                 o.what.units = std::min(o.what.units, end - o.what.first.n);
                 of.erase_units(o.what);
             } else {
+                o.delta = &a;
                 of.integrate(o, a.table);
             }
             if (o.kind != op::inserts) of.note_erased(a.at.slot(), {a.at.number(), o.what.first, o.what.units, 0});

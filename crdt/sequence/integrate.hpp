@@ -33,40 +33,13 @@ template <class C> bool body<C>::is_less(std::uint32_t a, std::uint32_t b, write
     return table->id(x.slot()) < table->id(y.slot());
 }
 
-/// Records that the sender of a delta knew `last` and all earlier units of the same author (author::old_end).
-template <class C> void body<C>::note_covered(unit_id last) {
-    if (last == edge) return;
-    auto& a = authors_[last.author];
-    auto from = a.old_end(), end = std::min(last.n + 1, a.end);
-    if (end <= from) return;
-    each_span({{last.author, from}, end - from}, [](place const& p, std::uint32_t) { tree::age(*p.at); });
-    a.covered = end;
-}
-
-/// The first unit from `after` on that the sender of a delta must have known: it is stable, or included in `covered`.
-/// Null if there is none before `limit`. A null limit means the end of the sequence.
-template <class C> typename body<C>::place body<C>::first_known(place const& after, place const& limit,
-                                                                std::vector<unit_id> const& covered) {
-    if (covered.empty() && !has_collected_) return {};
-    for (auto last : covered) note_covered(last);
-    auto is_old = [&](unit_id id) { return id.n < authors_[id.author].old_end(); };
-    for (auto at = tree_.first_old(after, is_old); at; at = tree_.first_old(tree::next(at), is_old)) {
-        if (limit && !tree::is_before(at, limit)) break;
-        auto id = at.span().at(at.offset);
-        bool is_known = id.n < authors_[id.author].common;
-        for (auto& c : covered) is_known |= c.author == id.author && id.n <= c.n;
-        if (is_known) return at;
-    }
-    return {};
-}
-
 /// Finds the first unit from `after` on that the author of x must have known, and makes it the right neighbour of x. A
 /// malicious delta can name a right neighbour that stands on the left. Such a neighbour is ignored.
-template <class C>
-typename body<C>::place body<C>::find_right(place const& after, insertion& x, std::vector<unit_id> const& covered) {
+template <class C> typename body<C>::place body<C>::find_right(place const& after, insertion& x, op const& o) {
     auto named = x.right == edge || !after ? place{} : tree_.find(x.right);
     if (named && !tree::is_before(after, named)) named = {};
-    auto known = first_known(after, named, covered);
+    auto known = first_known(after, named, o.covered);
+    if (auto freed = o.delta ? first_freed(after, known ? known : named, *o.delta) : place{}) known = freed;
     if (named && !known) return named;
     x.right = known ? known.span().at(known.offset) : edge;
     x.under_right = false;
@@ -96,7 +69,8 @@ template <class C> class body<C>::gap {
             if (!has(parent)) return u;
             u = parent;
         }
-        return of_.use_shortcuts().above.highest(of_.authors_, u, [this](unit_id y) { return has(y); });
+        if (!of_.above_) of_.above_ = std::make_unique<ancestors>();
+        return of_.above_->highest(of_.authors_, u, [this](unit_id y) { return has(y); });
     }
     /// True if u belongs before the new unit x. u must be in the gap, and its insertion must begin left of the gap.
     bool is_rest_before(unit_id u) const {
@@ -121,15 +95,13 @@ public:
     }
 };
 
-template <class C> typename body<C>::place
-body<C>::place_of(std::uint32_t author, insertion& x, std::vector<unit_id> const& covered, writers const* table) {
+template <class C> typename body<C>::place body<C>::place_of(op const& o, insertion& x, writers const* table) {
     auto left = x.left == edge ? place{} : tree_.find(x.left);
-    if (left) touch(left);
     auto from = left ? place{left.at, left.index, left.offset + 1} : tree_.begin();
     auto after = tree::forward(from);
     if (after ? after.span().at(after.offset) == x.right : x.right == edge) return from;
 
-    auto const right = find_right(after, x, covered);
+    auto const right = find_right(after, x, o);
     if (after == right) return from;
     // The gap has the units between the two neighbours of x. Usually none of them has the same parent as x, and x goes
     // directly beside its parent. The first and the last unit of the gap are enough to detect this case.
@@ -138,7 +110,7 @@ body<C>::place_of(std::uint32_t author, insertion& x, std::vector<unit_id> const
     if (authors_[first.author].alone(first.author, first.n).left != x.left) return from;
     if (x.under_right && authors_[last.author].alone(last.author, last.n).right != x.right) return end;
 
-    gap between(*this, author, x, left, right, table);
+    gap between(*this, o.what.first.author, x, left, right, table);
     if (!between.is_before_new(first)) return from;
     if (between.is_before_new(last)) return end;
     return tree_.first_not([&](place const& p) {
@@ -167,7 +139,7 @@ template <class C> void body<C>::integrate(op const& o, writers const* table) {
     for (auto one : {&x.left, &x.right})
         if (*one != edge && one->n >= authors_[one->author].end) *one = edge;
     if (x.right == edge) x.under_right = false;
-    auto to = place_of(id.author, x, o.covered, table);
+    auto to = place_of(o, x, table);
     if (!follows) me.insertions.push_back(x);
     bool leans = tree::unit_before(to) == x.left;
     me.end = id.n + o.what.units;

@@ -1,9 +1,8 @@
 // Join: merges another whole state into a body, as if its changes had come as deltas. Only body.cpp includes this.
 //
 // First, units that only the other state has are inserted like the units of a delta, each after its neighbours. Then
-// the erases that only the other state has are applied. If the other side has seen a unit and has freed its marker,
-// all nodes already know that the unit is erased, so nothing has to be done for it. A body that has never held or seen
-// any unit of the sequence simply copies the other state.
+// the erases that only the other state has are applied. A body that has never held any unit of the sequence starts
+// from a copy of the other state. So does a body that has data which the other state has freed (freed.hpp).
 #pragma once
 #include "body.hpp"
 #include "state.hpp"
@@ -94,7 +93,7 @@ public:
         : to_(to), from_(from), mine_(mine), table_(table) {
         for (auto& a : from_.authors_) {
             auto here = to_.author_of(a.first);
-            auto known = std::max(to_.authors_[here].end, a.through(mine_[a.first.slot()]));
+            auto known = to_.units_seen(a, mine_);
             to_.authors_[here].end = known;
             authors_.push_back({here, known});
         }
@@ -122,31 +121,43 @@ public:
     }
 };
 
-template <class C> void body<C>::join(body const& other, version_vector const& mine, writers const* table) {
+template <class C> void body<C>::join(body const& other, join_context const& j) {
     require(!has_changed() && !other.has_changed(), "sequences are joined between two turns");
     is_typing_ = false;
-    bool is_new = std::all_of(other.authors_.begin(), other.authors_.end(),
-                              [&](auto& a) { return mine[a.first.slot()] < a.first.number(); });
-    if (is_new && authors_.empty()) return copy(other);
-    joiner(*this, other, mine, table)();
+    auto const lost = loss_against(other, j.mine, j.theirs);
+    if (authors_.empty() && lost == loss::nothing) return copy(other);
+    if (other.loss_against(*this, j.theirs, j.mine) <= lost) return joiner(*this, other, j.mine, j.table)();
+    auto const ours = std::exchange(*this, body());
+    for (auto& a : ours.authors_) authors_.emplace_back().first = a.first;
+    me_ = ours.me_;
+    copy(other);
+    joiner(*this, ours, j.theirs, j.table)();
 }
 
-/// Copies by encoding and decoding, so that the copy is as compact as a state that was read.
+/// Copies a state into a body without units. The authors that are here already keep their indices.
 template <class C> void body<C>::copy(body const& other) {
-    slot_set used;
-    other.each_slot(used);
-    std::vector<std::uint32_t> slots;
-    boost::unordered_flat_map<std::uint32_t, std::uint32_t> indices;
-    used.each([&](std::uint32_t slot) {
-        indices.emplace(slot, std::uint32_t(slots.size()));
-        slots.push_back(slot);
-    });
-    encoder bytes;
-    dunlin::state_writer s{bytes, indices};
-    other.encode(s);
-    decoder in(bytes.view());
-    dunlin::state_reader l{in, slots, writers::none};
-    decode(l);
+    std::vector<std::uint32_t> indices;
+    for (auto& a : other.authors_) indices.push_back(author_of(a.first));
+    auto here = [&](unit_id x) { return x == edge ? edge : unit_id{indices[x.author], x.n}; };
+    for (std::size_t k = 0; k < indices.size(); ++k)
+        for (auto& i : (authors_[indices[k]] = other.authors_[k]).insertions)
+            i = {i.n, here(i.left), here(i.right), i.under_right};
+    has_collected_ = other.has_collected_;
+    erasers_ = other.erasers_;
+    for (auto& e : erasers_)
+        for (auto list : {&e.obsolete, &e.fresh})
+            for (auto& x : *list) x.first = here(x.first);
+    std::vector<piece> content;
+    for (auto l = other.tree_.first(); l; l = l->next)
+        content.insert(content.end(), l->content.data(), l->content.data() + l->content.size());
+    typename tree::builder leaves(tree_);
+    std::uint32_t done = 0;
+    for (auto& s : other.all_spans()) {
+        auto pieces =
+            s.is_shown() ? C::pieces(content.data() + done, std::uint32_t(content.size()) - done, s.length) : 0;
+        leaves.add(span(here(s.at(0)), s.length, s.state(), s.leans()), content.data() + done, pieces);
+        done += pieces;
+    }
 }
 
 } // namespace dunlin::sequence

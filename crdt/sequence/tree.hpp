@@ -136,9 +136,6 @@ public:
     static void age(leaf& l) {
         for (node* n = &l; n; n = n->parent) n->is_young = false;
     }
-    void age_all() {
-        for (auto l = first_; l; l = l->next) age(*l);
-    }
     /// The number of pieces that the leaf of p holds before p.
     static std::uint32_t content_before(place const& p) {
         std::uint32_t units = p.span().is_shown() ? p.offset : 0;
@@ -207,8 +204,6 @@ public:
 
     class builder; // nodes.hpp
 
-    /// Frees the index of ids, which grows with every id that was ever used. It is rebuilt when it is needed.
-    void free_index() { where_.reset(); }
     std::size_t heap_bytes() const;
     /// For tests: aborts if the tree is inconsistent.
     void check() const;

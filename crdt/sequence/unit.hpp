@@ -29,7 +29,7 @@ struct id_hash {
 /// Stands for both ends of a sequence: the left neighbour of the first unit, and the right neighbour of the last.
 constexpr unit_id edge{~std::uint32_t(0), 0};
 
-/// `obsolete` means that the unit is erased, and that the erase is stable: every node has it (collect.hpp).
+/// `obsolete` is treated like `erased`. It comes from states of release 0.2 (freed.hpp).
 enum class state : std::uint32_t { shown, erased, obsolete };
 
 struct span {

@@ -113,6 +113,16 @@ struct delta_validator {
     }
 };
 
+/// Tells texts and lists which markers a node of release 0.2 may have freed (crdt/sequence/freed.hpp).
+class settled_entries {
+public:
+    /// The settled entries, if the author of the entry `at` must have had them. Otherwise null.
+    virtual version_vector const* before(dot at) = 0;
+
+protected:
+    ~settled_entries() = default;
+};
+
 struct delta_reader {
     decoder& in;
     std::span<std::uint32_t const> slots; // for each writer index of the entry: the slot of that writer in memory
@@ -122,6 +132,7 @@ struct delta_reader {
     kind_registry const* kinds = nullptr;
     writers const* table = nullptr;    // maps slots to writer ids; used by texts, lists and counters
     std::size_t* tombstones = nullptr; // counters add the number of tombstones that they make
+    settled_entries* settled = nullptr;
 
     dot pair() {
         auto index = in.u();

@@ -293,7 +293,7 @@ void struct_ops::join_delta(void* v, delta_reader& a) const {
     for (auto n = head / 2; n && a.in.ok(); --n) {
         auto id = a.in.u32();
         decoder in(a.in.bytes());
-        delta_reader inner{in, a.slots, a.at, a.stamp, a.self, a.kinds, a.table, a.tombstones};
+        delta_reader inner{in, a.slots, a.at, a.stamp, a.self, a.kinds, a.table, a.tombstones, a.settled};
         if (auto m = find(id))
             m->type->join_delta(at(v, m->offset), inner);
         else {
@@ -335,11 +335,6 @@ void struct_ops::fold(void* v, folded_runs const& d) const {
 
 void struct_ops::sweep(void* v, tombstone_walk& w) const {
     each(v, [&](type_ops const& p, void* x) { p.sweep(x, w); });
-    if (auto x = unknown(v)) x->tidy();
-}
-
-void struct_ops::forget(void* v, version_vector const& stable, version_vector const& settled) const {
-    each(v, [&](type_ops const& p, void* x) { p.forget(x, stable, settled); });
     if (auto x = unknown(v)) x->tidy();
 }
 

@@ -69,7 +69,6 @@ public:
     void sweep(void* v, tombstone_walk& w) const override;
     bool holds_sequence(void const* v) const override;
     bool may_forget() const override { return may_forget_; }
-    void forget(void* v, version_vector const& stable, version_vector const& settled) const override;
     void each_slot(void const* v, slot_set& s) const override;
     void encode(void const* v, state_writer& s) const override;
     void decode(void* v, state_reader& l) const override;

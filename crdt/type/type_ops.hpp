@@ -168,14 +168,8 @@ public:
     /// Otherwise the erase could throw when it is half done.
     virtual bool holds_sequence(void const*) const { return false; }
 
-    /// True if this type, or a type below it, keeps markers of erased elements until every node knows of the erase.
-    /// Undeclared fields do not count.
+    /// True if this type, or a type below it, is a text or a list. Undeclared fields do not count.
     virtual bool may_forget() const { return false; }
-    /// Frees markers that no node needs any more, between two turns. Afterwards the value may be vacant. `stable`: the
-    /// entries that have reached all nodes that can still write. `settled`: the entries that each of these nodes has
-    /// announced as stable. An announcement counts only when the entries that its node made before it have arrived
-    /// here.
-    virtual void forget(void*, version_vector const& /*stable*/, version_vector const& /*settled*/) const {}
 
     virtual void each_slot(void const* v, slot_set& s) const = 0;
     virtual void encode(void const* v, state_writer& s) const = 0;

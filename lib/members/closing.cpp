@@ -7,8 +7,6 @@ namespace dunlin {
 namespace {
 /// The most runs that one proposal for a closing may name, because the proposal must fit into an entry.
 constexpr std::size_t runs_most = 8192;
-/// If a node without peers has texts or lists, it makes its first closing when the space has this many entries.
-constexpr std::uint64_t entries_of_one_alone = 100'000;
 
 void write_node(encoder& out, node_id const& n) { out.raw({reinterpret_cast<char const*>(n.data()), n.size()}); }
 node_id read_node(decoder& in) {
@@ -65,23 +63,6 @@ id_vector ended_runs(closing_view const& v) {
     return all;
 }
 
-/// For each run that is not in `ended`, the last entry that this node has on disk.
-id_vector other_runs(closing_view const& v, id_vector const& ended) {
-    id_vector all;
-    for (std::uint32_t s = 0; s < v.known.size(); ++s) {
-        auto number = v.durable ? std::min((*v.durable)[s], v.known[s].number) : v.known[s].number;
-        if (auto& w = v.known.table().id(s); number && !number_in(ended, w)) all.push_back({w, number});
-    }
-    std::sort(all.begin(), all.end());
-    return all.size() > runs_most ? id_vector() : all;
-}
-
-std::uint64_t entry_count(closing_view const& v) {
-    std::uint64_t all = 0;
-    for (std::uint32_t s = 0; s < v.known.size(); ++s) all += v.known[s].number;
-    return all;
-}
-
 bool all_guests_linked(closing_view const& v) {
     return std::all_of(v.cluster.others.begin(), v.cluster.others.end(),
                        [&](auto& n) { return n == v.own.node || v.linked.contains(n); });
@@ -130,6 +111,12 @@ std::set<node_id> not_answered(closing_call const& c, closing_object const& o) {
         if (n != c.caller && (!reply || reply->value() != answer_to(c))) all.insert(n);
     }
     return all;
+}
+
+/// Erases an old closing, unless common_entries.hpp needs it.
+void drop_closing(closing_object& o, std::string const& number) {
+    closing_call c;
+    if (auto old = o.closings.find(number); !old || !c.read(old->value()) || c.others.empty()) o.closings.erase(number);
 }
 } // namespace
 
@@ -181,8 +168,7 @@ bool closing::has_enough(closing_view const& v, id_vector const& ended) const {
                        return std::chrono::milliseconds(v.known.of(x.writer).stamp >> 16) + pace_.every <= v.now;
                    });
     bool alone = v.linked.empty() && v.cluster.members.size() + v.cluster.others.size() <= 1;
-    if (alone && !closed.closing())
-        return ended.size() >= pace_.hurry || (v.has_markers && !v.is_new && entry_count(v) >= entries_of_one_alone);
+    if (alone && !closed.closing()) return ended.size() >= pace_.hurry;
     return (ended.size() >= pace_.runs && all_guests_linked(v)) || (long_ago && !v.is_new);
 }
 
@@ -249,13 +235,12 @@ void closing::take(step what, closing_view const& v, closing_object& o, std::uin
     case step::call: {
         closing_call c{id, v.known.closed().closing() + 1, v.now, v.own.node, v.linked, ended_runs(v), {}};
         c.asked.insert(v.own.node);
-        if (all_guests_linked(v)) c.others = other_runs(v, c.runs);
         o.answers.clear();
         o.call = c.write();
         return;
     }
     case step::close:
-        if (open->closing > 3) o.closings.erase(std::to_string(open->closing - 3));
+        if (open->closing > 3) drop_closing(o, std::to_string(open->closing - 3));
         o.closings[std::to_string(open->closing)] = open->write();
         o.answers.clear();
         o.call = std::string();

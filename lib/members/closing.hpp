@@ -29,7 +29,7 @@
 //
 // The first closing of a space is announced a day before it begins. Until it begins, a node can be downgraded to the
 // first release. Two nodes that have each closed runs on their own cannot form one cluster later. So a node that is
-// alone delays its first closing until it has many runs, or many entries that may have left markers.
+// alone delays its first closing until it has many runs.
 // Size     A proposal takes 27 bytes for each run that was not closed before.
 // Threads  These functions only compute, and need no executor. run_closer.hpp calls them.
 #pragma once
@@ -46,7 +46,7 @@ struct closing_object {
     latest<std::int64_t> begins_ms;                 // no run is closed before this time
     latest<std::string> call;                       // the proposed closing that awaits answers; empty: there is none
     map<std::string, latest<std::string>> answers;  // id of a node -> id of the proposal that it has answered
-    map<std::string, latest<std::string>> closings; // number of a closing -> its proposal; only the last three are kept
+    map<std::string, latest<std::string>> closings; // number -> proposal, of the last three and those with `others`
 };
 DUNLIN_OBJECT_AS("dunlin.closing", closing_object, begins_ms, call, answers, closings)
 
@@ -58,8 +58,8 @@ struct closing_call {
     node_id caller{};
     std::set<node_id> asked;
     id_vector runs; // the runs to close, each with its last entry; sorted by writer
-    /// The proposing node's last entry of each run that stays open (for common_entries.hpp). Empty if a node without a
-    /// file was not linked, because that node may come back without these entries.
+    /// The proposing node's last entry of each run that stays open (for common_entries.hpp). Only release 0.2
+    /// fills it, and then frees the markers that these entries have left.
     id_vector others;
 
     std::string write() const;
@@ -99,7 +99,7 @@ struct closing_view {
     bool is_level; // this node has everything that the linked nodes have
     /// True if a linked node reports entries of this writer above this number.
     std::function<bool(writer_id const&, std::uint64_t)> claimed_above;
-    /// True if the space has texts or lists. A closing frees their markers, so it is useful even if no run has ended.
+    /// True if the space has texts or lists. It then has a closing each day, even if no run has ended.
     bool has_markers = false;
 };
 

@@ -89,7 +89,7 @@ bool object_codec::apply(object& o, bytes_view records, std::uint64_t upto) cons
         delta_validator c{look, slots.size(), r.number, 0, &types_.kinds()};
         o.fields().check(c);
         if (!look.finished()) return false;
-        delta_reader a{in, slots, dot(slots[0], r.number), r.stamp, self_, &types_.kinds(), &table_};
+        delta_reader a{in, slots, dot(slots[0], r.number), r.stamp, self_, &types_.kinds(), &table_, nullptr, settled_};
         o.fields().join_delta(o.value(), a);
         return true;
     });

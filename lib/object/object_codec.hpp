@@ -30,6 +30,8 @@ public:
     bool has_file() const { return file_; }
     /// Sets the slot of this run in the table of writers.
     void own(std::uint32_t self) { self_ = self; }
+    /// Sets what texts and lists ask when apply() gives them a delta.
+    void set_settled(settled_entries& entries) { settled_ = &entries; }
     /// Sets the number that the space has in the file.
     void set_space(std::uint32_t n) { space_ = n; }
 
@@ -76,6 +78,7 @@ private:
     writers& table_;
     object_host& host_;
     dunlin::thresholds const& thresholds_;
+    settled_entries* settled_ = nullptr;
     std::uint32_t self_ = writers::none, space_ = 0;
     /// The number of each writer in the file. Cached here, because asking the store takes a lock.
     mutable boost::unordered_flat_map<writer_id, std::uint32_t> numbers_;

@@ -52,6 +52,7 @@ std::size_t space_body::join_entry(entry const& e, entry_body const& body, std::
             objects_.stay(*o);
             decoder in(one.delta);
             delta_reader a{in, {slots.data(), slots.size()}, at, e.stamp, self_, &types_.kinds(), &table_, &tombstones};
+            a.settled = &common_;
             type.ops->join_delta(o->value(), a);
             o->changed |= type.ops->touched_by(one.delta);
             mark_dirty(*o, position, e, body, one.delta);

@@ -21,6 +21,7 @@ space_body::space_body(space_setup setup)
       expiry_sweeper_(*this, contact_, *setup_.clock, setup_.executor, table_),
       leases_(*this, *setup_.clock, setup_.executor, table_),
       indexes_(*this, *setup_.clock, setup_.executor, *setup_.threads, setup_.memory_bytes / 2) {
+    codec_.set_settled(common_);
     auto& type = type_of(struct_of<schema_object>(), true);
     type_of(struct_of<runs_object>(), true);
     type_of(struct_of<closing_object>(), true);

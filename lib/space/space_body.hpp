@@ -268,6 +268,7 @@ private:
     // calls that wait until rebuilding() is false
     run_closer closer_{*this, *setup_.clock, *setup_.chance, heads_, setup_.closing};
     object_trimmer trimmer_{heads_};
+    common_entries common_{table_, heads_.closed(), [this] { return closer_.closings(); }};
     tombstone_collector tombstones_{*this, setup_, heads_, store_ ? durable_ : heads_.applied()};
     removed_nodes removed_;
     rights rights_;

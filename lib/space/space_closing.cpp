@@ -58,8 +58,6 @@ void space_body::close_runs(closed_runs const& then) {
 }
 
 void space_body::runs_are_closed() {
-    if (types_.has_markers())
-        for (auto o : objects_.all()) trimmer_.forget_markers(*o, closer_.closings());
     if (store_ && loaded_) row_.save();
 }
 

@@ -145,7 +145,6 @@ void space_body::loaded(object_type& type, object_name const& name, boost::syste
     }
     objects_.measure(o);
     if (since) mark_dirty(o, *since);
-    trimmer_.forget_markers(o, closer_.closings());
     if (type.may_end) expiry_sweeper_.changed(o);
     finish_open(type, key, {}, &o);
 }

@@ -14,6 +14,7 @@
 #include "../expiry/leases.hpp"
 #include "../figures/figures.hpp"
 #include "../index/indexes.hpp"
+#include "../members/common_entries.hpp"
 #include "../members/object_trimmer.hpp"
 #include "../members/removed_nodes.hpp"
 #include "../members/run_closer.hpp"

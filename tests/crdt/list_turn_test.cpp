@@ -1,4 +1,4 @@
-// Lists within a turn: undoing changes, the size of deltas, and freeing the markers of erased elements.
+// Lists within a turn: undoing changes, and the size of deltas.
 #include "list_plan.hpp"
 #include <random>
 
@@ -57,38 +57,11 @@ TEST(list_turn, sends_little) {
     EXPECT_LE(bytes([](plan& p) { p.words.erase(10, 5000); }), 30u);
 }
 
-/// Frees the markers that no node needs any more, given which entries are stable and which are settled.
-void forget(replica& r, dunlin::version_vector const& stable, dunlin::version_vector const& settled) {
-    r.at().type().forget(r.at().value(), stable, settled);
-}
-
-TEST(list_turn, leaves_nothing_when_every_node_knows_of_the_erase) {
-    two t{"a", "b", "c"};
-    t.at_once([](plan& p) { p.words.move(0, 2); }, [](plan& p) { p.words.move(0, 1); }, false);
-    t.b.absorb(*t.a.turn([&] { t.x.words.push_back("d"); }));
-    // Each of the two moves inserted a unit for its target position. The node whose move lost erases its unit with its
-    // next change. So both nodes make one more change.
-    t.a.absorb(*t.b.turn([&] { t.y.words.push_back("e"); }));
-    t.b.absorb(*t.a.turn([&] {
-        t.x.words.clear();
-        t.x.tasks.clear();
-    }));
-    EXPECT_EQ(t.a.save().live[0], "");
-    EXPECT_NE(t.a.save().objects[0], "");
-    for (auto r : {&t.a, &t.b, &t.a, &t.b}) forget(*r, r->vector(), r->vector());
-    EXPECT_EQ(t.a.heap_bytes(), 0u);
-    EXPECT_EQ(t.b.save().objects[0], "");
-    t.b.absorb(*t.a.turn([&] { t.x.words.push_back("again"); }));
-    EXPECT_EQ(all_of(t.y.words), "again ");
-}
-
-TEST(list_turn, an_element_that_is_erased_twice_keeps_its_marker_until_all_know_the_second_erase) {
+TEST(list_turn, an_element_that_is_erased_twice_keeps_its_place) {
     two t{"a", "b", "c"};
     t.at_once([](plan& p) { p.words.erase(1); }, [](plan& p) { p.words[1] = "B"; }, false);
     EXPECT_EQ(all_of(t.x.words), "a B c ");
-    auto const known = t.a.vector();
     auto gone = *t.a.turn([&] { t.x.words.erase(1); });
-    forget(t.a, known, known);
     auto more = *t.b.turn([&] { t.y.words.insert(2, "more"); });
     t.a.absorb(more);
     t.b.absorb(gone);
@@ -96,73 +69,25 @@ TEST(list_turn, an_element_that_is_erased_twice_keeps_its_marker_until_all_know_
     EXPECT_EQ(all_of(t.y.words), "a more c ");
 }
 
-TEST(list_turn, can_be_loaded_after_it_has_forgotten_an_erase_that_did_not_last) {
+TEST(list_turn, loses_its_elements_to_a_state_that_has_freed_them) {
     two t{"a", "b", "c"};
-    t.at_once([](plan& p) { p.words.erase(1); }, [](plan& p) { p.words[1] = "B"; }, false);
-    forget(t.a, t.a.vector(), {});
-    replica loaded(writer(3), types);
-    loaded.join(t.a.save());
-    EXPECT_EQ(loaded.json(), t.a.json());
+    t.b.absorb(*t.a.turn([&] { t.x.words.move(0, 2), t.x.words[0] = "set"; }));
+    t.a.turn([&] { t.a.erase(); });
+    auto freed = t.a.save();
+    freed.objects[0].clear(); // as release 0.2 does when all nodes that it knows have the erase
+    t.b.turn([&] { t.y.words.push_back("d"); });
+    t.b.join(freed);
+    EXPECT_EQ(all_of(t.y.words), "d ");
+    EXPECT_EQ(t.titles(), "");
 }
 
-namespace {
-void change_at_random(plan& p, chance& c) {
-    for (auto n = draw(c, 4); n; --n) {
-        auto size = unsigned(p.words.size()), at = draw(c, size + 1), to = size ? draw(c, size) : 0;
-        switch (at < size ? draw(c, 5) : 0) {
-        case 0:
-            p.words.insert(at, pick(c, "x", "y", "z"));
-            p.tasks.insert(draw(c, unsigned(p.tasks.size()) + 1)).title = "t";
-            break;
-        case 1:
-            p.words.move(at, to);
-            break;
-        case 2:
-            p.words[at] = pick(c, "p", "q");
-            break;
-        case 3:
-            p.words.erase(at);
-            break;
-        case 4:
-            if (!p.tasks.empty()) p.tasks[0].votes += 1;
-            if (p.tasks.size() > 1) p.tasks.erase(draw(c, 2));
-        }
-    }
-}
-} // namespace
-
-/// Compares two replicas that free their markers with one that keeps them all.
-TEST(list_turn, shows_the_same_with_and_without_forgetting) {
-    for (unsigned seed = 0; seed < 200; ++seed) {
-        chance c(seed);
-        two t{"a", "b", "c"};
-        replica keeps(writer(3), types, 1);
-        keeps.join(t.a.save());
-        std::vector<dunlin::version_vector> known[2] = {{{}}, {{}}}; // each replica's vector after each round
-        std::size_t told[2] = {0, 0};                                // the last round in which each called forget()
-        for (int round = 0; round < 12; ++round) {
-            std::vector<entry> of[2];
-            replica* both[] = {&t.a, &t.b};
-            for (int k : {0, 1})
-                for (int n = 0; n < 2; ++n)
-                    if (auto e = both[k]->turn([&] { change_at_random(both[k]->get<plan>(), c); })) of[k].push_back(*e);
-            for (int k : {0, 1})
-                for (auto& e : of[k]) {
-                    ASSERT_EQ(both[1 - k]->absorb(e), absorbed::yes);
-                    ASSERT_EQ(keeps.absorb(e), absorbed::yes);
-                }
-            for (int k : {0, 1}) {
-                known[k].push_back(both[k]->vector());
-                auto settled = std::min(told[0], told[1]);
-                if (draw(c, 3)) {
-                    forget(*both[k], known[k].back(), known[k][settled]);
-                    told[k] = known[k].size() - 1;
-                }
-                ASSERT_EQ(both[k]->json(), keeps.json()) << "seed " << seed << ", round " << round;
-            }
-            ASSERT_EQ(t.a.save().live, t.b.save().live);
-        }
-    }
+TEST(list_turn, has_no_tombstones_of_its_elements_in_its_digest) {
+    two t{"a"};
+    t.b.absorb(*t.a.turn([&] { t.x.tasks.push_back().votes += 1; }));
+    t.b.absorb(*t.a.turn([&] { t.x.tasks[1].votes.reset(); }));
+    t.a.fold({writer(1)});
+    ASSERT_NE(t.a.save().objects, t.b.save().objects) << "a has freed the tombstone of the counter";
+    EXPECT_EQ(t.a.save().live, t.b.save().live);
 }
 
 TEST(list_turn, large_turns_go_into_several_entries) {
@@ -279,7 +204,6 @@ TEST(list_turn, a_clear_does_not_name_the_ids_of_all_that_came_and_went) {
         t.b.absorb(*t.a.turn([&] { t.x.words.erase(1, 1000); }));
     }
     t.b.absorb(*t.a.turn([&] { t.x.words.push_back("last"); }));
-    forget(t.b, t.b.vector(), t.b.vector());
     auto const cleared = *t.a.turn([&] { t.x.words.clear(); });
     dunlin::decoder in(cleared.deltas[0].second);
     in.u();

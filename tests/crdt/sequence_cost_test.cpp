@@ -52,68 +52,30 @@ TEST(sequence_cost, members_that_left_one_by_one_return) {
     EXPECT_TRUE(chat.a.text() == expected + std::string(crowd, '.') + std::string(150, '>'));
 }
 
-/// Erases all text that a and b have written after the start. Only a learns that the erase is stable.
-void settle_all(busy_chat& chat) {
-    chat.a.body.erase(1, chat.a.body.size() - 1);
-    chat.b.take(*chat.a.seal());
-    chat.a.body.collect(all_entries(chat.a), {});
-}
-
-TEST(sequence_cost, typing_before_many_obsolete_markers) {
-    busy_chat chat;
-    chat.talk(crowd, side::back);
-    settle_all(chat);
-    auto before = chat.a.body.units().steps();
-    std::vector<message> typed(1000);
-    for (auto& m : typed) m = write_at(chat.a, side::back, "x");
-    EXPECT_LT((chat.a.body.units().steps() - before) / typed.size(), steps_max);
-    for (std::uint32_t n = 0; n < crowd; ++n) chat.b.insert(1, "b");
-    chat.b.seal();
-    EXPECT_LT(steps_to_take(chat.b, typed), steps_max);
-    EXPECT_TRUE(chat.b.text() == "|" + std::string(1000, 'x') + std::string(crowd, 'b'));
-}
-
-// A freshly loaded replica has no cached shortcuts. So the next two tests use it as the reference: a replica that has
-// shortcuts must give the same result.
+// A freshly loaded replica has no cached shortcuts, so it is the reference.
 TEST(sequence_shortcuts, markers_are_found_where_an_earlier_search_found_nothing) {
-    for (bool is_stable : {false, true}) {
-        busy_chat chat;
-        chat.talk(1000, side::back);
-        for (auto r : {&chat.a, &chat.b}) r->take(chat.written_apart(1, 1, side::back)[0]);
-        chat.a.body.erase(500, 400);
-        chat.b.take(*chat.a.seal());
-        chat.a.body.collect(all_entries(chat.a), {});
-        if (is_stable) chat.b.body.collect(all_entries(chat.b), {});
-        chat.b.insert(500, "b");
-        chat.b.seal();
-        replica<> loaded(502);
-        ASSERT_TRUE(loaded.load(chat.b.save()));
-        chat.a.insert(500, "a");
-        auto m = *chat.a.seal();
-        ASSERT_TRUE(chat.b.take(m) && loaded.take(m));
-        EXPECT_TRUE(chat.b.save() == loaded.save()) << is_stable;
-    }
-}
-
-TEST(sequence_shortcuts, a_run_of_obsolete_markers_can_grow_and_be_split) {
-    busy_chat chat;
-    chat.talk(100, side::back);
-    auto types_like_a_loaded_one = [&](std::uint32_t at) {
-        replica<> loaded(500);
-        EXPECT_TRUE(loaded.load(chat.a.save()));
-        loaded.number = chat.a.number;
-        for (auto r : {&chat.a, &loaded}) r->insert(at, "x");
-        return chat.a.seal()->delta == loaded.seal()->delta;
+    struct of_writer final : dunlin::settled_entries {
+        dunlin::version_vector entries;
+        explicit of_writer(replica<>& r) { entries.raise(r.table.find(writer(500)), 400); }
+        dunlin::version_vector const* before(dunlin::dot) override { return &entries; }
     };
-    for (std::uint32_t at : {1u, 2u}) {
-        chat.a.body.erase(at, 40);
-        chat.a.seal();
-        chat.a.body.collect(all_entries(chat.a), {});
-        EXPECT_TRUE(types_like_a_loaded_one(at));
-    }
-    chat.b.insert(30, "b"); // b does not know of the erases, like a node on an old copy of its file
-    chat.a.take(*chat.b.seal());
-    EXPECT_TRUE(types_like_a_loaded_one(3));
+    busy_chat chat;
+    chat.talk(1000, side::back);
+    for (auto r : {&chat.a, &chat.b}) r->take(chat.written_apart(1, 1, side::back)[0]);
+    chat.a.body.erase(500, 400);
+    chat.b.take(*chat.a.seal());
+    seq::freeing_node::free(chat.a.body, all_entries(chat.a));
+    chat.b.insert(500, "b");
+    chat.b.seal();
+    replica<> loaded(502);
+    ASSERT_TRUE(loaded.load(chat.b.save()));
+    of_writer here(chat.b), there(loaded);
+    chat.b.settled = &here;
+    loaded.settled = &there;
+    chat.a.insert(500, "a");
+    auto m = *chat.a.seal();
+    ASSERT_TRUE(chat.b.take(m) && loaded.take(m));
+    EXPECT_TRUE(chat.b.save() == loaded.save());
 }
 
 TEST(sequence_shortcuts, a_climb_ends_at_any_depth_and_in_a_cycle) {

@@ -1,5 +1,6 @@
 // Sequence crowd: histories in which many units are inserted at one place, for tests and benchmarks.
 #pragma once
+#include "sequence_freeing.hpp"
 #include "sequence_rig.hpp"
 
 namespace sequence_rig {
@@ -18,15 +19,15 @@ inline dunlin::version_vector all_entries(replica<> const& r) {
     return all;
 }
 
-/// A chat in which a and b alternately write one unit, after one call of collect(). So each unit is a separate span. In
-/// the tree of insertions, each unit is a child of the one written before it, which makes the tree very deep.
+/// A chat in which a and b alternately write one unit. So each unit is a separate span. In the tree of insertions, each
+/// unit is a child of the one written before it, which makes the tree very deep. The first unit is from release 0.2.
 struct busy_chat {
     replica<> a{500}, b{502};
     message start = write_at(a, side::back, "|");
 
     busy_chat() {
         b.take(start);
-        for (auto r : {&a, &b}) r->body.collect(all_entries(*r), all_entries(*r));
+        for (auto r : {&a, &b}) seq::freeing_node::free(r->body, all_entries(*r));
     }
     void talk(std::uint32_t units, side where) {
         for (std::uint32_t n = 0; n < units; n += 2) {

@@ -49,6 +49,7 @@ public:
     seq::body<Content> body;
     dunlin::encoder out;
     dunlin::entry_writers named;
+    dunlin::settled_entries* settled = nullptr;
 
     /// Ends the turn. The entry gets the number `at`, or the next number if `at` is 0.
     std::optional<message> seal(std::uint64_t at = 0) {
@@ -73,7 +74,7 @@ public:
         std::vector<std::uint32_t> slots;
         for (auto& w : m.writers) slots.push_back(table.intern(w));
         dunlin::decoder in(m.delta);
-        dunlin::delta_reader a{in, slots, dunlin::dot(slots[0], m.number), 0, self, nullptr, &table};
+        dunlin::delta_reader a{in, slots, dunlin::dot(slots[0], m.number), 0, self, nullptr, &table, nullptr, settled};
         body.join_delta(a);
         return in.finished();
     }
@@ -85,7 +86,9 @@ public:
         std::string state;
         bool operator==(saved const&) const = default;
     };
-    saved save() const {
+    saved save() const { return encode(nullptr); }
+    std::string digest() const { return encode(&table).state; }
+    saved encode(dunlin::writers const* for_digest) const {
         dunlin::slot_set used;
         body.each_slot(used);
         std::vector<std::pair<dunlin::writer_id, std::uint32_t>> sorted;
@@ -98,20 +101,20 @@ public:
             all.writers.push_back(w);
         }
         dunlin::encoder to;
-        dunlin::state_writer s{to, indices};
+        dunlin::state_writer s{to, indices, for_digest};
         body.encode(s);
         all.state = to.take();
         return all;
     }
-    /// Joins a whole state. `seen` is the version vector of this replica.
-    bool join(saved const& from, dunlin::version_vector const& seen) {
+    /// Joins a whole state. `seen` is the version vector of this replica, and `theirs` that of the state.
+    bool join(saved const& from, dunlin::version_vector const& seen, dunlin::version_vector const& theirs = {}) {
         std::vector<std::uint32_t> slots;
         for (auto& w : from.writers) slots.push_back(table.intern(w));
         dunlin::decoder in(from.state);
         dunlin::state_reader l{in, slots, dunlin::writers::none};
         seq::body<Content> other;
         other.decode(l);
-        if (in.finished()) body.join(other, seen, &table);
+        if (in.finished()) body.join(other, {seen, theirs, self, &table});
         return in.finished();
     }
     /// False if the state is malformed.

@@ -274,7 +274,7 @@ TEST(text, is_changed_by_name) {
     EXPECT_EQ(t, "Jello?");
 }
 
-TEST(text, frees_its_markers_when_every_node_has_the_erase) {
+TEST(text, goes_on_after_another_node_has_freed_all_its_markers) {
     replica a(writer(1), types), b(writer(2), types, 2);
     b.absorb(*a.turn([&] { a.get<note>().body = "to be erased"; }));
     auto typed = b.turn([&] { b.get<note>().body.append("!"); });
@@ -282,10 +282,9 @@ TEST(text, frees_its_markers_when_every_node_has_the_erase) {
     b.absorb(*a.turn([&] { a.get<note>().body.clear(); }));
     EXPECT_FALSE(a.live());
     EXPECT_NE(a.save().objects[0], "") << "the markers are there";
-    EXPECT_TRUE(a.at().type().may_forget());
-    a.at().type().forget(a.at().value(), a.vector(), {});
-    EXPECT_NE(a.save().objects[0], "");
-    a.at().type().forget(a.at().value(), a.vector(), a.vector());
+    auto freed = a.save();
+    freed.objects[0].clear();
+    a.join(freed);
     EXPECT_EQ(a.save().objects[0], "");
     EXPECT_EQ(a.heap_bytes(), 0u);
     a.join(b.save());
@@ -295,7 +294,6 @@ TEST(text, frees_its_markers_when_every_node_has_the_erase) {
     b.absorb(*a.turn([&] { a.get<note>().body += " and again"; }));
     EXPECT_EQ(a.get<note>().body, "again and again");
     EXPECT_EQ(b.get<note>().body, "again and again");
-    b.at().type().forget(b.at().value(), b.vector(), b.vector());
     EXPECT_EQ(a.save().live, b.save().live);
 }
 

@@ -28,7 +28,11 @@ template <class Content> void stays_whole(rig::replica<Content>& r) {
     must(again.save() == saved, "a state that was read is written otherwise");
     dunlin::version_vector all;
     for (std::uint32_t slot = 0; slot < r.table.size(); ++slot) all.raise(slot, dunlin::dot::number_max);
-    r.body.collect(all, all);
+    // A state that has seen the same entries but lacks their units: the join starts from a copy of it.
+    rig::replica<Content> other(6);
+    other.body.insert(0, some, 3);
+    other.seal();
+    must(r.join(other.save(), all, all), "a state that we wrote is refused by a join");
     r.body.check();
 }
 

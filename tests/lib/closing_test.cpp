@@ -78,10 +78,14 @@ TEST(closing_steps, are_not_agreed_to_while_a_member_was_not_asked) {
     EXPECT_EQ(c.steps.next(c.view_of(c.answerer), c.said), closing::step::answer);
 }
 
-// A call also names the caller's last entry of each run that stays open. After the closing, texts and lists assume that
-// every node has these entries, and free markers. So a node answers only when it has them on disk.
+// A call of release 0.2 also names the caller's last entry of each run that stays open. That release then assumes that
+// every node has these entries, and frees markers. So a node answers only when it has them on disk.
 TEST(closing_steps, wait_until_an_answering_node_has_the_entries_of_runs_that_go_on) {
     closing_of_two c;
+    closing_call call;
+    ASSERT_TRUE(call.read(c.said.call.value()) && call.others.empty());
+    call.others = {{c.caller, 1}, {c.answerer, 3}};
+    c.said.call = call.write();
     c.on_disk = {};
     c.on_disk.raise(c.table.find(c.over), 5);
     c.on_disk.raise(c.table.find(c.answerer), 2);

@@ -1,5 +1,4 @@
-// Which entries every node has, according to the entries that the last closings name. The result lags by one closing,
-// because a node may run from a copy of a file that has missed the latest closing.
+// Which entries release 0.2 may have taken as settled, according to the entries that the closings name.
 #include <dunlin/lib/members/common_entries.hpp>
 #include <gtest/gtest.h>
 
@@ -11,7 +10,7 @@ struct closings_of_three_runs {
     writer_id early, late, own;
     closed_runs closed;
     closing_object said;
-    common_entries common{table};
+    common_entries common{table, closed, [this] { return &said; }};
 
     closings_of_three_runs() {
         early.node[0] = late.node[0] = 1;
@@ -24,49 +23,61 @@ struct closings_of_three_runs {
     void close(id_vector runs, id_vector others) {
         closing_call c;
         c.closing = closed.closing() + 1;
+        c.at = std::chrono::seconds(10 * c.closing);
         c.runs = runs;
         c.others = std::move(others);
         said.closings[std::to_string(c.closing)] = c.write();
-        closed.close(std::move(runs), std::chrono::milliseconds(c.closing));
-        common.look(closed, said);
+        closed.close(std::move(runs), c.at);
     }
-    std::vector<std::uint64_t> numbers(version_vector const& v) {
+    /// The settled entries of `writers` that the entry `number` of `own` must have seen; empty if there are none.
+    std::vector<std::uint64_t> settled_before(std::uint64_t number, std::vector<writer_id> writers = {}) {
+        if (writers.empty()) writers = {early, late, own};
+        for (auto& w : writers) table.intern(w);
         std::vector<std::uint64_t> all;
-        for (auto& w : {early, late, own}) all.push_back(v[table.find(w)]);
+        if (auto settled = common.before(dot(table.find(own), number)))
+            for (auto& w : writers) all.push_back((*settled)[table.find(w)]);
         return all;
     }
 };
 using numbers = std::vector<std::uint64_t>;
 
-TEST(common_entries, are_stable_one_closing_later_and_settled_two_later) {
+TEST(common_entries, are_settled_two_closings_later_for_entries_that_are_not_stable) {
     closings_of_three_runs c;
     c.close({}, {{c.early, 5}, {c.own, 10}});
-    EXPECT_EQ(c.numbers(c.common.stable()), (numbers{0, 0, 0}));
     c.close({}, {{c.early, 6}, {c.late, 1}, {c.own, 20}});
-    EXPECT_EQ(c.numbers(c.common.stable()), (numbers{5, 0, 10}));
-    EXPECT_EQ(c.numbers(c.common.settled()), (numbers{0, 0, 0}));
+    EXPECT_EQ(c.settled_before(100), numbers{});
     c.close({}, {{c.early, 6}, {c.late, 2}, {c.own, 30}});
-    EXPECT_EQ(c.numbers(c.common.stable()), (numbers{6, 1, 20}));
-    EXPECT_EQ(c.numbers(c.common.settled()), (numbers{5, 0, 10}));
+    EXPECT_EQ(c.settled_before(21), (numbers{5, 0, 10}));
+    EXPECT_EQ(c.settled_before(20), numbers{});
 }
 
 TEST(common_entries, are_all_of_a_run_that_was_closed_long_ago) {
     closings_of_three_runs c;
-    auto const all = dot::number_max;
     c.close({{c.early, 6}}, {{c.late, 1}, {c.own, 10}});
     c.close({}, {{c.late, 2}, {c.own, 20}});
-    EXPECT_EQ(c.numbers(c.common.stable()), (numbers{6, 1, 10}));
-    EXPECT_EQ(c.numbers(c.common.settled()), (numbers{0, 0, 0}));
     c.close({}, {{c.late, 3}, {c.own, 30}});
-    EXPECT_EQ(c.numbers(c.common.stable()), (numbers{all, 2, 20}));
-    EXPECT_EQ(c.numbers(c.common.settled()), (numbers{6, 1, 10}));
+    EXPECT_EQ(c.settled_before(100), (numbers{6, 1, 10}));
+    c.close({}, {{c.late, 4}, {c.own, 40}});
+    EXPECT_EQ(c.settled_before(100), (numbers{dot::number_max, 2, 20}));
 }
 
-TEST(common_entries, are_none_if_a_node_without_a_file_was_away) {
+TEST(common_entries, stay_as_they_are_when_closings_name_none) {
+    closings_of_three_runs c;
+    c.close({{c.early, 6}}, {{c.late, 1}, {c.own, 10}});
+    auto after = c.late;
+    after.run = 15; // it begins after the first closing
+    c.close({{c.late, 9}, {after, 3}}, {});
+    for (int times = 0; times < 5; ++times) {
+        c.close({}, {});
+        EXPECT_EQ(c.settled_before(100, {c.early, c.late, after, c.own}), (numbers{6, 1, 0, 10}));
+    }
+}
+
+TEST(common_entries, are_none_if_no_closing_names_any) {
     closings_of_three_runs c;
     c.close({{c.early, 6}}, {});
-    c.close({}, {{c.late, 2}, {c.own, 20}});
-    EXPECT_EQ(c.numbers(c.common.stable()), (numbers{0, 0, 0}));
+    for (int times = 0; times < 5; ++times) c.close({}, {});
+    EXPECT_EQ(c.settled_before(100), numbers{});
 }
 
 } // namespace
