@@ -5,6 +5,7 @@
 // arguments are wrong.
 #include "asking.hpp"
 #include "objects.hpp"
+#include "release.hpp"
 #include <dunlin/lib/schema/schema.hpp>
 #include <dunlin/net/explain.hpp>
 #include <dunlin/net/system.hpp>
@@ -24,6 +25,7 @@ dunlin watch ADDRESS TYPE KEY        the same, and again after each change, unti
 dunlin set ADDRESS TYPE KEY PATH OPERATION [VALUE]
                                      changes a field of an object; prints the object when the change is saved
 dunlin remove ADDRESS MEMBER         takes a member that will never return out of the cluster, for good
+dunlin release ADDRESS               lets the cluster spend the rights that this node withholds ("withheld" in its status)
 dunlin help                          this text
 
 ADDRESS is host:port of any running node. FILE is the data file of a node that does not run. MEMBER is the id of a node
@@ -71,6 +73,7 @@ constexpr command commands[] = {{"key", "new, and perhaps a FILE for it", 1, 2},
                                 {"get", "ADDRESS TYPE KEY", 3},
                                 {"watch", "ADDRESS TYPE KEY", 3},
                                 {"set", "ADDRESS TYPE KEY PATH OPERATION, and perhaps a VALUE", 4, 10'000},
+                                {"release", "ADDRESS", 1},
                                 {"remove", "ADDRESS MEMBER", 2}};
 
 /// Throws unless `words` is a known command with the right number of arguments.
@@ -96,6 +99,7 @@ int run(std::vector<std::string> words) {
     if (words[0] == "status") return print(ask(words[1], key, {"status"}), words[1]);
     if (words[0] == "schema") return schema(words[1], key);
     if (words[0] == "remove") return print(ask(words[1], key, {"remove", words[2]}), words[1]);
+    if (words[0] == "release") return release(words[1], key);
     object_name const object{words[1], words[2], words[3]};
     if (words[0] == "watch") return watch(object, key);
     if (words[0] == "set") return set(object, {words.begin() + 4, words.end()}, key);

@@ -46,12 +46,12 @@ void bounded_counter::put(share const& s) {
 }
 
 void bounded_counter::deposit(std::int64_t n) {
-    require(n >= 0, "deposit() of a negative amount: use try_spend(), which may refuse");
+    if (n < 0) throw_bad_amount("deposit", n);
     auto mine = find(self_);
     auto before = plus(mine ? mine->deposited : 0, body_ ? body_->turn.deposited : 0);
     auto inside = plus(mine ? mine->pocketed : 0, body_ ? body_->turn.pocketed : 0);
     if (n > sum_max - std::max(before, inside))
-        throw_out_of_bound("bounded_counter: this node's deposits would leave 63 bits");
+        throw_out_of_bound(("deposit(" + std::to_string(n) + "): this node's deposits would leave 63 bits").c_str());
     if (n == 0) return;
     touch();
     auto& turn = own_body().turn;
@@ -127,6 +127,14 @@ void bounded_counter::give(std::uint32_t to, std::int64_t n) {
     touch();
     available_ -= n;
     own_body().turn.add_gift(to, n);
+}
+bool bounded_counter::release(std::uint32_t run) {
+    auto mine = find(self_);
+    if (plus(mine ? mine->pocketed : 0, own_body().turn.pocketed) == sum_max) return false;
+    touch();
+    ++body_->turn.pocketed;
+    body_->turn.add_gift(run, 1);
+    return true;
 }
 void bounded_counter::want(std::int64_t n) {
     auto mine = find(self_);

@@ -18,8 +18,13 @@
 //
 // The pocket of a writer is pocketed - spent - gifts. The reserve of a node is the sum of deposited - pocketed over all
 // its writers, plus the gifts that these writers have received. A later run does not inherit the pocket of a run that
-// died, because nobody knows how much the dead run has spent until it is closed. The shares of a node's closed runs are
-// then merged into one, and their unspent rights go to the reserve.
+// died, because nobody knows how much the dead run has spent until it is closed. A later run of the node can then
+// release that pocket, which adds it to the reserve. A release is recorded as a gift of 1 to the closed run, and
+// `pocketed` grows by 1 too, so that no sum of rights changes. There are no other gifts between the runs of one node.
+//
+// The shares of a node's retired runs are folded (merged) into one. This changes no reserve, because the folded share
+// keeps the pockets that are not released: that of its last run as its own pocket, the others as gifts to their runs.
+// Version 0.2 drops these pockets when it folds. So digests leave them out, and a join prefers the side that has them.
 //
 // A delta has the new totals of the sums that have changed, and the bits of `parts` say which these are. A state has
 // all shares (notation: bytes/codec.hpp):
@@ -29,10 +34,12 @@
 // The counter also works as an upper bound: deposit the number of items for sale, and spent() never exceeds that
 // number. It cannot be inside a map: map<K, bounded_counter> does not compile. A node can erase the counter's object
 // only if all rights are in the pocket of that node.
-// State   It has a share for each run that changed it and is not closed, and one for each node.
+// State   It has a share for each run that changed it and is not closed, and one for each node. Each pocket that
+//         is not released adds a gift.
 // Size    It takes 40 bytes, 130 more after the first change, and 64 per writer.
 // Cost    deposit, try_spend and value are O(1), and do not allocate after the first change. A delta has 2 to 10 bytes.
-// Errors  out_of_bound if the sum of this writer's deposits would not fit into 63 bits.
+// Errors  out_of_bound if the sum of this writer's deposits would not fit into 63 bits. bad_amount for a negative
+//         amount.
 // Source  Balegas et al. 2015, Extending Eventually Consistent Cloud Databases for Enforcing Numeric Invariants (SRDS).
 //         Pockets, and rights that belong to a run, are dunlin's own additions.
 #pragma once
@@ -57,6 +64,7 @@ public:
         std::int64_t given_to(std::uint32_t slot) const;
         void add_gift(std::uint32_t to, std::int64_t sum);
         wide_int pocket() const { return wide_int(pocketed) - spent - given(); }
+        bool is_folded() const { return at.number() == dot::number_max; }
     };
 
     bounded_counter() = default;
@@ -68,7 +76,8 @@ public:
     /// Spends n >= 0 from the rights that this node has. If it has too few, spends nothing and returns false. Other
     /// nodes may still have rights: ref::spend fetches them. After a refusal, rights also move here automatically.
     bool try_spend(std::int64_t n) {
-        require(n >= 0, "try_spend() of a negative amount: use deposit()");
+        if (n < 0) [[unlikely]]
+            throw_bad_amount("try_spend", n);
         if (n > available_) [[unlikely]]
             return miss(n);
         if (n == 0) return true;
@@ -104,12 +113,38 @@ public:
     template <class F> wide_int reserve(F mine) const {
         wide_int sum = 0;
         for (auto& s : shares()) {
-            if (mine(s.at.slot())) sum += wide_int(s.deposited) - s.pocketed;
+            if (mine(s.at.slot())) sum += wide_int(s.deposited) - s.spent - s.given();
             for (auto& g : s.gifts)
                 if (mine(g.to)) sum += g.sum;
         }
-        return body_ ? sum - (body_->turn.pocketed - body_->turn.deposited) : sum;
+        each_pocket(mine, [&](std::uint32_t, wide_int n) { sum -= n; });
+        if (!body_) return sum;
+        for (auto& g : body_->turn.gifts)
+            if (mine(g.to)) sum += g.sum;
+        return sum - (body_->turn.pocketed - body_->turn.deposited);
     }
+    /// Calls f(slot, rights) for the pocket of each run of a node, unless it is empty or released.
+    template <class Mine, class F> void each_pocket(Mine mine, F f) const {
+        if (!body_) return;
+        slot_set released;
+        auto add_releases = [&](share const& s) {
+            for (auto& g : s.gifts)
+                if (mine(g.to)) released.add(g.to);
+        };
+        for (auto& s : shares())
+            if (!s.is_folded() && mine(s.at.slot())) add_releases(s);
+        if (self_ == nobody || mine(self_)) add_releases(body_->turn);
+        for (auto& s : shares()) {
+            if (!mine(s.at.slot())) continue;
+            if (auto n = s.pocket(); n > 0 && !released.has(s.at.slot())) f(s.at.slot(), n);
+            if (!s.is_folded()) continue;
+            for (auto& g : s.gifts)
+                if (mine(g.to) && !released.has(g.to)) f(g.to, wide_int(g.sum));
+        }
+    }
+    /// Adds the pocket of `run`, a closed run of this node, to the reserve. Doing so twice does no harm. Returns false
+    /// if this writer has reached the limit of what it can pocket; a later run can release the pocket then.
+    bool release(std::uint32_t run);
     /// Moves n from the reserve to the pocket. These rights can be spent only after confirm(). Returns how much was
     /// moved. That may be less than n, because the total that one writer can pocket is limited.
     std::int64_t pocket(std::int64_t n);

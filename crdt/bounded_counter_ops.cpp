@@ -115,18 +115,19 @@ public:
     void drop(void*, removal const&) const override {}
     void join(void* v, void const* other, join_context const& j) const override {
         if (!other) return;
-        for (auto& s : at(other).shares()) at(v).put(s);
+        for (auto& s : at(other).shares())
+            if (auto mine = at(v).find(s.at.slot()); !mine || !has_more_pockets(*mine, s)) at(v).put(s);
         at(v).self_ = j.self;
         at(v).recount();
     }
 
-    /// Merges the shares of a node's closed runs into one. Their spending is now known, so their unspent rights go to
-    /// the reserve.
+    /// Merges the shares of a node's retired runs into one. It keeps the pockets that none of these runs has released.
     void fold(void* v, folded_runs const& d) const override {
         auto& b = at(v);
         auto ended = [&](share const& s) { return d.runs.has(s.at.slot()); };
         if (std::none_of(b.shares().begin(), b.shares().end(), ended)) return;
         auto last = last_named(v, d);
+        auto kept = pockets_of(b, d);
         auto old = std::exchange(b.body_->shares, {});
         std::sort(old.begin(), old.end(),
                   [&](auto& x, auto& y) { return d.table.id(x.at.slot()) < d.table.id(y.at.slot()); });
@@ -152,9 +153,18 @@ public:
             }
             sum->at = dot(s.at.slot(), dot::number_max);
             sum->wanted = 0;
-            sum->pocketed = saturated(wide_int(sum->spent) + sum->given());
+            // Move the pockets of the runs up to this one into the sum.
+            auto end = kept.upper_bound(d.table.id(s.at.slot()));
+            for (auto it = kept.lower_bound({node, 0, 0}); it != end; it = kept.erase(it))
+                sum->add_gift(it->second.to, it->second.sum);
         }
-        for (auto& s : all) b.put(s);
+        for (auto& s : all) {
+            if (ended(s)) {
+                s.pocketed = saturated(wide_int(s.spent) + s.given());
+                std::erase_if(s.gifts, [&](auto& g) { return g.to == s.at.slot(); }); // this is its own pocket
+            }
+            b.put(s);
+        }
         b.recount();
     }
 
@@ -169,7 +179,9 @@ public:
         for (auto& x : at(v).shares()) sorted.emplace_back(s.index(x.at.slot()), &x);
         std::sort(sorted.begin(), sorted.end());
         s.out.u(sorted.size());
-        for (auto& [index, x] : sorted) {
+        for (auto [index, x] : sorted) {
+            share shown;
+            if (s.live_only() && x->is_folded()) x = &(shown = without_pockets(*x, *s.full));
             if (s.live_only())
                 s.name(x->at.slot());
             else
@@ -238,6 +250,39 @@ private:
             if (d.table.id(s) < d.table.id(slot)) s = slot;
         });
         return last;
+    }
+    /// The pockets of the runs to fold, sorted by run. Releases by later runs do not count yet, because the result must
+    /// be the same on nodes that have not seen them.
+    static std::map<writer_id, bounded_counter::gift> pockets_of(bounded_counter const& b, folded_runs const& d) {
+        std::map<writer_id, bounded_counter::gift> all;
+        std::vector<std::uint32_t> released;
+        for (auto& s : b.shares()) {
+            if (!d.runs.has(s.at.slot())) continue;
+            auto& id = d.table.id(s.at.slot());
+            if (s.pocket() > 0) all[id] = {s.at.slot(), saturated(s.pocket())};
+            for (auto& g : s.gifts) {
+                if (d.table.id(g.to).node != id.node) continue;
+                if (s.is_folded())
+                    all[d.table.id(g.to)] = g;
+                else
+                    released.push_back(g.to);
+            }
+        }
+        for (auto run : released) all.erase(d.table.id(run));
+        return all;
+    }
+    /// A folded share as version 0.2 has it.
+    static share without_pockets(share s, writers const& table) {
+        std::erase_if(s.gifts, [&](auto& g) { return table.id(g.to).node == table.id(s.at.slot()).node; });
+        s.pocketed = saturated(wide_int(s.spent) + s.given());
+        return s;
+    }
+    /// True if both are the same folded share, but `theirs` has lost pockets on its way through a node of version 0.2.
+    static bool has_more_pockets(share const& mine, share const& theirs) {
+        return mine.is_folded() && theirs.is_folded() && mine.deposited == theirs.deposited &&
+               mine.spent == theirs.spent && mine.pocketed > theirs.pocketed &&
+               std::all_of(theirs.gifts.begin(), theirs.gifts.end(),
+                           [&](auto& g) { return mine.given_to(g.to) == g.sum; });
     }
     static bool is_quiet(share const& turn) {
         return !turn.deposited && !turn.spent && !turn.pocketed && !turn.wanted && turn.gifts.empty();

@@ -25,8 +25,14 @@ public:
                    "or "
                    "try again: if other nodes have rights to spend, some move here now";
         case crdt_errc::not_utf8:
-            return "dunlin.crdt.not_utf8: a text is UTF-8; nothing was changed; convert the bytes to UTF-8, or keep them in "
+            return "dunlin.crdt.not_utf8: a text is UTF-8; nothing was changed; convert the bytes to UTF-8, or keep "
+                   "them in "
                    "a latest<std::string>";
+        case crdt_errc::bad_amount:
+            return "dunlin.crdt.bad_amount: deposit() and try_spend() take 0 or more, and spend() takes 1 or more; "
+                   "nothing was changed; check amounts that come from users";
+        case crdt_errc::bad_struct:
+            return "dunlin.crdt.bad_struct: this struct cannot be used as it is declared; correct the program";
         }
         return "dunlin.crdt: unknown code " + std::to_string(code);
     }
@@ -39,6 +45,12 @@ boost::system::error_category const& crdt_category() {
 }
 
 void throw_out_of_bound(char const* what) { throw boost::system::system_error(crdt_errc::out_of_bound, what); }
+
+void throw_bad_amount(char const* call, std::int64_t amount) {
+    throw boost::system::system_error(crdt_errc::bad_amount, std::string(call) + "(" + std::to_string(amount) + ")");
+}
+
+void throw_bad_struct(std::string const& what) { throw boost::system::system_error(crdt_errc::bad_struct, what); }
 
 void programmers_error(char const* what) {
     std::fprintf(stderr, "dunlin: programmer's error: %s\n", what);

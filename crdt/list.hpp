@@ -325,8 +325,8 @@ public:
 
     static type_ops const& of() {
         static auto const one = [] {
-            require(ops_of<T>().size() == sizeof(T),
-                    "a class over a field, in a list, has members of its own, which nobody would keep");
+            if (ops_of<T>().size() != sizeof(T))
+                throw_bad_struct("a class over a field, in a list, has members of its own, which nobody would keep");
             return make_list_ops(0, &ops_of<T>());
         }();
         return *one;

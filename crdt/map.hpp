@@ -337,11 +337,11 @@ public:
 
     static type_ops const& of() {
         static auto const one = [] {
-            require(ops_of<V>().size() == sizeof(V),
-                    "a class over a field, below a map, has members of its own, which nobody would keep");
-            require(!ops_of<V>().is_ephemeral_alone(),
-                    "a struct of ephemerals alone, below a map, would never be there: "
-                    "use dunlin::ephemeral of a described struct");
+            if (ops_of<V>().size() != sizeof(V))
+                throw_bad_struct("a class over a field, below a map, has members of its own, which nobody would keep");
+            if (ops_of<V>().is_ephemeral_alone())
+                throw_bad_struct("a struct of ephemerals alone, below a map, would never be there: "
+                                 "use dunlin::ephemeral of a described struct");
             return make_map_ops(value_codec<K>::kind, ops_of<V>());
         }();
         return *one;

@@ -29,22 +29,23 @@ any_ref::~any_ref() {
 /// An any_ref keeps no pointer to its object, because the space replaces the object when the program first uses a
 /// struct for its type. So each call looks the object up.
 object& any_ref::get() const {
-    auto o = space_->find(*type_, key_);
+    auto& type = *not_empty(type_, "any_ref");
+    auto o = space_->find(type, key_);
     require(o, "an object left the memory although a ref held it");
     return *o;
 }
 
 void any_ref::check_writable() const {
-    for (auto& name : {space_->name(), type_->name})
+    for (auto& name : {not_empty(space_, "any_ref")->name(), type()})
         if (name.starts_with("dunlin")) throw boost::system::system_error(node_errc::read_only, "'" + name + "'");
 }
 
-std::string const& any_ref::type() const { return type_->name; }
+std::string const& any_ref::type() const { return not_empty(type_, "any_ref")->name; }
 bool any_ref::exists() const { return get().shows(); }
 std::string any_ref::json() const { return object_json(get()); }
 
 receipt any_ref::apply(std::span<operation const> all) const {
-    return space(space_, {}).atomic([&] {
+    return space(not_empty(space_, "any_ref"), {}).atomic([&] {
         for (auto& one : all) change(one);
     });
 }
@@ -79,7 +80,7 @@ any_watch& any_watch::operator=(any_watch&&) noexcept = default;
 any_watch::~any_watch() = default;
 
 call_start<std::optional<std::string>> any_watch::waiting() const {
-    return [s = state_.get()](auto who) {
+    return [s = not_empty(state_, "watch").get()](auto who) {
         auto handler = handler_of(std::move(who));
         auto slot = boost::asio::get_associated_cancellation_slot(handler);
         auto changed = [of = s->of, h = std::move(handler)](boost::system::error_code ec,
@@ -98,7 +99,7 @@ any_type_watch::any_type_watch(std::shared_ptr<space_body> space, object_type& t
     : space_(std::move(space)), changes_(std::make_unique<object_watch>(space_, nullptr, &type, w)) {}
 
 call_start<std::optional<changed_object>> any_type_watch::waiting() const {
-    return [of = changes_.get()](auto who) {
+    return [of = not_empty(changes_, "watch").get()](auto who) {
         auto handler = handler_of(std::move(who));
         auto slot = boost::asio::get_associated_cancellation_slot(handler);
         auto changed = [h = std::move(handler)](boost::system::error_code ec,
@@ -215,7 +216,7 @@ call_start<listed_keys> any_objects::ranking(std::string type, std::string field
                                              page_cursor cursor, std::size_t limit) const {
     index_range range;
     range.descending = greatest_first;
-    range.skip = std::size_t(cursor.after + 1);
+    range.skip = std::size_t(cursor.after) + 1;
     range.limit = std::max<std::size_t>(limit, 1);
     return [s = space_, type = std::move(type), field = std::move(field), cursor, range](auto who) {
         auto h = std::make_shared<any_handler_of<listed_keys>::type>(handler_of(std::move(who)));

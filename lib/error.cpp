@@ -60,6 +60,8 @@ constexpr std::pair<node_errc, char const*> messages[] = {
      "dunlin.node.older_member: a text or a list can be changed only when all nodes of the cluster can read it; "
      "update this one, or `dunlin remove` it if it will never return"},
     {node_errc::bad_option, "dunlin.node.bad_option: this value is not valid; correct it, or leave it out"},
+    {node_errc::bad_call,
+     "dunlin.node.bad_call: this call is not allowed here; it has changed nothing; correct the program"},
 };
 
 class category final : public explainable_category {
@@ -77,6 +79,12 @@ public:
 boost::system::error_category const& node_category() {
     static category const one;
     return one;
+}
+
+void throw_bad_call(std::string const& what) { throw boost::system::system_error(node_errc::bad_call, what); }
+
+void throw_empty(char const* handle) {
+    throw_bad_call(std::string("this ") + handle + " is empty: it was never set, or it was moved from");
 }
 
 } // namespace dunlin

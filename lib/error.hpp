@@ -6,6 +6,7 @@
 #pragma once
 #include <boost/system/error_code.hpp>
 #include <boost/system/system_error.hpp>
+#include <string>
 
 namespace dunlin {
 
@@ -29,12 +30,24 @@ enum class node_errc {
     not_indexed,      // no program on this node has queried the objects in the order of this field
     read_only,        // the type or space belongs to dunlin itself: programs can only read it
     older_member,     // a node of the cluster has an older release, and cannot read this kind of field
+    bad_call,         // the call is not allowed on this handle or at this moment
 };
 
 /// The category of node errors. Errors of values have crdt_category().
 boost::system::error_category const& node_category();
 /// Converts a node_errc to an error_code. Boost calls it implicitly, for example in `ec == node_errc::stopped`.
 inline boost::system::error_code make_error_code(node_errc e) { return {int(e), node_category()}; }
+
+/// Throws bad_call. `what` says what is wrong and what to do instead.
+[[noreturn]] void throw_bad_call(std::string const& what);
+/// Throws bad_call for a handle that holds nothing. `handle` is the name of its class.
+[[noreturn]] void throw_empty(char const* handle);
+/// Returns the pointer that a handle holds. Throws bad_call if it is null.
+template <class Pointer> Pointer const& not_empty(Pointer const& p, char const* handle) {
+    if (!p) [[unlikely]]
+        throw_empty(handle);
+    return p;
+}
 
 } // namespace dunlin
 

@@ -79,6 +79,13 @@ public:
     }
     ///@}
 
+    /// Lets the cluster spend the rights of bounded counters that this node withholds, in all spaces. A node withholds
+    /// the rights of an earlier run if it did not come back with the file of that run. That run may have spent them, so
+    /// this is a decision for a person. Completes with the number of released rights when the release is saved here.
+    template <class Token = default_token> auto release_rights(Token&& token = Token()) {
+        return wait_for<void(boost::system::error_code, std::int64_t)>(std::forward<Token>(token), releasing());
+    }
+
     ///@{
     /// Calls the function of the same name of the space `main`, see space.hpp.
     template <class T, class... A> auto open(A&&... a) const { return main_.open<T>(std::forward<A>(a)...); }
@@ -114,12 +121,13 @@ public:
     /// ready if it loses its peers later.
     dunlin::readiness readiness() const;
     /// For tools and tests.
-    std::shared_ptr<node_body> const& body() const { return body_; }
+    std::shared_ptr<node_body> const& body() const { return not_empty(body_, "node"); }
 
 private:
     call_start<nothing> starting() const;
     call_start<nothing> stopping() const;
     call_start<nothing> removing(std::string member) const;
+    call_start<std::int64_t> releasing() const;
     static std::string id_text(node_id const& n);
 };
 

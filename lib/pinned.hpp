@@ -1,6 +1,7 @@
 // Pinned: keeps an object in memory. It is the part of ref<T> (ref.hpp) that does not depend on T.
 #pragma once
 #include "../crdt/object.hpp"
+#include "error.hpp"
 #include "object/object.hpp"
 #include "receipt.hpp"
 
@@ -29,9 +30,9 @@ public:
     }
     ~pinned();
 
-    std::string const& key() const { return object_->key; }
+    std::string const& key() const { return held().key; }
     /// True if something in the object has a value and the object has not expired.
-    bool exists() const { return object_->shows(); }
+    bool exists() const { return held().shows(); }
     /// True if this node has received everything that its peers had when it asked them. Then an object that does not
     /// exist here did not exist there either.
     bool synced() const;
@@ -39,11 +40,13 @@ public:
     void erase() const;
     /// Returns the part of a bounded counter that no node can spend now. These are rights that earlier runs of a node
     /// still held when they ended, for example in a crash. value() includes them. They can be spent again after these
-    /// runs are closed.
+    /// runs are closed, unless they are withheld (escrow/ended_pockets.hpp).
     std::int64_t stranded(bounded_counter const& c) const;
     std::string json() const;
 
 protected:
+    /// Throws bad_call if this ref is empty.
+    object& held() const { return *not_empty(object_, "ref"); }
     call_start<receipt> spending(bounded_counter& from, std::int64_t n, std::chrono::nanoseconds deadline) const;
     /// Seals the running turn, then copies the object's struct to `to`. Copies nothing if the object has expired.
     void copy_to(struct_ops const& type, void* to) const;

@@ -1,5 +1,5 @@
 #include "query.hpp"
-#include "call/any_waiter.hpp"
+#include "call/refusal.hpp"
 #include "space/space_body.hpp"
 
 namespace dunlin {
@@ -35,10 +35,10 @@ call_start<index_page> query_body::reading() const {
 }
 
 call_start<std::optional<index_page>> query_body::next(std::shared_ptr<reported_page> const& last) const {
-    return [what = *this, last](auto who) {
-        require(!std::exchange(last->waits, true),
-                "next() was called while another next() of the same watch was waiting");
+    return [what = *this, last = not_empty(last, "watch")](auto who) {
         auto handler = handler_of(std::move(who));
+        if (std::exchange(last->waits, true))
+            return refuse_call(what.body().executor(), std::move(handler), second_next());
         auto slot = boost::asio::get_associated_cancellation_slot(handler);
         auto answer = [last, h = std::move(handler)](boost::system::error_code ec, index_page p) mutable {
             last->waits = false;

@@ -53,7 +53,10 @@ public:
     auto end() const { return rows_.end(); }
     std::size_t size() const { return rows_.size(); }
     bool empty() const { return rows_.empty(); }
-    ranked<V> const& operator[](std::size_t n) const { return rows_[n]; }
+    ranked<V> const& operator[](std::size_t n) const {
+        if (n >= rows_.size()) throw_out_of_bound("a ranking has no row at this position");
+        return rows_[n];
+    }
     ///@}
     /// How many rows of the query come before the first one here.
     std::size_t first() const { return first_; }

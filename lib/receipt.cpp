@@ -1,20 +1,34 @@
 #include "receipt.hpp"
-#include "call/any_waiter.hpp"
+#include "call/refusal.hpp"
 #include "space/space_body.hpp"
 
 namespace dunlin {
 
-bool receipt::is_saved() const { return !at_ || space_->is_saved(at_); }
-bool receipt::durable() const { return space_ && space_->has_file(); }
+namespace {
+call_start<nothing> refused_wait(space_body const& space, boost::system::error_code why) {
+    return [to = space.executor(), why](auto who) { refuse_call(to, handler_of(std::move(who)), why); };
+}
+boost::system::error_code nothing_to_wait_for() {
+    return bad_call("the changes of this receipt were undone or never made; check the receipt with `if` first");
+}
+} // namespace
+
+bool receipt::is_saved() const { return !at_ || not_empty(space_, "receipt")->is_saved(at_); }
+bool receipt::durable() const { return made_ && space_ && space_->has_file(); }
 
 call_start<nothing> receipt::wait_saved() const {
-    require(made_, "saved() of an atomic that was undone: check the receipt with `if` first");
-    return [s = space_, at = at_](auto who) { s->waits().for_saving(at, handler_of(std::move(who))); };
+    auto& space = not_empty(space_, "receipt");
+    if (!made_) return refused_wait(*space, nothing_to_wait_for());
+    return [s = space, at = at_](auto who) { s->waits().for_saving(at, handler_of(std::move(who))); };
 }
 
 call_start<nothing> receipt::wait_copies(std::size_t k, std::chrono::nanoseconds deadline) const {
-    require(made_, "copies() of an atomic that was undone: check the receipt with `if` first");
-    return [s = space_, at = at_, k, deadline](auto who) {
+    auto& space = not_empty(space_, "receipt");
+    if (!made_) return refused_wait(*space, nothing_to_wait_for());
+    // A negative number has become a huge one, and the call would wait for ever.
+    if (std::ptrdiff_t(k) < 0)
+        return refused_wait(*space, bad_call("copies() of a negative number; ask for 1 or more"));
+    return [s = space, at = at_, k, deadline](auto who) {
         s->waits().for_copies(at, k, deadline, handler_of(std::move(who)));
     };
 }

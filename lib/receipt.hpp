@@ -5,7 +5,7 @@
 //                                   of these nodes
 //
 // If nothing was changed, these calls return at once. If an atomic was undone, its receipt converts to false. Waiting
-// on such a receipt is a programming error. If a deadline passes, the changes stay.
+// on such a receipt fails with bad_call. If a deadline passes, the changes stay.
 #pragma once
 #include "../crdt/causal/dot.hpp"
 #include "../crdt/time_span.hpp"
@@ -30,6 +30,12 @@ public:
     receipt() : made_(false) {}
     /// The same as receipt(), with a clearer name.
     static receipt undone() { return {}; }
+    /// The receipt of changes that were undone or never made in this space. Its waits fail on the space's executor.
+    static receipt undone(std::shared_ptr<space_body> space) {
+        receipt none;
+        none.space_ = std::move(space);
+        return none;
+    }
 
     /// False if the changes were undone, or never made.
     explicit operator bool() const { return made_; }
@@ -44,14 +50,14 @@ public:
     }
     ///@{
     /// Waits until `k` nodes have the changes on disk. This node counts too, if it has a file. Without a deadline it
-    /// may wait for ever.
+    /// may wait for ever. `k` = 0 waits as saved() does.
     template <class Token = default_token>
     auto copies(std::size_t k, time_span<std::chrono::nanoseconds> deadline, Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code)>(std::forward<Token>(token), wait_copies(k, deadline));
     }
     template <class Token = default_token>
-        requires(!std::is_convertible_v<Token, std::chrono::nanoseconds>)
-    auto copies(std::size_t k, Token&& token = Token()) const {
+    requires(!std::is_convertible_v<Token, std::chrono::nanoseconds>) auto copies(std::size_t k,
+                                                                                  Token&& token = Token()) const {
         return copies(k, std::chrono::nanoseconds::max(), std::forward<Token>(token));
     }
     ///@}

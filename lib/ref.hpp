@@ -3,6 +3,7 @@
 // A ref pins its object: the object stays in memory while the ref exists. key<T> names an object without pinning it.
 // After erase() a ref shows an empty object. The next write through it creates the object again.
 // A ref may outlive its node, but you must not write through it then.
+// Errors   Every use of an empty ref throws bad_call. Test a ref that comes from local() with `if`.
 // Threads  Use a ref on the executor of its space.
 #pragma once
 #include "pinned.hpp"
@@ -29,10 +30,10 @@ public:
     /// The user's struct. If the object has expired (crdt/expiry.hpp), the struct is empty, and the first change
     /// creates the object again.
     T* operator->() const {
-        assert(object_ && "this ref is empty: test it, if it comes from local()");
-        if (holds<expiry, T>() || object_->undeclared) [[unlikely]]
-            object_->begin_anew();
-        return static_cast<T*>(object_->value());
+        auto& o = held();
+        if (holds<expiry, T>() || o.undeclared) [[unlikely]]
+            o.begin_anew();
+        return static_cast<T*>(o.value());
     }
     /// The same as operator->.
     T& operator*() const { return *operator->(); }
@@ -43,7 +44,8 @@ public:
     ///   a receipt           n was spent; co_await saved() or copies() of the receipt, as after any change
     ///   false               the counter is lower than n, as far as this node has seen: the receipt converts to false
     ///   timed_out, thrown   the counter is high enough, but the rights did not arrive before the deadline
-    /// In the last two cases nothing was spent, and nothing will be spent later.
+    ///   bad_amount, thrown  n is 0 or negative
+    /// Without a receipt that is true, nothing was spent, and nothing will be spent later.
     template <class Token = default_token> auto spend(bounded_counter& from, std::int64_t n,
                                                       time_span<std::chrono::nanoseconds> deadline,
                                                       Token&& token = Token()) const {
@@ -60,7 +62,8 @@ public:
     /// Reports the present state first, then every change. Changes that you do not fetch in time are joined into one.
     /// With when::saved it reports a change only when it is on the disk of this node.
     dunlin::watch<T> watch(object_watch::when w = object_watch::when::applied) const {
-        return dunlin::watch<T>(space_, std::make_unique<object_watch>(space_, object_, object_->type, w));
+        auto& o = held();
+        return dunlin::watch<T>(space_, std::make_unique<object_watch>(space_, &o, o.type, w));
     }
     friend bool operator==(ref const& a, ref const& b) { return a.object_ == b.object_; }
 };

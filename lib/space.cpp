@@ -7,14 +7,14 @@
 
 namespace dunlin {
 
-std::string const& space::name() const { return body_->name(); }
-any_io_executor space::executor() const { return body_->executor(); }
-bool space::synced() const { return body_->synced(); }
+std::string const& space::name() const { return body()->name(); }
+any_io_executor space::executor() const { return body()->executor(); }
+bool space::synced() const { return body()->synced(); }
 
 receipt space::seal() const {
     // The caller's changes may be in an entry that was sealed earlier. So the receipt covers all our entries since the
     // last receipt.
-    body_->seal();
+    body()->seal();
     return {body_, body_->waits().take_receipt(body_->applied()[body_->self()])};
 }
 
@@ -28,10 +28,10 @@ dot space::atomic_scope::commit() {
 }
 
 pinned space::find(struct_ops const& type, std::string_view key) const {
-    return {body_, body_->local(body_->type_of(type), key)};
+    return {body_, body()->local(body()->type_of(type), key)};
 }
 std::unique_ptr<object_watch> space::watching(struct_ops const& type, object_watch::when w) const {
-    return std::make_unique<object_watch>(body_, nullptr, &body_->type_of(type), w);
+    return std::make_unique<object_watch>(body_, nullptr, &body()->type_of(type), w);
 }
 
 /// Returns how long open() still waits for the cluster once the node has started. The time that the start took is
@@ -43,7 +43,7 @@ static std::chrono::nanoseconds left_of(std::chrono::nanoseconds deadline, std::
 
 /// Starts the node, waits for the cluster, then opens the object. The deadline limits only the wait for the cluster.
 call_start<pinned> space::opening(struct_ops const& type, std::string key, std::chrono::nanoseconds deadline) const {
-    return [s = *this, &t = body_->type_of(type), key = std::move(key), deadline](auto who) {
+    return [s = *this, &t = body()->type_of(type), key = std::move(key), deadline](auto who) {
         auto h = std::make_shared<any_handler_of<pinned>::type>(handler_of(std::move(who)));
         auto node = s.node_.lock();
         // A deadline of min() stands for options.sync_deadline. Other negative values mean 0.
@@ -67,7 +67,7 @@ call_start<pinned> space::opening(struct_ops const& type, std::string key, std::
 }
 
 call_start<listed_keys> space::listing(struct_ops const& type, page_cursor cursor, std::size_t limit) const {
-    return [s = *this, &t = body_->type_of(type), cursor, limit](auto who) {
+    return [s = *this, &t = body()->type_of(type), cursor, limit](auto who) {
         auto h = std::make_shared<any_handler_of<listed_keys>::type>(handler_of(std::move(who)));
         s.when_started([body = s.body_, &t, cursor, limit, h](boost::system::error_code failed) {
             if (failed) return std::move(*h)(failed, listed_keys({}, cursor));
@@ -80,10 +80,11 @@ call_start<listed_keys> space::listing(struct_ops const& type, page_cursor curso
 }
 
 call_start<nothing> space::wait_ready() const {
-    return [body = body_](auto who) { body->waits().for_room(handler_of(std::move(who))); };
+    return [body = body()](auto who) { body->waits().for_room(handler_of(std::move(who))); };
 }
 
 call_start<std::string> space::digesting() const {
+    body();
     return [s = *this](auto who) {
         auto h = std::make_shared<any_handler_of<std::string>::type>(handler_of(std::move(who)));
         s.when_started([body = s.body_, h](boost::system::error_code failed) {
@@ -95,7 +96,7 @@ call_start<std::string> space::digesting() const {
 
 void space::when_started(std::function<void(boost::system::error_code)> then) const {
     auto node = node_.lock();
-    auto to = body_->executor();
+    auto to = body()->executor();
     if (!node) return boost::asio::post(to, [then = std::move(then)] { then(node_errc::stopped); });
     if (node->started()) return then({});
     boost::asio::post(node->executor(), [node, then = std::move(then), to] {
@@ -106,7 +107,7 @@ void space::when_started(std::function<void(boost::system::error_code)> then) co
 void space::when_synced(std::function<void(boost::system::error_code)> then) const {
     auto node = node_.lock();
     auto wait = node ? node->sync_deadline() : std::chrono::nanoseconds(0);
-    when_started([body = body_, wait, then = std::move(then)](boost::system::error_code failed) {
+    when_started([body = body(), wait, then = std::move(then)](boost::system::error_code failed) {
         if (failed) return then(failed);
         if (body->synced()) return then({});
         body->waits().for_sync(wait, [then](boost::system::error_code) { then({}); });

@@ -33,8 +33,8 @@ public:
     /// with the cluster, but at most for options.sync_deadline. Then loads the object if it is not in memory. Writes
     /// nothing.
     template <class T, class Token = default_token>
-        requires(!std::is_convertible_v<Token, std::chrono::nanoseconds>)
-    auto open(std::string key, Token&& token = Token()) const {
+    requires(!std::is_convertible_v<Token, std::chrono::nanoseconds>) auto open(std::string key,
+                                                                                Token&& token = Token()) const {
         return open<T>(std::move(key), std::chrono::nanoseconds::min(), std::forward<Token>(token));
     }
     /// Like open() above, but waits for the cluster at most for `deadline`.
@@ -63,11 +63,12 @@ public:
 
     /// Runs f now. Either all of its changes are made, here and on every peer, or none. If f throws, its changes are
     /// undone and the exception propagates. If f returns false, they are undone, and the receipt converts to false. f
-    /// must not suspend, and may change only objects of this space.
+    /// must not suspend, and may change only objects of this space. A change in another space, an
+    /// atomic, seal() and snapshot() throw bad_call there.
     template <class F> receipt atomic(F&& f) const {
-        atomic_scope scope(body_);
+        atomic_scope scope(body());
         if constexpr (std::is_same_v<std::invoke_result_t<F>, bool>) {
-            if (!f()) return receipt::undone();
+            if (!f()) return receipt::undone(body_);
         } else
             f();
         return receipt(body_, scope.commit());
@@ -89,7 +90,8 @@ public:
         return wait_for<void(boost::system::error_code, std::string)>(std::forward<Token>(token), digesting());
     }
     bool synced() const;
-    std::shared_ptr<space_body> const& body() const { return body_; }
+    /// Throws bad_call if this handle is empty.
+    std::shared_ptr<space_body> const& body() const { return not_empty(body_, "space or node"); }
 
     /// Calls `then` when the node has started and the space is synced with the cluster, or sync_deadline has passed.
     void when_synced(std::function<void(boost::system::error_code)> then) const;

@@ -9,6 +9,7 @@
 // cancellation, or by destroying the watch.
 #pragma once
 #include "../crdt/object.hpp"
+#include "error.hpp"
 #include "receipt.hpp"
 #include "watch/watches.hpp"
 
@@ -63,8 +64,9 @@ public:
 
     /// Waits for the next change. The result is empty when the node has stopped. Only one next() may wait at a time.
     template <class Token = default_token> auto next(Token&& token = Token()) {
+        auto& changes = *not_empty(watch_, "watch");
         return wait_for<void(boost::system::error_code, std::optional<change<T>>)>(std::forward<Token>(token),
-                                                                                   next_change(space_, *watch_));
+                                                                                   next_change(space_, changes));
     }
 };
 

@@ -100,6 +100,9 @@ closing   closing_answers_before_the_disk        lib_tests   closing_steps.*
 closing   closing_takes_late_entries             lib_tests   closing_steps.*
 rights    rights_need_no_witness                 sim_tests   rights.*
 rights    rights_inherit_the_pocket              sim_tests   rights.*
+rights    rights_stay_stranded                   sim_tests   stranded.*
+rights    rights_are_released_by_a_read          sim_tests   stranded.*
+rights    rights_trust_a_restored_file           sim_tests   stranded.*
 rights    rights_move_before_the_disk            sim_tests   rights.*
 rights    rights_trust_whoever_has_it            net_tests   witnesses.*
 rights    protocol_tells_one_run_of_a_node       net_tests   witnesses.*

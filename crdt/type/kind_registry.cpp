@@ -32,7 +32,8 @@ bool may_stand_behind_a_name(std::string_view kind) {
 } // namespace
 
 std::unique_ptr<type_ops const> later_kind(std::string_view name, std::unique_ptr<type_ops const> behind) {
-    require(!name.empty() && name.find('>') == name.npos && may_stand_behind_a_name(behind->kind()),
+    if (name.empty() || name.find('>') != name.npos || !may_stand_behind_a_name(behind->kind()))
+        throw_bad_struct(
             "a later kind has a name, and stands for a register, a set or a map: see crdt/type/later_kind.hpp");
     // The cast is safe: the object was not created const, and no other code has seen it yet.
     const_cast<std::string&>(behind->kind()).insert(0, "<" + std::string(name) + ">");

@@ -5,8 +5,11 @@ namespace dunlin {
 
 void add_member(std::vector<struct_ops::member>& to, std::string const& prefix, char const* name, std::size_t offset,
                 type_ops const& type, std::size_t size) {
-    require(type.size() == size, "a class over a field has members of its own, which nobody would keep: give it fields "
-                                 "in a struct with DUNLIN_OBJECT instead");
+    if (type.size() != size)
+        throw_bad_struct("a class over a field has members of its own, which nobody would keep: give it fields in a "
+                         "struct with DUNLIN_OBJECT instead");
+    if (offset > 511 << 10 || to.size() >= 1024) // field::attach has no room for more
+        throw_bad_struct("a struct of fields is at most 511 KiB and has at most 1,024 members; split it");
     auto full = prefix + name;
     to.push_back({full, field_id(full, type.kind()), offset, &type, unsigned(to.size())});
 }
@@ -19,7 +22,8 @@ struct_ops::struct_ops(std::string name, std::size_t size, void (*maker)(void*),
       members_(std::move(members)) {
     std::sort(members_.begin(), members_.end(), [](auto& a, auto& b) { return a.id < b.id; });
     for (std::size_t k = 1; k < members_.size(); ++k)
-        require(members_[k - 1].id != members_[k].id, "two fields of one struct have the same 32-bit id; rename one");
+        if (members_[k - 1].id == members_[k].id)
+            throw_bad_struct("the field " + members_[k].name + " of " + name_ + " has the id of another; rename it");
     // may_end_ covers only the declared members. An undeclared field may be a deadline too, so deadline_ms(), shows()
     // and flush() also check whether the value has undeclared fields.
     may_end_ = false;
@@ -45,7 +49,7 @@ struct_ops::member const* struct_ops::find(std::uint32_t id) const {
 struct_ops::member const& struct_ops::at_offset(std::size_t offset) const {
     for (auto& m : members_)
         if (m.offset == offset) return m;
-    programmers_error("touched() was asked for a member that is not listed in DUNLIN_OBJECT");
+    throw_bad_struct("touched() or order_by() was given a member that is not listed in DUNLIN_OBJECT");
 }
 
 template <class F> void struct_ops::each(void const* v, F f) const {

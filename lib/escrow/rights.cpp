@@ -1,6 +1,6 @@
 #include "rights.hpp"
 #include "../../net/explain.hpp"
-#include "../error.hpp"
+#include "../call/refusal.hpp"
 #include <boost/asio/append.hpp>
 #include <boost/asio/post.hpp>
 
@@ -20,13 +20,10 @@ boost::system::error_code spend_timed_out() {
 }
 } // namespace
 
-template <class F> void rights::each_counter(object& o, F f) {
+std::optional<std::uint64_t> rights::place_in(object& o, bounded_counter const& c) {
     for (auto offset : o.type->rights)
-        f(*reinterpret_cast<bounded_counter*>(static_cast<char*>(o.value()) + offset), offset);
-    if (o.undeclared)
-        for (auto& x : *o.undeclared)
-            if (x.type == &bounded_counter::of())
-                f(*static_cast<bounded_counter*>(x.value), (std::uint64_t(1) << 32) + x.id);
+        if (static_cast<char*>(o.value()) + offset == reinterpret_cast<char const*>(&c)) return offset;
+    return std::nullopt;
 }
 
 rights::rights(rights_host& host, move_witnesses const& witnesses, clock& time, any_io_executor executor,
@@ -54,6 +51,7 @@ rights::account* rights::find_or_make(object& o, bounded_counter& c, std::uint64
 
 void rights::moved(object& o) {
     if (stopped_ || stepping_) return;
+    host_.uses_pockets();
     each_counter(o, [&](bounded_counter& c, std::uint64_t place) {
         if (!c.has_notified()) return;
         auto a = find_or_make(o, c, place);
@@ -159,6 +157,7 @@ bool rights::settle(account& a) {
     // `missed` is the largest refused spend. If it exceeds the value of the counter, the rights of all nodes together
     // cannot cover it. So do not try to get rights for it.
     if (a.missed > c.value()) a.missed = 0;
+    if (release(c, false)) host_.seal();
     check_move(a);
     serve(a);
     auto lacking = note_demand(a);
@@ -251,15 +250,18 @@ void rights::wake_at(instant at) {
 void rights::spend(object& o, bounded_counter& c, std::int64_t n, std::chrono::nanoseconds deadline,
                    spend_handler handler) {
     thread_check::scope inside(threads_);
-    require(n > 0, "spend() needs an amount greater than 0");
-    auto place = std::uint64_t(reinterpret_cast<char*>(&c) - static_cast<char*>(o.value()));
-    require(std::count(o.type->rights.begin(), o.type->rights.end(), place),
-            "spend() was given a counter that is not one of this object's: name it through the same ref");
-    require(!host_.in_atomic(), "spend() waits and cannot be part of an atomic: use try_spend there");
     auto who = std::make_shared<spend_handler>(std::move(handler));
     auto now = time_.steady_now();
     spender s{n, who, deadline > instant::max() - now ? instant::max() : now + std::max<instant>(deadline, instant{})};
+    if (n <= 0)
+        return end(s, explained(crdt_errc::bad_amount, "spend(" + std::to_string(n) + ")", explained_by_others), dot());
+    auto found = place_in(o, c);
+    if (!found)
+        return end(s, bad_call("spend() was given a counter of another object; name it through the same ref"), dot());
+    if (host_.in_atomic())
+        return end(s, bad_call("spend() waits and cannot be part of an atomic; use try_spend() there"), dot());
     if (stopped_) return end(s, node_errc::stopped, dot());
+    auto place = *found;
     auto a = find_or_make(o, c, place);
     if (!a) return end(s, node_errc::overloaded, dot());
     auto slot = boost::asio::get_associated_cancellation_slot(*who);
@@ -288,6 +290,7 @@ void rights::give_up(std::shared_ptr<spend_handler> const& who) {
 }
 
 bool rights::has_pocket(object& o) const {
+    if (witnesses_.knows_witnesses() && !witnesses_.reaches_witnesses()) return false;
     bool any = false;
     each_counter(o, [&](bounded_counter& c, auto) { any = any || c.available() > 0; });
     return any;
@@ -297,21 +300,6 @@ void rights::put_back(object& o) {
     each_counter(o, [&](bounded_counter& c, std::uint64_t place) {
         if (c.available() > 0 && !accounts_.contains({&o, place})) c.put_back(c.available());
     });
-}
-
-std::int64_t rights::stranded(bounded_counter const& c) const {
-    wide_int sum = 0;
-    for (auto& s : c.shares()) {
-        auto& id = table_.id(s.at.slot());
-        // Skip a node whose removal is complete, because its heir can spend these rights.
-        if (removed_.is_closed(id.node)) continue;
-        bool last = true;
-        table_.each_run(id.node, [&](std::uint32_t slot) {
-            last = last && (table_.id(slot).run <= id.run || (!known_.applied()[slot] && slot != self_));
-        });
-        if (!last) sum += s.pocket();
-    }
-    return saturated(sum);
 }
 
 void rights::give_up_moves() {

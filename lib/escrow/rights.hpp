@@ -24,16 +24,19 @@
 // A node that needs rights writes a request, called a wish, into an entry. The node with the most rights gives first.
 // The others give later, if the wish is still open.
 //
-// If a run crashes, nobody can spend the rights in its pocket. So if a counter is idle for a moment and the pocket has
-// more than half of the node's rights, a node with a file returns all but a quarter to the reserve. It does so only if
-// it can reach a majority, and it keeps enough for the largest spend that has just been refused or had to wait. Apart
-// from these two exceptions, at most half of the rights stay in an idle pocket. stop() and eviction return all rights.
+// If a run crashes, nobody can spend the rights in its pocket until it is closed (ended_pockets.hpp). So if a counter
+// is idle for a moment and the pocket has more than half of the node's rights, a node with a file returns all but a
+// quarter to the reserve. It does so only if it can reach a majority, and it keeps enough for the largest spend that
+// has just been refused or had to wait. Apart from these two exceptions, at most half of the rights stay in an idle
+// pocket. stop() returns all rights. So does eviction, unless the node cannot reach a majority: it could not spend them
+// from the reserve then.
 //
 // Not covered  A right may be granted twice in these cases: the memory of a running process is copied; old files are
 //              restored at several members at once; or a restored file is from a time when its node was the only
-//              member, or from before the last two changes of the roster.
-// Files    rights.cpp has the accounts and waiting spends, rights_moves.cpp the moves, and rights_given.cpp the wishes
-//          and gifts.
+//              member, or from before the last two changes of the roster. The same holds for a restored file that was
+//              copied while its node was running, if spends of that run have reached no other node.
+// Files    rights.cpp has the accounts and waiting spends, rights_moves.cpp the moves, rights_given.cpp the wishes
+//          and gifts, and rights_ended.cpp the pockets of runs that have ended.
 // Bounds   There are at most 65,536 accounts. Beyond that, a failed try_spend() brings no rights here, and spend()
 //          fails with `overloaded`. A wish that nobody fulfils is repeated after 0.1, 0.2, 0.4 s and so on, up to a
 //          minute. It is withdrawn when nobody waits.
@@ -54,6 +57,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <tuple>
 
@@ -79,6 +83,10 @@ public:
     virtual bool is_saved(dot d) const = 0;
     /// True if this node has received everything that its peers had when it asked them.
     virtual bool synced() const = 0;
+    /// Called before this run may get rights into a pocket.
+    virtual void uses_pockets() = 0;
+    /// True if the file of this node is the one that this earlier run wrote.
+    virtual bool wrote_file(writer_id const& run) const = 0;
 
 protected:
     ~rights_host() = default;
@@ -118,6 +126,7 @@ public:
     /// Checks again whether the pending moves are confirmed. Called when more peers have stored our entries, when the
     /// roster changes, and when entries are saved here.
     void look_again();
+    /// True if the object has rights that should go back to the reserve before it is evicted.
     bool has_pocket(object& o) const;
     /// Puts all rights in the pocket back into the reserve, in the running turn.
     void put_back(object& o);
@@ -126,9 +135,17 @@ public:
     void stop();
 
     std::size_t accounts() const { return accounts_.size(); }
-    /// Returns the rights left in the pockets of runs whose node has started again since. The counter's value()
-    /// includes these rights, but nobody can spend them.
-    std::int64_t stranded(bounded_counter const& c) const;
+    /// Returns the rights left in the pockets of runs that have ended. The counter's value() includes these rights, but
+    /// nobody can spend them. Throws bad_call if `c` is not a counter of `o`.
+    std::int64_t stranded(object& o, bounded_counter const& c) const;
+    /// The rights in the pockets of this node's closed runs that are not released.
+    struct closed_pockets {
+        wide_int safe = 0;     // their runs wrote this node's file, so all their saved spends are known
+        wide_int withheld = 0; // the spends of their runs may be lost
+    };
+    closed_pockets pockets_of_closed_runs(object& o) const;
+    /// Releases the safe pockets in the running turn, and with `withheld_too` all others. Returns their rights.
+    wide_int release(object& o, bool withheld_too);
     /// True if a delta for an object that is not in memory contains a wish for rights.
     static bool wishes(object_type const& type, kind_registry const& kinds, bytes_view delta);
     /// Drops the accounts of all objects of this type. Called when the program first uses a struct for a type that was
@@ -195,7 +212,19 @@ private:
     /// The cancellation callback of a spend() holds a weak_ptr to alive_, to check that this object still exists.
     std::shared_ptr<void> alive_ = std::make_shared<int>();
 
-    template <class F> static void each_counter(object& o, F f); // f(counter, place)
+    template <class F> static void each_counter(object& o, F f) { // f(counter, place)
+        for (auto offset : o.type->rights)
+            f(*reinterpret_cast<bounded_counter*>(static_cast<char*>(o.value()) + offset), offset);
+        if (o.undeclared)
+            for (auto& x : *o.undeclared)
+                if (x.type == &bounded_counter::of())
+                    f(*static_cast<bounded_counter*>(x.value), (std::uint64_t(1) << 32) + x.id);
+    }
+    /// The place of `c` in the struct of `o`; nothing if it is not one of its members.
+    static std::optional<std::uint64_t> place_in(object& o, bounded_counter const& c);
+    template <class F> void each_closed_pocket(bounded_counter const& c, F f) const; // f(slot, rights, is safe)
+    wide_int release(bounded_counter& c, bool withheld_too);
+    bool has_ended(std::uint32_t slot) const;
     account* find_or_make(object& o, bounded_counter& c, std::uint64_t place);
     void make_busy(account& a, counter_name const& name);
     void post_step();

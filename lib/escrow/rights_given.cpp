@@ -54,7 +54,7 @@ std::int64_t rights::wished_by(bounded_counter const& c, bounded_counter::share 
 
 /// True if the writer of `s` belongs to another node, still wishes for rights, and can be reached from here.
 bool rights::is_wished(bounded_counter const& c, bounded_counter::share const& s) const {
-    if (!s.wanted || is_ours(s.at.slot())) return false;
+    if (!s.wanted || is_ours(s.at.slot()) || known_.closed().contains(table_.id(s.at.slot()))) return false;
     return witnesses_.is_near(table_.id(s.at.slot()).node) && wished_by(c, s) > 0;
 }
 

@@ -14,6 +14,7 @@ void rights::begin_move(account& a, std::int64_t own, std::int64_t others) {
     auto now = time_.steady_now();
     auto all = reserve(a);
     if (all <= 0 || now < a.retry) return;
+    host_.uses_pockets();
     move made;
     made.own = own > 0;
     table_.each_run(table_.id(self_).node, [&](std::uint32_t slot) {

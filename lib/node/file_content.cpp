@@ -11,6 +11,7 @@ void file_content::on_name(name_kind kind, std::uint32_t number, bytes_view byte
 
 void file_content::on_meta(std::uint32_t key, bytes_view value) {
     if (key == meta_run) run = std::uint32_t(decoder(value).u());
+    if (key > meta_file_runs) spaces_[key - meta_file_runs].file_runs = value;
     is_removed = is_removed || key == meta_removed;
 }
 
@@ -47,6 +48,7 @@ void file_content::on_log_row(std::uint64_t row, std::vector<entry_span> const& 
 stored_space file_content::take(std::uint32_t space) {
     auto s = std::move(spaces_[space]);
     s.number = space;
+    s.last_run = run;
     s.last_hole = last_hole(s);
     for (auto& r : s.rows)
         if (s.as_of && r.row > s.as_of && r.row <= checkpoint_row) s.objects_hold = r.row;

@@ -12,6 +12,8 @@ namespace dunlin {
 constexpr std::uint32_t meta_run = 16;      // the number of this node's latest run, written with encoder::u
 constexpr std::uint32_t meta_removed = 17;  // present if this node was removed from the cluster
 constexpr std::uint32_t meta_outdated = 18; // this file is outdated: no other node accepts its changes
+/// This key plus the number of a space has the file_runs of that space.
+constexpr std::uint32_t meta_file_runs = 1024;
 
 class file_content final : public store_sink {
 public:

@@ -5,6 +5,7 @@
 #include "../space/listing.hpp"
 #include "node_body.hpp"
 #include "node_links.hpp"
+#include "withheld_rights.hpp"
 #include <boost/asio/post.hpp>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -30,6 +31,7 @@ std::string node_body::status() {
         one["closings"] = s->known().closed().closing();
         auto& waits = one["closing_waits_for"].emplace_array();
         for (auto& n : s->closer().waits_for()) waits.push_back(boost::json::string(to_hex(view_of(n))));
+        show_withheld(s->pockets().withheld(), one["withheld"].emplace_object());
         auto& vector = one["vector"].emplace_object();
         for (std::uint32_t k = 0; k < s->known().size(); ++k)
             if (auto n = s->known()[k].number) {
@@ -127,6 +129,10 @@ void node_links::answer(std::vector<std::string> const& words, std::function<voi
     if (is("get", 2)) return node_.get(words[1], words[2], either);
     if (is("set", 3)) return objects_.set(words[1], words[2], words[3], reply);
     if (is("watch", 3)) return objects_.watch(words[1], words[2], words[3], reply);
+    if (is("release", 0))
+        return release_withheld(node_, [either](boost::system::error_code ec, std::int64_t released) {
+            either(bool(ec), ec ? ec.message() : "{\"released\":" + std::to_string(released) + "}");
+        });
     if (is("remove", 1))
         return remove(words[1], [reply](std::string const& problem, node_id const& removed) {
             boost::json::object out;

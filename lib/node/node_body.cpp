@@ -144,8 +144,9 @@ space node_body::space_named(std::string const& name, any_io_executor executor) 
         throw boost::system::system_error(node_errc::bad_name, "space '" + printable(name) + "'");
     auto it = spaces_.find(name);
     if (it != spaces_.end()) {
-        require(it->second->executor() == executor,
-                "a space has one executor: name it with that before the node starts");
+        if (it->second->executor() != executor)
+            throw_bad_call("space '" + name + "' has another executor: always name it with the same one, first " +
+                           "before the node starts");
         return {it->second, weak_from_this()};
     }
     // The thread check comes only here, because any thread may look up a space that already exists.

@@ -45,6 +45,8 @@ public:
         return type.ops->ephemeral_members() || with_ephemerals_.contains(type.name);
     }
 
+    /// The names of the types that have bounded counters, according to the schema.
+    names const& with_rights() const { return with_rights_; }
     /// True if some type has a text or a list. These keep markers of erased elements.
     bool has_markers() const { return has_markers_; }
 

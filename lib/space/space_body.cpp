@@ -58,6 +58,7 @@ space_body::~space_body() { objects_.forget_all(); }
 void space_body::stop() {
     if (stopped_) return;
     rights_.stop();
+    pockets_.stop();
     expiry_sweeper_.stop();
     leases_.stop();
     if (!turn_.is_atomic()) seal();
@@ -112,6 +113,7 @@ bool space_body::has_sent_all() {
 
 /// Periodic work, done at least ten times a second while there are links. Returns false if the replication must wait.
 bool space_body::look_around() {
+    if (loaded_) pockets_.look();
     closer_.look();
     tombstones_.look();
     look_whether_awake();

@@ -18,6 +18,7 @@
 //
 // Folder lib/space/: the life of a space: turns, entries of peers, saving, and the order of all this. Read next:
 // space_turn.cpp (a change is made here) and space_absorb.cpp (a change comes from a peer).
+// length: it declares all that the parts of a space call
 #pragma once
 #include "../call/while_alive.hpp"
 #include "../error.hpp"
@@ -85,6 +86,7 @@ public:
 
     // ---- rights of bounded counters (rights.hpp)
     rights& moves() { return rights_; }
+    ended_pockets& pockets() { return pockets_; }
     bool may_change() const override { return !is_busy() && !overloaded(); }
     /// True if no change can be made at the moment.
     bool is_busy() const { return stopped_ || turn_.is_atomic() || turn_.is_applying() || rebuilding(); }
@@ -272,6 +274,7 @@ private:
     tombstone_collector tombstones_{*this, setup_, heads_, store_ ? durable_ : heads_.applied()};
     removed_nodes removed_;
     rights rights_;
+    ended_pockets pockets_{*this, types_, heads_, *setup_.clock};
     expiry_sweeper expiry_sweeper_;
     leases leases_;
     indexes indexes_;
@@ -364,6 +367,14 @@ private:
     void joined_in_part(std::string const& why) override;
     void state_finished(bool ok) override;
     void join_has_ended() override;
+    // ---- space_rights.cpp
+    void uses_pockets() override { pockets_.uses_pockets(); }
+    bool wrote_file(writer_id const& run) const override { return pockets_.wrote_file(run); }
+    rights::closed_pockets pockets_in(object& o) const override { return rights_.pockets_of_closed_runs(o); }
+    wide_int release_pockets(object& o, bool withheld_too) override { return rights_.release(o, withheld_too); }
+    boost::system::error_code refuses_changes() const override;
+    void save_file_runs(std::string record, std::function<void()> failed) override;
+    void rights_are_withheld(std::string const& alarm) override;
     // ---- space_closing.cpp, space_tombstones.cpp
     closing_view view_of_closing(cluster_view const& cluster, bool is_new) const override;
     bool may_close_runs() const override;

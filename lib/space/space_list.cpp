@@ -11,6 +11,10 @@ void space_body::each_object(object_type* type, std::int64_t after, std::size_t 
     thread_check::scope inside(threads());
     if (auto why = ended(); why && why != shut_out_)
         return boost::asio::post(setup_.executor, [done = std::move(done), why] { done(why, {}, -1, true); });
+    if (in_atomic()) // a page begins with the end of the running turn
+        return boost::asio::post(setup_.executor, while_alive(weak_from_this(), [=, this, done = std::move(done)] {
+                                     each_object(type, after, limit, done);
+                                 }));
     lister_.list(type, after, limit, std::move(done));
 }
 

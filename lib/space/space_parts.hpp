@@ -9,7 +9,7 @@
 #include "../call/thread_check.hpp"
 #include "../entries/entry_log.hpp"
 #include "../entries/new_dependencies.hpp"
-#include "../escrow/rights.hpp"
+#include "../escrow/ended_pockets.hpp"
 #include "../expiry/expiry_sweeper.hpp"
 #include "../expiry/leases.hpp"
 #include "../figures/figures.hpp"
@@ -56,6 +56,7 @@ class host_of_parts : public answer_host,
                       public intake_host,
                       public lease_host,
                       public lister_host,
+                      public pocket_host,
                       public reread_host,
                       public rights_host,
                       public row_host,

@@ -17,6 +17,7 @@ void space_body::found(stored_space const& held) {
     if (!intake_.found(held.joined, held.as_of, held.joined.empty() && held.heads.empty() && !damaged))
         setup_.alarm("how far rows of space " + setup_.name + " reach cannot be read");
     log_damaged_ = damaged;
+    pockets_.found(held.file_runs, held.last_run, !damaged);
     decoder in(held.heads);
     if (!held.heads.empty() && !heads_.read_whole(in))
         setup_.alarm("the heads of space " + setup_.name + " cannot be read");
@@ -110,6 +111,7 @@ void space_body::closings_found(object& o) {
 void space_body::start(std::function<void()> done) {
     log_.begin(heads_.applied());
     durable_.join(heads_.applied());
+    pockets_.start(table_.id(self_));
     // The first entry of a run depends on every entry that its node knows. Naming all heads would take too much space,
     // because every past run has one. So the entry names only the latest heads, which imply all others.
     for (auto slot : heads_.latest()) unnamed_.add(slot);
@@ -150,6 +152,7 @@ void space_body::start_is_complete() {
     bool are_many =
         rare_path<"start: replayed deltas go on waiting">(waiting > setup_.thresholds.checkpoint_at_start_objects);
     if (objects_hold_ || (waiting && !are_many)) checkpoint();
+    pockets_.look();
     if (synced()) waits_.synced(); // a node that is alone has no peer to wait for
 }
 

@@ -19,7 +19,7 @@ void only_in(space_body const& s) {
     if (!atomic_now || atomic_now == &s) return;
     auto text = "an atomic of the space " + atomic_now->name() + " changes the space " + s.name() +
                 ": an atomic covers one space; use one for each";
-    programmers_error(text.c_str());
+    throw_bad_call(text);
 }
 } // namespace
 
@@ -82,7 +82,7 @@ void space_body::describe_turn() {
 
 std::uint64_t space_body::seal() {
     thread_check::scope inside(threads());
-    require(!turn_.is_atomic(), "seal() or snapshot() was called inside an atomic: call it before or after");
+    if (turn_.is_atomic()) throw_bad_call("seal() or snapshot() was called inside an atomic: call it before or after");
     return seal_turn(setup_.thresholds.entry_bytes);
 }
 
@@ -173,7 +173,8 @@ std::uint64_t space_body::publish(entry const& e, std::uint64_t prior, bool hold
 }
 
 void space_body::begin_atomic() {
-    require(atomic_now != this, "an atomic was started inside an atomic of the same space: make all changes in one");
+    if (atomic_now == this)
+        throw_bad_call("an atomic was started inside an atomic of the same space: make all changes in one");
     only_in(*this);
     seal();
     inside_atomic_.emplace(threads());

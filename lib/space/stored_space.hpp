@@ -3,6 +3,7 @@
 #pragma once
 #include "../store/store_rows.hpp"
 #include <deque>
+#include <optional>
 
 namespace dunlin {
 
@@ -20,6 +21,9 @@ struct stored_space {
     std::uint64_t as_of = 0;     // the last log row that `joined` and `heads` take into account
     std::vector<row_heads> rows; // all log rows with entries of the space
     std::deque<log_row> replay;  // the rows to replay, with entry bytes: mostly rows above the checkpoint row
+
+    std::optional<std::string> file_runs; // the record of escrow/file_runs.hpp
+    std::uint32_t last_run = 0;           // the last run that has opened the file
 
     /// Nonzero if the file may have lost data of the space. The value is the last damaged log row whose entries the
     /// stored objects may lack. It is 1 if there is no such row, but the heads or a stored name are damaged.

@@ -1,5 +1,6 @@
 #include "watches.hpp"
 #include "../../crdt/json/json_text.hpp"
+#include "../call/refusal.hpp"
 #include "../object/object.hpp"
 #include "../space/space_body.hpp"
 #include "watch_group.hpp"
@@ -43,7 +44,7 @@ object_watch::~object_watch() {
 
 void object_watch::next(change_handler handler) {
     thread_check::scope inside(space_->threads());
-    require(!waiting_, "next() was called while another next() of the same watch was waiting");
+    if (waiting_) return refuse_call(space_->executor(), std::move(handler), second_next());
     waiting_ = std::make_shared<change_handler>(std::move(handler));
     auto slot = boost::asio::get_associated_cancellation_slot(*waiting_);
     if (slot.is_connected())

@@ -220,8 +220,8 @@ DUNLIN_OBJECT(holds_counted, n)
 DUNLIN_OBJECT(holds_map_of_counted, n)
 
 TEST(check_type, a_class_over_a_field_with_members_of_its_own_is_refused) {
-    EXPECT_DEATH((void)dunlin::struct_of<holds_counted>(), "members of its own");
-    EXPECT_DEATH((void)dunlin::struct_of<holds_map_of_counted>(), "members of its own");
+    EXPECT_THROW((void)dunlin::struct_of<holds_counted>(), boost::system::system_error);
+    EXPECT_THROW((void)dunlin::struct_of<holds_map_of_counted>(), boost::system::system_error);
 }
 
 TEST(check_type, tells_bounds_of_bytes) {

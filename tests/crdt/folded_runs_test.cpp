@@ -251,8 +251,8 @@ std::int64_t reserve_of(replica& r, unsigned node) {
         r.get<till>().money.reserve([&](auto slot) { return r.id_of(slot).node == run_of(node, 1).node; }));
 }
 
-// No node can use the rights in the pockets of ended runs. After the fold, they are in the reserve of their node.
-TEST(folded_runs, of_a_bounded_counter_leave_what_they_had_to_their_node) {
+// No node can use the rights in the pockets of ended runs. A fold does not change that, but a release does.
+TEST(folded_runs, of_a_bounded_counter_keep_their_pockets_until_they_are_released) {
     std::vector<dunlin::struct_ops const*> const tills = {&dunlin::struct_of<till>()};
     replica here(run_of(1, 9), tills), there(run_of(2, 9), tills, 3);
     std::vector<writer_id> over;
@@ -276,12 +276,58 @@ TEST(folded_runs, of_a_bounded_counter_leave_what_they_had_to_their_node) {
     EXPECT_EQ(here.get<till>().money.value(), 112);
     EXPECT_EQ(here.get<till>().money.spent(), 48);
     EXPECT_EQ(here.get<till>().money.shares().size(), 1u);
-    EXPECT_EQ(reserve_of(here, 0), 112);
+    EXPECT_EQ(reserve_of(here, 0), 32);
     there.fold({over.begin(), over.begin() + 3});
     there.fold(over);
     EXPECT_EQ(here.save(), there.save()) << "in one step or in two";
     here.join(there.save());
     EXPECT_EQ(here.get<till>().money.value(), 112);
+
+    replica later(run_of(0, 9), tills);
+    later.join(here.save());
+    auto& money = later.get<till>().money;
+    auto release = *later.turn([&] {
+        money.each_pocket([](auto) { return true; },
+                          [&](auto slot, auto) { later.id_of(slot).run % 2 == 0 && money.release(slot); });
+    });
+    here.absorb(release);
+    EXPECT_EQ(reserve_of(here, 0), 72);
+    over.push_back(run_of(0, 9));
+    here.fold(over);
+    EXPECT_EQ(reserve_of(here, 0), 72);
+    EXPECT_EQ(here.get<till>().money.shares()[0].gifts.size(), 4u) << "only the pockets that are left";
+}
+
+// Version 0.2 folds a share that has the pocket 7 into {deposited 10, spent 3, pocketed 3}.
+TEST(folded_runs, of_a_bounded_counter_have_the_digest_of_version_0_2_and_keep_their_pockets_in_a_join_with_it) {
+    dunlin::writers table;
+    auto slot = table.intern(run_of(0, 1));
+    auto& ops = dunlin::bounded_counter::of();
+    auto read = [&](dunlin::bounded_counter& c, std::uint64_t number, std::uint64_t pocketed) {
+        dunlin::encoder state;
+        for (auto n : std::vector<std::uint64_t>{1, 0, number, 10, 3, pocketed, 0, 0}) state.u(n);
+        dunlin::decoder in(state.view());
+        dunlin::state_reader reader{in, {&slot, 1}, dunlin::writers::none};
+        ops.decode(&c, reader);
+    };
+    auto digest = [&](dunlin::bounded_counter const& c) {
+        dunlin::encoder out;
+        boost::unordered_flat_map<std::uint32_t, std::uint32_t> indices{{slot, 0}};
+        dunlin::state_writer writer{out, indices, &table};
+        ops.encode(&c, writer);
+        return out.take();
+    };
+    dunlin::bounded_counter ours, old;
+    read(ours, 5, 10);
+    read(old, dunlin::dot::number_max, 3);
+    dunlin::folded_runs retired{{}, table};
+    retired.runs.add(slot);
+    ops.fold(&ours, retired);
+    EXPECT_EQ(digest(ours), digest(old));
+    dunlin::version_vector none;
+    ops.join(&ours, &old, {none, none, dunlin::writers::none});
+    ops.join(&old, &ours, {none, none, dunlin::writers::none});
+    for (auto c : {&ours, &old}) EXPECT_EQ(std::int64_t(c->shares()[0].pocket()), 7);
 }
 
 } // namespace

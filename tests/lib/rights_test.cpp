@@ -74,6 +74,8 @@ struct moved_rights : testing::Test, rights_host, move_witnesses {
     bool has_file() const override { return true; }
     bool is_saved(dot) const override { return true; }
     bool synced() const override { return true; }
+    void uses_pockets() override {}
+    bool wrote_file(writer_id const&) const override { return true; }
     bool is_near(node_id const&) const override { return false; }
     bool knows_witnesses() const override { return true; }
     bool reaches_witnesses() const override { return true; }

@@ -287,9 +287,14 @@ TEST(review, an_atomic_over_two_spaces_is_refused_by_the_names_of_both) {
         auto shop = n.space("shop");
         dunlin::ref<player> here = co_await n.open<player>("p");
         dunlin::ref<player> there = co_await shop.open<player>("p");
-        EXPECT_DEATH(n.atomic([&] { here->score -= 1, there->score += 1; }), "main.*shop|shop.*main");
-        EXPECT_DEATH(n.atomic([&] { shop.atomic([&] { there->score += 1; }); }), "main.*shop|shop.*main");
-        EXPECT_DEATH(n.atomic([&] { n.atomic([&] { here->score += 1; }); }), "atomic");
+        auto refused = [&](auto f, char const* text) {
+            try {
+                n.atomic(f);
+            } catch (boost::system::system_error const& e) { return std::strstr(e.what(), text) && !here.exists(); }
+            return false;
+        };
+        EXPECT_TRUE(refused([&] { here->score -= 1, there->score += 1; }, "main changes the space shop"));
+        EXPECT_TRUE(refused([&] { shop.atomic([&] { there->score += 1; }); }, "main changes the space shop"));
         try {
             n.atomic([&] { throw 1; });
         } catch (int) {}
