@@ -11,7 +11,8 @@
 //
 // Concurrent  the later deadline wins. A node that has seen a deadline can replace it, also by an earlier one. Each
 //             change of the struct writes the deadline again. So a change by a node that did not know that the struct
-//             had expired cannot bring the struct back without a deadline.
+//             had expired cannot bring the struct back without a deadline. Only the program's changes do that. The
+//             erase of an expired element does not, so it cannot undo an earlier deadline that another node has set.
 //
 // Nothing is sent at the deadline. Each node stops showing the struct by its own clock. About a minute later, the node
 // that set the deadline erases the struct by an ordinary erase (lib/expiry/expiry_sweeper.hpp). It waits because clocks

@@ -142,7 +142,7 @@ public:
     /// not override type_ops::shows(), which would hide them.
     bool may_end() const override { return child_ && child_->may_end(); }
     void end(void* v, expiry_walk& e) const override {
-        if (in(v) && may_end() && at(v).is_attached()) at(v).elements_->end(e);
+        if (in(v) && (may_end() || (!e.goes_at_ms && nested())) && at(v).is_attached()) at(v).elements_->end(e);
     }
 
     ephemeral_ops const* ephemeral_at(decoder& below, unsigned depth) const override {

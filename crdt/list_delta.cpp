@@ -37,9 +37,12 @@ struct list_body::elements::id_writer {
 bool list_body::elements::flush_part_of_seen(delta_writer& f) {
     // An entry may name only so many writers. `seen_` may use half of them; the ids of the elements need the rest.
     auto const most = std::max<std::size_t>(f.full_at_writers / 2, 1);
-    for (; seen_.size() > most; seen_.drop_first(most)) {
+    // A sweep marks the elements that it changes as ended (write_change), so a delta with them must remove no dots.
+    bool alone =
+        f.is_sweep && std::any_of(steps.begin(), steps.end(), [](auto& s) { return !(s.of->marks & record::ended); });
+    for (; seen_.size() > (alone ? 0 : most); seen_.drop_first(std::min(most, seen_.size()))) {
         removal part;
-        std::for_each_n(seen_.begin(), most, [&](dot d) { part.add(d); });
+        std::for_each_n(seen_.begin(), std::min(most, seen_.size()), [&](dot d) { part.add(d); });
         std::vector<record*> erased;
         for (auto& s : steps) {
             bool loses_any = false;
@@ -151,8 +154,10 @@ bool list_body::elements::write_change(step& s, id_writer& ids, delta_writer& f)
         ids.near = near;
         return false;
     }
+    // A sweep must not keep the element alive. `ended` without dots to remove leaves `lives` as it is.
+    if (f.is_sweep) how |= record::ended;
     f.out.buffer()[at] = char(how);
-    if (!has_ended) r.lives.put(f.at);
+    if (!(how & record::ended)) r.lives.put(f.at);
     return true;
 }
 

@@ -26,13 +26,13 @@ bool map_ops::shows(void const* v, std::int64_t now_ms) const {
 
 void map_ops::end(void* v, expiry_walk& e) const {
     auto r = at(v).rows_.get();
-    if (!r || !r->may_end || !at(v).is_attached()) return;
+    if (!r || !(r->may_end || (!e.goes_at_ms && nested())) || !at(v).is_attached()) return;
     for (std::uint32_t p = 0; p < r->table_.size(); ++p) {
         ++e.looked;
         e.set_by.clear();
         auto deadline = child_.deadline_ms(r->value(p), &e.set_by);
         bool by_lease = child_.kind()[0] == 'P';
-        if (by_lease) deadline = std::max(deadline, e.leases_from_ms);
+        if (by_lease && !e.set_by.empty() && e.leases_from_ms > 0) deadline = e.leases_from_ms;
         if (deadline > e.now_ms || !e.goes_at_ms) {
             e.next_ms = std::min(e.next_ms, deadline);
             child_.end(r->value(p), e);

@@ -145,7 +145,8 @@ public:
     }
 
     /// Returns the rows without waiting if they are known in memory. Returns nothing before the first read() or watch
-    /// for this field, after this node took over the whole state of a peer, and while an object is being loaded.
+    /// for this field, after this node took over the whole state of a peer, and while an object is being loaded. For a
+    /// type with a presence, also after a node has come or gone.
     std::optional<rows> local() const {
         auto p = what_.local();
         return p ? std::optional<rows>(*p) : std::nullopt;

@@ -30,8 +30,8 @@ template <class T> class change {
 public:
     change(std::shared_ptr<space_body> space, change_record r) : space_(std::move(space)), record_(std::move(r)) {}
     explicit change(reported_change&& c) : space_(std::move(c.space)), record_(std::move(c.record)) {}
-    /// The key of the object. It is empty if more objects of the type have changed than the watch can remember (1,024).
-    /// In that case, list the objects to see what has changed.
+    /// The key of the object. It is empty if more objects of the type have changed than the watch can remember (1,024),
+    /// or if the node cannot tell which have changed. In that case, list the objects to see what has changed.
     std::string const& key() const { return record_.key; }
     /// True if the member may have changed: touched(&player::score). The members from the 63rd on share one flag, so a
     /// change of one of them counts for all of them.

@@ -229,6 +229,15 @@ state     state_tail_skips_by_the_last_piece     sim_tests   heavy_exhaustive.*n
 state     state_removes_what_it_had_not_seen     sim_tests   heavy_exhaustive.*nodes_changes
 watch     watch_is_not_told_of_a_state           sim_tests   heavy_exhaustive.*nodes_changes
 watch     watch_is_not_told_of_rows              sim_tests   newcomer.hears*
+ending    sweep_repeats_the_deadline             sim_tests   housekeeping.does_not_repeat*
+ending    sweep_keeps_a_list_element_alive       sim_tests   housekeeping.does_not_keep*
+watch     state_notes_too_few_erases             sim_tests   views.get_the_keys_of_all*
+watch     state_erases_a_damaged_row_in_silence  sim_tests   views.get_the_erase_of*
+watch     join_is_interrupted_in_silence         sim_tests   views.miss_nothing*
+watch     cold_object_expires_in_silence         sim_tests   views.get_the_deadlines*
+watch     cold_object_expires_in_silence         sim_tests   heavy_view_histories.*
+watch     index_outlives_a_lease                 sim_tests   views.and_queries_follow*
+watch     row_trusts_our_own_lease               sim_tests   views.get_the_end_of*
 protocol  protocol_advises_a_state_for_ever      net_tests   bound.*
 handshake handshake_accepts_no_more_after_an_error  points_tests  points.of_nodes_survive_an_operation_that_fails
 handshake handshake_dials_no_more_after_an_abort    points_tests  points.of_nodes_survive_an_operation_that_is_aborted

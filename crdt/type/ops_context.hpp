@@ -56,6 +56,9 @@ struct delta_writer {
     dot at;
     std::uint64_t stamp;
     bool erased = false; // a struct or map above this value was erased, and its delta already removes the older dots
+    /// The changes only remove expired elements, and the program did not make them. So they must not keep alive the
+    /// structs and list elements above, which another node may have ended.
+    bool is_sweep = false;
     /// Limits of an entry. When the entry is full, sets and maps stop between two elements and set `more`. The
     /// remaining elements stay marked as changed.
     std::size_t full_at_bytes = ~std::size_t(0), full_at_writers = ~std::size_t(0);

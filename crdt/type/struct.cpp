@@ -1,4 +1,5 @@
 #include "struct.hpp"
+#include "../bounded_counter.hpp"
 #include "../expiry.hpp"
 
 namespace dunlin {
@@ -94,8 +95,10 @@ bool struct_ops::shows(void const* v, std::int64_t now_ms) const {
     return any;
 }
 
-/// Visits only declared members. Expired elements in an undeclared field are erased by the nodes that declare it.
+/// Expired elements in an undeclared field are erased by the nodes that declare it. But the search for the first
+/// deadline includes them: the row keeps its result, and the program may declare the field later.
 void struct_ops::end(void* v, expiry_walk& e) const {
+    if (!e.goes_at_ms) return each(v, [&](type_ops const& p, void* x) { p.end(x, e); });
     for (auto& m : members_)
         if (m.type->may_end()) m.type->end(at(v, m.offset), e);
 }
@@ -178,7 +181,7 @@ bool struct_ops::flush(void* v, delta_writer& f) const {
     }
     for (; x && other != x->end(); ++other) one_unknown(*other);
     if (x) x->tidy();
-    if (written && !erased && (may_end_ || unknown(v))) say_deadline(v, f, from, written);
+    if (written && !erased && !f.is_sweep && (may_end_ || unknown(v))) say_deadline(v, f, from, written);
     f.erased = below;
     f.more = left;
     h.dirty = left;
@@ -190,9 +193,24 @@ bool struct_ops::flush(void* v, delta_writer& f) const {
     return true;
 }
 
+/// True if these members of a delta only move the rights of bounded counters, which nodes do by themselves. No struct
+/// declares both such a counter and a deadline, so only a struct with undeclared fields needs to ask.
+bool struct_ops::only_moves_rights(undeclared_fields const& others, bytes_view members) const {
+    constexpr std::uint64_t deposits_and_spends = 3; // bits of `parts` (bounded_counter.hpp)
+    for (decoder in(members); !in.done();) {
+        auto id = in.u32();
+        auto m = find(id);
+        auto other = std::find_if(others.begin(), others.end(), [&](auto& i) { return i.id == id; });
+        auto type = m ? m->type : other != others.end() ? other->type : nullptr;
+        if (type != &bounded_counter::of() || decoder(in.bytes()).u() & deposits_and_spends) return false;
+    }
+    return true;
+}
+
 /// Repeats the struct's deadline in the delta that is being written, unless the delta has it already. The delta's
 /// members begin at offset `from` of f.out, and stay sorted by id. `written` is their number, and is updated.
 void struct_ops::say_deadline(void* v, delta_writer& f, std::size_t from, std::uint64_t& written) const {
+    if (auto x = unknown(v); x && only_moves_rights(*x, f.out.view().substr(from))) return;
     std::vector<std::pair<std::uint32_t, void*>> due; // the deadline fields to write; usually only one
     for (auto& m : members_)
         if (is_deadline(*m.type) && m.type->live(at(v, m.offset))) due.emplace_back(m.id, at(v, m.offset));

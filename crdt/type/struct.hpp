@@ -118,6 +118,7 @@ private:
     }
     static bool is_deadline(type_ops const& p);
     static bool is_life(type_ops const& p) { return p.ephemerals() != ephemerals_in::all; }
+    bool only_moves_rights(undeclared_fields const& others, bytes_view members) const;
     void say_deadline(void* v, delta_writer& f, std::size_t from, std::uint64_t& written) const;
 };
 

@@ -72,7 +72,7 @@ struct expiry_walk {
     bool expired = false;            // an element expired in (since_ms, now_ms]
     std::int64_t next_ms = never_ms; // when the next element expires, or is to be erased
     std::int64_t leases_from_ms =
-        std::numeric_limits<std::int64_t>::min(); // a lease that ends earlier is treated as ending at this time
+        std::numeric_limits<std::int64_t>::min(); // if set, each lease is treated as ending at this time
 };
 
 /// How much of a type consists of ephemerals. For a map of ephemerals it is `all`. For a struct it is never `all`, even

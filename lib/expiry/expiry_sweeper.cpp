@@ -1,5 +1,4 @@
 #include "expiry_sweeper.hpp"
-#include "../../crdt/causal/stamp.hpp"
 #include "../../crdt/type/table.hpp"
 #include "../../net/wire/entry.hpp"
 
@@ -8,24 +7,21 @@ namespace dunlin {
 using namespace std::chrono_literals;
 
 namespace {
-constexpr std::size_t visits_max = 256, elements_max = 1024, page_max = 64;
-// How long after its deadline an object may be erased. Clocks may differ by up to ahead_max. Five seconds are added, so
-// that a change that another node made just before the deadline can arrive here.
-constexpr std::int64_t grace_ms = hybrid_clock::ahead_max.count() + 5'000;
+constexpr std::size_t visits_max = 256, elements_max = 1024;
 constexpr std::int64_t patience_ms = 3'600'000, takeover_ms = 10'000, linked_ms = 600'000, contact_settles_ms = 5'000;
 constexpr std::size_t ranks_max = 1'000, ranks_a_second = 16;
 constexpr std::int64_t day_ms = 86'400'000;
 constexpr auto sleeps_at_most = 60s;
-constexpr std::int64_t busy_ms = 100, sweep_pause_ms = 10'000, pass_pause_ms = 60'000;
-
-std::int64_t later(std::int64_t at, std::int64_t by) { return at > never_ms - by ? never_ms : at + by; }
+constexpr std::int64_t busy_ms = 100;
+constexpr std::int64_t clock_step_ms = 1'000; // a wall clock that loses more between two steps was set back
 } // namespace
 
 std::int64_t expiry_sweeper::first_deadline_ms(object const& o) {
     if (!o.type->may_end) return 0;
     expiry_walk e{0, std::numeric_limits<std::int64_t>::min(), {}, 0};
-    // A presence expires with its lease, but leases are normally renewed. So treat each lease as lasting at least
-    // blind_ms from now. Otherwise the object would be loaded needlessly whenever a lease seems to end.
+    // A presence expires with its lease, but leases are normally renewed. So treat each lease as lasting for
+    // blind_ms from now. Otherwise the object would be loaded needlessly whenever a lease seems to end. That includes
+    // the lease of this run, because the row outlasts the run.
     e.leases_from_ms = o.now_ms() + blind_ms;
     o.fields().end(const_cast<object&>(o).value(), e);
     auto first = std::min(o.fields().deadline_ms(o.value()), e.next_ms);
@@ -40,7 +36,8 @@ std::int64_t expiry_sweeper::next_end_ms(object const& o) {
 
 expiry_sweeper::expiry_sweeper(expiry_host& host, member_contact const& contact, clock& time,
                                any_io_executor const& executor, writers const& table)
-    : host_(host), contacts_(contact), time_(time), table_(table), timer_(time.make_timer(executor)) {}
+    : host_(host), contacts_(contact), time_(time), table_(table), timer_(time.make_timer(executor)),
+      clock_offset_ms_(clock_offset_ms()) {}
 expiry_sweeper::~expiry_sweeper() = default;
 
 std::int64_t expiry_sweeper::now_ms() const { return time_.wall_now().count(); }
@@ -57,8 +54,10 @@ void expiry_sweeper::set_due(object& o, one& x, std::int64_t at_ms) {
 void expiry_sweeper::forget(object& o) {
     auto it = all_.find(&o);
     if (it == all_.end()) return;
-    due_.erase({it->second.due_ms, o.hash, &o});
+    auto x = it->second;
+    due_.erase({x.due_ms, o.hash, &o});
     all_.erase(it);
+    if (watched_.contains(o.type) && !x.expired) plan_sweep(report_since(o, x.scanned_ms, false));
 }
 
 void expiry_sweeper::changed(object& o) {
@@ -79,7 +78,7 @@ void expiry_sweeper::changed(object& o) {
     set_due(o, x, std::min(std::max(deadline, now), x.scan_ms));
 }
 
-void expiry_sweeper::leases_changed(std::int64_t ended_ms, bool came_back) {
+void expiry_sweeper::leases_changed(std::int64_t ended_ms) {
     std::vector<object*> all;
     for (auto& [o, x] : all_)
         if (o->type->may_end_below) all.push_back(o);
@@ -92,7 +91,6 @@ void expiry_sweeper::leases_changed(std::int64_t ended_ms, bool came_back) {
         x.scanned_ms = std::min(x.scanned_ms, ended_ms - 1);
         x.scan_ms = now;
         set_due(*o, x, std::min(x.due_ms, now));
-        if (came_back) host_.notify_expired(*o);
     }
 }
 
@@ -107,39 +105,13 @@ void expiry_sweeper::note_contact() {
     if (!contacts_.hears_somebody()) deaf_ = time_.steady_now();
 }
 
-void expiry_sweeper::row_ends(std::int64_t ends_ms) {
-    if (!ends_ms || stopped_) return;
-    auto at = std::max(later(ends_ms, grace_ms), now_ms() + sweep_pause_ms);
-    if (at < sweep_ms_) {
-        sweep_ms_ = at;
-        wake_at(at);
-    }
-}
-
-void expiry_sweeper::cold_waits() {
-    if (cold_ms_ != never_ms || stopped_) return;
-    cold_ms_ = now_ms() + blind_ms;
-    if (cold_ms_ < sweep_ms_) {
-        sweep_ms_ = cold_ms_;
-        wake_at(sweep_ms_);
-    }
-}
-
 /// With a file, the first search of the file for expired objects begins at once. If it finds no deadlines, no timer is
 /// set.
 void expiry_sweeper::start(bool waits) {
     contact_changed();
+    started_ = true;
     if (waits) cold_ms_ = now_ms();
-    if (host_.has_file()) sweep();
-}
-
-void expiry_sweeper::type_known() {
-    if (stopped_ || !host_.has_file()) return;
-    cold_ms_ = now_ms();
-    if (cold_ms_ < sweep_ms_) {
-        sweep_ms_ = cold_ms_;
-        wake_at(sweep_ms_);
-    }
+    if (host_.has_file()) begin_pass();
 }
 
 void expiry_sweeper::stop() {
@@ -163,24 +135,41 @@ void expiry_sweeper::wake_at(std::int64_t at_ms) {
     });
 }
 
+std::int64_t expiry_sweeper::clock_offset_ms() const {
+    return now_ms() - std::chrono::duration_cast<std::chrono::milliseconds>(time_.steady_now()).count();
+}
+
+/// If the wall clock was set back, deadlines that have passed lie ahead again, and must be reported again.
+void expiry_sweeper::look_at_clock() {
+    auto before = std::exchange(clock_offset_ms_, clock_offset_ms());
+    if (clock_offset_ms_ >= before - clock_step_ms) return;
+    for (auto& [at, hash, o] : std::set(due_)) changed(*o);
+    for (auto& [type, w] : watched_) w.since_ms = std::min(w.since_ms, now_ms());
+    rows_changed();
+    host_.clock_went_back();
+}
+
 void expiry_sweeper::step() {
     auto now = now_ms();
     host_.look_whether_awake();
     note_contact();
+    look_at_clock();
     std::size_t visited = 0;
+    bool is_busy = false;
     try {
         while (!due_.empty() && std::get<0>(*due_.begin()) <= now && visited < visits_max) {
-            if (!host_.may_change()) return wake_at(now + busy_ms);
+            if ((is_busy = !host_.may_change())) break;
             ++visited;
             visit(*std::get<2>(*due_.begin()), now);
         }
-        if (visited) host_.end_step();
     } catch (boost::system::system_error const&) {
-        // Sealing a turn has overloaded the space, so nothing was erased. Try again later.
-        return wake_at(now + busy_ms);
+        is_busy = true; // sealing a turn has overloaded the space, so this object is as it was
     }
+    // Seal in any case, so that no change of the program shares a turn with the sweep of its object.
+    if (std::exchange(has_notes_, false) || visited) host_.end_step();
+    if (is_busy) return wake_at(now + busy_ms);
     if (stopped_) return;
-    if (sweep_ms_ <= now && !sweeping_) sweep();
+    if (sweep_ms_ <= now && !sweeping_) begin_pass();
     if (!due_.empty()) wake_at(std::get<0>(*due_.begin()));
     if (sweep_ms_ != never_ms && !sweeping_) wake_at(sweep_ms_);
 }
@@ -233,6 +222,7 @@ void expiry_sweeper::scan(object& o, one& x, std::int64_t now) {
     };
     expiry_walk e{x.scanned_ms, now, goes, elements_max};
     o.fields().end(o.value(), e);
+    o.is_swept = e.erased != 0;
     x.scanned_ms = now;
     x.pause_ms = std::max<std::int64_t>(1'000, std::int64_t(e.looked / 50));
     x.scan_ms = e.next_ms == never_ms     ? never_ms
@@ -286,82 +276,6 @@ std::int64_t expiry_sweeper::goes_at(object const& o, std::int64_t deadline, dea
     auto rank = std::int64_t(hash_bytes(names.view()) % ranks);
     auto first = takeover_ms + (contacts_.is_linked(who) ? linked_ms : 0);
     return later(at, first + rank * 1'000 / std::int64_t(ranks_a_second));
-}
-
-// ---- objects that are not in memory
-
-void expiry_sweeper::sweep() {
-    if (std::exchange(sweeping_, true)) return;
-    if (swept_.h == 0 && swept_.ends_ms == 0 && cold_names_.empty()) {
-        pass_began_ = time_.steady_now();
-        pass_has_loaded_ = false;
-        if (cold_ms_ <= now_ms()) {
-            cold_ms_ = never_ms;
-            cold_names_ = host_.cold_that_ends();
-        }
-    }
-    sweep_ms_ = cold_ms_;
-    if (!cold_names_.empty()) return load_cold();
-    host_.find_due({0, never_ms, swept_, page_max}, [this](std::vector<due_item> const* page) {
-        if (stopped_) return;
-        if (page) return swept(*page);
-        // The file could not be read. Setting this flag makes end_pass() schedule another pass.
-        pass_has_loaded_ = true;
-        end_pass(never_ms);
-    });
-}
-
-/// Called after each load. When no load is left, the pass over the file continues.
-void expiry_sweeper::one_loaded(std::size_t& waiting) {
-    if (--waiting || stopped_) return;
-    sweeping_ = false;
-    sweep();
-}
-
-void expiry_sweeper::load_cold() {
-    auto waiting = std::make_shared<std::size_t>(1);
-    auto one_less = [this, waiting] { one_loaded(*waiting); };
-    for (auto n = std::min(cold_names_.size(), page_max); n; --n) {
-        ++*waiting;
-        host_.load_cold(cold_names_.back(), one_less);
-        cold_names_.pop_back();
-    }
-    one_less();
-}
-
-/// Loads all expired objects of a page. Then asks for the next page.
-void expiry_sweeper::swept(std::vector<due_item> const& page) {
-    auto now = now_ms();
-    auto waiting = std::make_shared<std::size_t>(1);
-    auto next = never_ms;
-    bool ends = page.size() < page_max;
-    auto one_less = [this, waiting] { one_loaded(*waiting); };
-    for (auto& item : page) {
-        if (auto at = later(item.at.ends_ms, grace_ms); at > now) {
-            next = at;
-            ends = true;
-            break;
-        }
-        swept_ = item.at;
-        pass_has_loaded_ = true;
-        ++*waiting;
-        host_.load_due(item, one_less);
-    }
-    if (!ends) return one_less();
-    // The pass ends here. Add one to `waiting`, so that it never reaches 0 and one_loaded() does not continue the pass
-    // when the loads finish.
-    ++*waiting;
-    end_pass(next);
-}
-
-void expiry_sweeper::end_pass(std::int64_t next_ms) {
-    swept_ = {};
-    sweeping_ = false;
-    auto now = now_ms();
-    auto took = std::chrono::duration_cast<std::chrono::milliseconds>(time_.steady_now() - pass_began_).count();
-    if (pass_has_loaded_) next_ms = std::min<std::int64_t>(next_ms, now + pass_pause_ms + 10 * took);
-    if (next_ms != never_ms) sweep_ms_ = std::min(sweep_ms_, std::max(next_ms, now + sweep_pause_ms));
-    if (sweep_ms_ != never_ms) wake_at(sweep_ms_);
 }
 
 } // namespace dunlin

@@ -11,12 +11,18 @@
 // object only after an hour of unbroken contact with at least one peer. No node erases anything in the first five
 // seconds after one of its links has changed.
 //
+// The erase of an element is not a change of the program: it repeats no deadline, and keeps no list element alive.
+//
 // Concurrent   If a member extends a deadline and is cut off for longer than that hour, the others erase what they have
 //              seen. The changes that the member made meanwhile survive.
 // In memory    Objects with a deadline are sorted by the time of their next check. The elements of a map are checked
 //              one by one, at most once a second. For a large map, the pause between checks is 20 µs per element.
 // In the file  Each row contains the first deadline of its object. Expired objects are loaded, 64 at a time. If deltas
 //              wait in memory for a cold object, the object is loaded and checked an hour after they came.
+// Watches      While a type is watched, its cold objects are loaded at their deadlines, and each load reports what has
+//              expired since the last pass over the file. Rows do not show leases, or the deadlines in undecoded
+//              deltas. So when a watch begins, and when a run gets or loses its lease, a pass looks ahead: it loads all
+//              objects of the type whose rows are due within the hour.
 // Bounds       An entry erases at most 256 objects, and 1,024 elements of one object.
 // Size         Each object with a deadline takes about 120 bytes.
 // Source       Random delays that keep nodes from repeating each other's work are from Floyd et al. 1997 (SRM). The
@@ -25,10 +31,12 @@
 // Folder lib/expiry/: deadlines of objects, and nodes that are present. Read next: leases.hpp: what disappears with a
 // node.
 #pragma once
+#include "../../crdt/causal/stamp.hpp"
 #include "../../net/system/seams.hpp"
 #include "../object/object.hpp"
 #include "../store/store_rows.hpp"
 #include <boost/unordered/unordered_flat_map.hpp>
+#include <map>
 #include <set>
 #include <tuple>
 
@@ -62,8 +70,10 @@ public:
     /// Seals the erases that the sweeper has just made into one entry, and notifies watches.
     virtual void end_step() = 0;
     virtual void erase(object& o) = 0;
-    /// Notifies watches that the object, or something in it, has expired or is visible again.
+    /// Notes for the watches that the object, or something in it, has expired. end_step() notifies them.
     virtual void notify_expired(object& o) = 0;
+    /// Tells watches and indexes that expired objects may exist again.
+    virtual void clock_went_back() = 0;
     /// Checks whether this process was suspended. If so, its links may have missed data, and the space reconnects them.
     /// The sweeper erases nothing until they are connected again.
     virtual void look_whether_awake() = 0;
@@ -75,9 +85,11 @@ public:
     /// Reads a page of the stored objects that have deadlines, earliest first. Passes null to `done` if the file cannot
     /// be read at the moment.
     virtual void find_due(due_query query, std::function<void(std::vector<due_item> const*)> done) = 0;
-    /// Loads an object and calls look_at() for it.
-    virtual void load_due(due_item const& item, std::function<void()> done) = 0;
-    virtual void load_cold(type_and_key const& name, std::function<void()> done) = 0;
+    /// Null if the row is damaged.
+    virtual object_type* type_of_row(due_item const& item) = 0;
+    /// Loads an object and calls look_at() for it. `ok` is false if the load has failed and should be repeated.
+    virtual void load_due(due_item const& item, std::function<void(bool ok)> done) = 0;
+    virtual void load_cold(type_and_key const& name, std::function<void(bool ok)> done) = 0;
     /// The objects that are not in memory, have pending deltas, and may have deadlines.
     virtual std::vector<type_and_key> cold_that_ends() = 0;
 
@@ -100,6 +112,8 @@ public:
     }
     /// The earliest time at which the object, or something in it, may expire.
     static std::int64_t next_end_ms(object const& o);
+    /// True if the object holds a write of one of the runs with these slots.
+    static bool has_writes_of(object const& o, std::set<std::uint32_t> const& runs);
 
     expiry_sweeper(expiry_host& host, member_contact const& contact, clock& time, any_io_executor const& executor,
                    writers const& table);
@@ -107,14 +121,24 @@ public:
     /// Sets the writer slot of this run.
     void own(std::uint32_t self) { self_ = self; }
 
-    /// The deadlines of an object may have changed, or the object was loaded into memory.
+    /// The deadlines of an object may have changed.
     void changed(object& o);
+    /// The object has come into memory, or is about to leave it. Both report to the watches of its type what has
+    /// expired unnoticed.
+    void loaded(object& o);
     void forget(object& o);
     /// The object was loaded because its row says that it has expired: checks it now.
     void look_at(object& o);
     /// Checks all elements that depend on leases. Called when a lease has ended early, at `ended_ms`, or when a run
     /// whose lease had ended came back.
-    void leases_changed(std::int64_t ended_ms, bool came_back);
+    void leases_changed(std::int64_t ended_ms);
+    /// These runs have got or lost their lease. Reports the cold objects that they have written, if watched.
+    void runs_changed(object_type& type, std::set<std::uint32_t> const& runs);
+    /// Called when a type gets its first watch, and when it loses its last one.
+    void watch_begins(object_type& type);
+    void watch_ends(object_type& type) { watched_.erase(&type); }
+    /// Called when cold objects may have got deadlines that the sweeper has not seen, as by the join of a state.
+    void rows_changed();
     /// Called when a link is made or broken. Erasing pauses, because the peer may have extended a deadline.
     void contact_changed();
     /// Called when an object's row is queued for the file. Schedules a check after `ends_ms`, its earliest deadline.
@@ -136,6 +160,15 @@ private:
         std::int64_t scanned_ms = 0, pause_ms = 0;
         bool expired = false; // watches were notified that the object has expired
     };
+    struct watched_type {
+        std::int64_t since_ms = 0;    // all that has expired in cold objects until this time was reported
+        std::set<std::uint32_t> runs; // the runs whose leases have changed, until a pass has reported their objects
+        bool is_blind = true;         // the next pass must look ahead
+        bool looks_ahead = false;     // the running pass does
+    };
+    /// How long after its deadline an object may be erased. Clocks may differ by up to ahead_max. Five seconds are
+    /// added, so that a change that another node made just before the deadline can arrive here.
+    static constexpr std::int64_t grace_ms = hybrid_clock::ahead_max.count() + 5'000;
     /// (time of the next check, hash of the object, object). The hash makes the order deterministic if times are equal.
     using place = std::tuple<std::int64_t, std::uint64_t, object*>;
 
@@ -153,10 +186,20 @@ private:
     std::int64_t sweep_ms_ = never_ms, cold_ms_ = never_ms;
     std::vector<type_and_key> cold_names_; // objects that this pass has to load
     due_place swept_;                      // the last row that this pass has loaded
-    std::chrono::nanoseconds pass_began_{};
-    bool sweeping_ = false, pass_has_loaded_ = false, stopped_ = false;
+    std::map<object_type const*, watched_type> watched_;
+    /// pass_began_, pass_ms_: when the last pass began. rested_: the next one does not begin before this time.
+    std::chrono::nanoseconds pass_began_{}, rested_{};
+    std::int64_t pass_ms_ = 0;
+    std::int64_t clock_offset_ms_ = 0; // the wall clock minus the steady clock, at the last step
+    std::size_t loads_ = 0;            // the loads for which the pass waits
+    bool sweeping_ = false, pass_has_loaded_ = false, pass_has_failed_ = false, pass_is_at_end_ = false;
+    bool has_notes_ = false; // watches have to be notified
+    bool started_ = false, stopped_ = false;
 
+    static std::int64_t later(std::int64_t at, std::int64_t by) { return at > never_ms - by ? never_ms : at + by; }
     std::int64_t now_ms() const;
+    std::int64_t clock_offset_ms() const;
+    void look_at_clock();
     void set_due(object& o, one& x, std::int64_t at_ms);
     void wake_at(std::int64_t at_ms);
     void step();
@@ -168,11 +211,17 @@ private:
     std::int64_t goes_at(object const& o, std::int64_t deadline, deadline_setters const& set_by, bool by_lease,
                          std::int64_t now) const;
     void note_contact();
+
+    // ---- expiry_sweeper_cold.cpp
+    std::int64_t report_since(object& o, std::int64_t since_ms, bool anyway);
+    void plan_sweep(std::int64_t at_ms);
+    void look_ahead(object_type const& type, watched_type& w);
+    void begin_pass();
     void sweep();
-    void load_cold();
-    void one_loaded(std::size_t& waiting);
+    std::function<void(bool)> count_load();
     void swept(std::vector<due_item> const& page);
-    void end_pass(std::int64_t next_ms);
+    bool is_wanted_by_watch(due_item const& item);
+    void end_pass();
 };
 
 } // namespace dunlin

@@ -12,6 +12,7 @@ leases::~leases() = default;
 void leases::start(object& runs) {
     runs_ = &runs;
     changed();
+    take_changed_runs();
     if (wanted_) wake_in(std::chrono::milliseconds(1));
 }
 
@@ -71,6 +72,17 @@ leases::news leases::changed() {
         if (was && was <= now && is > now) changes.came_back = true;
     }
     return changes;
+}
+
+std::set<std::uint32_t> leases::take_changed_runs() {
+    auto runs = std::exchange(present_, {});
+    auto now = time_.wall_now().count();
+    for (std::uint32_t s = 0; s < until_ms_.size(); ++s) {
+        if (s == self_ || until_ms_[s] <= now) continue;
+        present_.insert(s);
+        if (!runs.erase(s)) runs.insert(s);
+    }
+    return runs;
 }
 
 void leases::end() {

@@ -20,6 +20,7 @@
 #include "../../crdt/object.hpp"
 #include "../../net/system/seams.hpp"
 #include "../object/object.hpp"
+#include <set>
 
 namespace dunlin {
 
@@ -63,6 +64,8 @@ public:
     };
     /// Called when the object with the leases has changed. Reports leases that ended early or came back.
     news changed();
+    /// The slots of the other runs that have got or lost their lease since the last call.
+    std::set<std::uint32_t> take_changed_runs();
     /// The time at which an announcement expires, given the slot of its writer and its stamp.
     std::int64_t of(std::uint32_t slot, std::uint64_t stamp) const;
     /// Ends the lease of this run in the running turn: everything that it has announced disappears.
@@ -80,6 +83,7 @@ private:
     std::uint32_t self_ = writers::none;
     object* runs_ = nullptr;
     std::vector<std::int64_t> until_ms_; // when the lease of each slot ends; 0: it has none
+    std::set<std::uint32_t> present_;    // the other runs that had a lease at the last take_changed_runs()
     std::unique_ptr<timer> timer_;
     bool wanted_ = false, ended_ = false, is_waking_ = false, stopped_ = false;
 

@@ -100,7 +100,8 @@ void indexes::look_at_ends(field_index& x) {
     }
     for (auto& [ends_ms, name] : x.rows.expired(now)) {
         bytes_view key = name;
-        if (auto o = host_.in_memory(x.of.type, key); o && o->made_by == x.of.type.ops)
+        // An object in the turn has changes of an atomic, which may still be undone.
+        if (auto o = host_.in_memory(x.of.type, key); o && !o->in_turn && o->made_by == x.of.type.ops)
             take(x, *o);
         else if (x.rows.ends_surely(key)) {
             x.hidden_ms = std::max(x.hidden_ms, ends_ms);
@@ -156,7 +157,8 @@ void indexes::page_arrived(field_index& x, boost::system::error_code ec,
     x.lacks = x.lacks || ec == node_errc::object_unknown;
     if (ec && (ec != node_errc::object_unknown || host_.rows_mislead())) {
         x.is = field_index::none;
-        return refuse(x, ec, false);
+        refuse(x, ec, false);
+        return wake();
     }
     if (!end)
         return host_.later([this, &x, round, last] {
@@ -169,6 +171,10 @@ void indexes::page_arrived(field_index& x, boost::system::error_code ec,
 
 void indexes::outdated() {
     for (auto& t : all_) outdated(*t);
+}
+
+void indexes::outdated(object_type& type) {
+    if (type.indexes) outdated(*type.indexes);
 }
 
 void indexes::outdated(indexed_type& t) {
@@ -230,7 +236,7 @@ void indexes::loaded(indexed_type& t, load_queue::load const& l, boost::system::
         t.loads.fail(l); // the next query repeats the load
         hold_no_more();
         for (auto& x : t.all) refuse(*x, ec, false);
-        return;
+        return wake();
     }
     if (ec) unknown(t.type);
     t.loads.finish(l);

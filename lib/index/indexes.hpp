@@ -8,8 +8,9 @@
 // part of an atomic. While a query waits, peers may change more objects that must be loaded. Then the space takes no
 // more entries from peers until all of these objects are loaded.
 //
-// Objects also change without entries, when a peer's state is joined or the file is opened again. Then the indexes are
-// discarded, and the next query or a watch builds them again.
+// Objects also change without entries: when a peer's state is joined, the file is opened again, the clock is set back,
+// or a run gets or loses its lease. Then the indexes are discarded, and the next query or a watch builds them again.
+// If a read fails while a watch waits, it is tried again each second.
 // Bounds   At most 64 objects are loaded at a time. If 65,536 objects wait to be loaded, the indexes of their type are
 //          discarded. All indexes together may use half of the memory setting. Beyond that, a query fails with
 //          `memory_full`.
@@ -93,6 +94,8 @@ public:
     void unknown(object_type& type);
     /// The rows in the file may differ from those that were read: all indexes must be read again.
     void outdated();
+    /// The same for the indexes of one type. The caller must call notify().
+    void outdated(object_type& type);
     /// A turn or an entry has ended: answers the queries that wait for a change.
     void notify();
     void stop();

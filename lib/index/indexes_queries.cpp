@@ -127,12 +127,17 @@ void indexes::notify_soon() {
 }
 
 /// Sets the timer to the earliest deadline in the indexes that have waiting queries. An object that expires leaves its
-/// index without an entry, so only this timer makes these queries notice.
+/// index without an entry, so only this timer makes these queries notice. The timer also repeats reads that have
+/// failed.
 void indexes::wake() {
     auto first = never_ms;
     for (auto& t : all_)
-        for (auto& x : t->all)
-            if (!x->waiting.empty()) first = std::min(first, x->rows.first_end_ms());
+        for (auto& x : t->all) {
+            if (x->waiting.empty()) continue;
+            first = std::min(first, x->rows.first_end_ms());
+            if (x->is == field_index::none || t->loads.stalled())
+                first = std::min<std::int64_t>({first, timer_at_ms_, time_.wall_now().count() + 1'000});
+        }
     if (first == timer_at_ms_) return;
     timer_at_ms_ = first;
     if (first == never_ms) return timer_->cancel();
@@ -141,6 +146,10 @@ void indexes::wake() {
     timer_->expires_after(std::chrono::milliseconds(in), [this] {
         timer_at_ms_ = never_ms;
         moved_ = true;
+        for (auto& t : all_) {
+            t->loads.resume();
+            load_more(*t);
+        }
         notify();
         wake();
     });

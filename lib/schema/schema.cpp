@@ -26,6 +26,14 @@ std::vector<std::string> schema_lines(struct_ops const& ops) {
     return lines;
 }
 
+bool has_presence(struct_ops const& ops) {
+    auto lines = schema_lines(ops);
+    return std::any_of(lines.begin(), lines.end(), [](auto& text) {
+        schema_line l;
+        return read_line(text, l) && l.kind.substr(0, l.kind.find('{')).find('P') != l.kind.npos;
+    });
+}
+
 bool read_line(std::string_view text, schema_line& line) {
     auto first = text.find('\0');
     auto second = first == text.npos ? first : text.find('\0', first + 1);

@@ -28,6 +28,9 @@ DUNLIN_OBJECT_AS("dunlin.schema", schema_object, lines)
 /// One schema line (type, field name, kind) for each field of a struct, and of all structs nested in it.
 std::vector<std::string> schema_lines(struct_ops const& ops);
 
+/// True if the struct has a presence, at any depth.
+bool has_presence(struct_ops const& ops);
+
 struct schema_line {
     std::string_view type, name, kind;
 };

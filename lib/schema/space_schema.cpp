@@ -23,13 +23,22 @@ void add_known(kind_registry const& kinds, std::string const& type, std::vector<
 }
 } // namespace
 
+void space_schema::own(node_id const& self) { self_ = to_hex(view_of(self)); }
+
+void space_schema::declare(struct_ops const& ops) {
+    for (auto& l : schema_lines(ops)) note(l, {}, source::program);
+}
+
 void space_schema::take(object& o) {
     object_ = &o;
     learn_all(o);
 }
 
 void space_schema::learn_all(object const& o) {
-    for (auto l : lines_of(o)) types_.add_line(l);
+    for (auto l : lines_of(o)) {
+        auto by = lines_of(o).said_by(l);
+        if (types_.add_line(l)) note(l, by ? to_hex(view_of(table_.id(by.slot()).node)) : "", source::stored_line);
+    }
 }
 
 bool space_schema::learn(bytes_view delta, node_id const& by) {
@@ -44,10 +53,7 @@ bool space_schema::learn(bytes_view delta, node_id const& by) {
         for (auto k = set_head / 2; k && set.ok(); --k) {
             auto line = set.bytes();
             if (set.u() != 1) return false;
-            if (set.ok()) {
-                warn_of_two_kinds(line, by);
-                types_.add_line(line);
-            }
+            if (set.ok() && types_.add_line(line)) note(line, to_hex(view_of(by)), source::new_line);
         }
     }
     return true;
@@ -62,23 +68,42 @@ void space_schema::describe(object_type& type, node_id const& self) {
     add_known(types_.kinds(), type.name, all);
     for (auto& l : all) {
         if (lines.contains(l)) continue;
-        warn_of_two_kinds(l, self);
+        note(l, to_hex(view_of(self)), source::new_line);
         lines.insert(l);
         types_.add_line(l);
     }
 }
 
-/// Raises an alarm, once, if programs give one name to fields of different kinds. Both fields are kept.
-void space_schema::warn_of_two_kinds(bytes_view text, node_id const& by) const {
+/// Records the kind of a field. The members of a nested struct have names such as "outer.inner", so "outer" counts as a
+/// name too, with the kind "struct".
+void space_schema::note(bytes_view line, std::string const& node, source from) {
     schema_line l;
-    if (!object_ || !read_line(text, l) || types_.kinds().find(l.type, field_id(l.name, l.kind))) return;
-    if (!types_.kinds().names(l.type, l.name)) return;
-    std::string warning = "the field " + json_name(l.name) + " of " + json_name(l.type) +
-                          " has another kind than before: " + json_name(l.kind) + " says node " + to_hex(view_of(by));
-    auto all = kinds_of(lines_of(*object_), table_);
-    for (auto& [kind, who] : all[{std::string(l.type), std::string(l.name)}])
-        if (kind != l.kind) warning += ", " + json_name(kind) + (who.empty() ? " says this node" : " says node " + who);
-    alarm_(warning + "; both are kept, as two fields: give one of them another name");
+    if (!read_line(line, l)) return;
+    auto one = [&](std::string_view name, std::string_view kind) {
+        auto& kinds = names_[{std::string(l.type), std::string(name)}];
+        bool is_new = kinds.nodes.emplace(kind, node).second;
+        kinds.is_declared = kinds.is_declared || from == source::program;
+        if (kinds.is_declared || (is_new && from == source::new_line)) warn_of_two_kinds(l.type, name, kinds);
+    };
+    one(l.name, l.kind);
+    auto dot_at = l.name.find('.');
+    for (unsigned depth = 0; dot_at != l.name.npos && depth < depth_max; ++depth) {
+        one(l.name.substr(0, dot_at), "struct");
+        dot_at = l.name.find('.', dot_at + 1);
+    }
+}
+
+/// Raises an alarm, once, if programs give one name to fields of different kinds. Both fields are kept.
+void space_schema::warn_of_two_kinds(std::string_view type, std::string_view name, kinds_of_name& kinds) {
+    if (std::exchange(kinds.warned, kinds.nodes.size()) == kinds.nodes.size()) return;
+    std::string all;
+    for (auto& [kind, node] : kinds.nodes) {
+        auto& who = node.empty() ? self_ : node;
+        all += (all.empty() ? "" : ", ") + json_name(kind) + (who.empty() ? " says this node" : " says node " + who);
+    }
+    alarm_(
+        "the field " + json_name(name) + " of " + json_name(type) + " has another kind than before: " + all +
+        ". Each kind is a field of its own, and does not show the values of the others. Give the new one another name");
 }
 
 void space_schema::to_json(boost::json::object& out) const {

@@ -1,5 +1,8 @@
 // Space schema: reads and extends the schema object of a space (schema.hpp). Through this object, nodes tell each other
 // the fields of their types.
+//
+// A field whose kind has changed is a new, empty field. So an alarm says when one name has two kinds: as soon as the
+// program declares one of them, or a node adds the second one to the schema.
 // Threads  Used only on the executor of the space.
 #pragma once
 #include "../object/type_registry.hpp"
@@ -15,6 +18,10 @@ public:
     space_schema(type_registry& types, writers const& table, std::function<void(std::string const&)> alarm)
         : types_(types), table_(table), alarm_(std::move(alarm)) {}
 
+    /// Sets the id of this node, for alarms.
+    void own(node_id const& self);
+    /// Called when the program first uses a struct. Changes nothing in the schema object.
+    void declare(struct_ops const& ops);
     /// Sets the schema object, after it was read or created. It stays in memory.
     void take(object& o);
     /// The schema object; null if it was not read yet.
@@ -39,7 +46,18 @@ private:
     std::function<void(std::string const&)> alarm_;
     object* object_ = nullptr;
 
-    void warn_of_two_kinds(bytes_view line, node_id const& by) const;
+    /// The kinds of one name, in the schema and in the program.
+    struct kinds_of_name {
+        std::map<std::string, std::string> nodes; // kind -> the id of the node that gave it; empty: this node
+        bool is_declared = false;
+        std::size_t warned = 1; // the number of kinds at the last alarm
+    };
+    std::map<std::pair<std::string, std::string>, kinds_of_name> names_; // by type and name
+    std::string self_;
+
+    enum class source { program, new_line, stored_line };
+    void note(bytes_view line, std::string const& node, source from);
+    void warn_of_two_kinds(std::string_view type, std::string_view name, kinds_of_name& kinds);
 };
 
 } // namespace dunlin

@@ -26,6 +26,7 @@ std::vector<object*> entry_maker::flush(std::vector<object*> const& all, std::si
         flushed(*o, erased);
         if (rare_path<"turn: the delta of an object goes on in the next entry">(f.more)) break;
         o->in_turn = false;
+        o->is_swept = false;
         ++from;
     }
     removed_before_ = f.removed_before;
@@ -47,6 +48,7 @@ inline bool entry_maker::write_delta(object& o, delta_writer& f, std::size_t byt
     out.u8(0); // the length of the delta, patched below
     auto const delta = out.size();
     auto members = struct_ops::touched_in(o.head().dirty);
+    f.is_sweep = o.is_swept;
     f.full_at_bytes = std::max(bytes_wanted, delta + 4096);
     if (!o.fields().flush(o.value(), f)) {
         out.resize(size_before);

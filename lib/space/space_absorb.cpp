@@ -89,16 +89,17 @@ void space_body::note_change(object& o, std::uint64_t members, bool remote, dot 
     watches_.note(o, c, is_saved(at));
 }
 
-/// Notifies watches of a change to a cold object. The object is loaded to find out whether it is erased. The watches
-/// are notified even if the load fails.
+/// Notifies watches of a change to a cold object. The object is loaded to find out whether it is erased. If the load
+/// fails, the watches are told that any object may have been erased.
 void space_body::notify_of_pending(object_type& type, change_record c) {
     auto key = c.key;
-    open(type, key, while_running([this, &type, c = std::move(c)](boost::system::error_code, object* o) mutable {
-             if (o) c.erased = !o->shows();
-             watches_.note(type, c, is_saved(c.last));
-             if (o) unpin(*o);
-             notify_watches();
-         }));
+    look_into(type, key, [this, &type, c = std::move(c)](object* o, bool has_failed) mutable {
+        if (o) c.erased = !o->shows();
+        watches_.note(type, c, is_saved(c.last));
+        if (!has_failed) return;
+        watches_.note_without_key(type, true);
+        expiry_sweeper_.rows_changed();
+    });
 }
 
 void space_body::notify_watches() {

@@ -38,6 +38,7 @@ void space_body::own(writer_id const& w) {
     rights_.own(self_);
     expiry_sweeper_.own(self_);
     leases_.own(self_);
+    schema_.own(w.node);
     ephemerals_.own(w);
     intake_.own(self_);
     checks_.own(self_);

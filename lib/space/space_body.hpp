@@ -112,9 +112,11 @@ public:
     bool is_unknown(object const& o) const override { return cold_.is_unknown(o); }
     void end_step() override;
     void find_due(due_query query, std::function<void(std::vector<due_item> const*)> done) override;
-    void load_due(due_item const& item, std::function<void()> done) override;
+    object_type* type_of_row(due_item const& item) override;
+    void load_due(due_item const& item, std::function<void(bool ok)> done) override;
     std::vector<type_and_key> cold_that_ends() override;
-    void load_cold(type_and_key const& name, std::function<void()> done) override;
+    void load_cold(type_and_key const& name, std::function<void(bool ok)> done) override;
+    void clock_went_back() override;
 
     // ---- objects in the order of a field (indexes.hpp)
     indexes& orders() { return indexes_; }
@@ -365,6 +367,7 @@ private:
     std::vector<object*> join_residents(incoming_state const& s);
     void switch_to(incoming_state const& s) override;
     void joined_in_part(std::string const& why) override;
+    void join_is_interrupted();
     void state_finished(bool ok) override;
     void join_has_ended() override;
     // ---- space_rights.cpp
@@ -393,6 +396,8 @@ private:
     void send_ephemerals(peer_number to, word::ephemerals&& content) override { setup_.send(to, std::move(content)); }
     void when_link_is_idle(peer_number p) override;
     void deadlines_changed(object& o);
+    void notify_of_leases();
+    void look_into(object_type& type, std::string const& key, std::function<void(object*, bool has_failed)> f);
     std::size_t copies_of(dot d) const override;
     void ask_for_room() override;
     void check_room() override { waits_.check_room(); }

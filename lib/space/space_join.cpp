@@ -32,9 +32,9 @@ static void note_rows(incoming_state const& s, type_registry const& types, objec
                       watch_notifier& watches) {
     for (auto& [name, keys] : s.changed) {
         auto& type = *types.find(name);
-        for (auto& [key, erased] : keys) {
+        for (auto& [key, change] : keys) {
             if (objects.find(type, key)) continue;
-            watches.note(type, {key, ~std::uint64_t(0) >> 1, erased, true, dot()}, true);
+            watches.note(type, change, true);
         }
     }
 }
@@ -104,7 +104,13 @@ void space_body::switch_to(incoming_state const& s) {
     if (on_entry) on_entry(true);
 }
 
+/// The notes for the watches are lost with the incoming state, and a later join finds these rows unchanged.
+void space_body::join_is_interrupted() {
+    for (auto& [name, type] : types_) watches_.note_without_key(*type, true);
+}
+
 void space_body::joined_in_part(std::string const& why) {
+    join_is_interrupted();
     setup_.alarm("a state of space " + setup_.name + " was joined in part: " + why +
                  "; what is not in memory waits for a peer's");
 }
@@ -123,8 +129,9 @@ void space_body::state_finished(bool ok) {
 void space_body::join_has_ended() {
     auto waiting = std::exchange(after_joining_, {});
     for (auto& w : waiting) w();
+    expiry_sweeper_.rows_changed();
     indexes_.outdated();
-    indexes_.notify();
+    notify_watches();
     rows_.moved();
     gossip_.schedule();
 }
@@ -144,6 +151,7 @@ void space_body::nobody_else() {
     cold_.set_known({schema_.get()->type, space_schema::key});
     cold_.set_known({types_.find(leases::type_name), leases::key});
     row_.save();
+    expiry_sweeper_.rows_changed();
     indexes_.outdated();
     indexes_.notify();
     fold_log();

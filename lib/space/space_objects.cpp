@@ -145,7 +145,7 @@ void space_body::loaded(object_type& type, object_name const& name, boost::syste
     }
     objects_.measure(o);
     if (since) mark_dirty(o, *since);
-    if (type.may_end) expiry_sweeper_.changed(o);
+    if (type.may_end) expiry_sweeper_.loaded(o);
     finish_open(type, key, {}, &o);
 }
 

@@ -44,6 +44,7 @@ void space_body::reopened(stored_space const& held, store_summary const& file) {
     for (auto& r : held.rows) rows.push_back({r.row, spans_here(r.spans)});
     // The file still counts as failed, so this entry goes only to the log in memory. It is written later.
     seal();
+    if (intake_.is_joining()) join_is_interrupted();
     intake_.file_was_lost();
     store_error_ = store_errc::reopen_needed;
     auto from = log_.saved_position();

@@ -15,12 +15,14 @@ object_type& space_body::type_of(struct_ops const& ops, bool reserved) {
     bool fresh = !types_.find(name);
     auto& t = types_.of(ops);
     if (fresh && t.may_end && loaded_) expiry_sweeper_.type_known();
+    if (fresh) schema_.declare(ops);
     if (t.ops != &ops) {
         if (t.known)
             throw_bad_struct("two structs of this program have the public name '" + name +
                              "': rename one, or use DUNLIN_OBJECT_AS");
         if (in_atomic()) throw_bad_call("the first use of the type '" + name + "' is inside an atomic: open it before");
         relocate(t, ops);
+        schema_.declare(ops);
         if (t.may_end) expiry_sweeper_.type_known();
     }
     return t;

@@ -36,6 +36,7 @@ boost::intrusive_ptr<watch_group> space_body::add_watch(object_watch& w, object*
     thread_check::scope inside(threads());
     if (o) pin(*o);
     auto& group = o ? o->watches : t->watches;
+    if (!group && !o) expiry_sweeper_.watch_begins(*t);
     if (!group) group = new watch_group(setup_.executor, o);
     group->add(w);
     watches_.add(w);
@@ -47,7 +48,20 @@ void space_body::remove_watch(object_watch& w, object* o, object_type* t) {
     auto& group = o ? o->watches : t->watches;
     group->remove(w);
     if (group->empty()) group.reset();
+    if (!group && !o) expiry_sweeper_.watch_ends(*t);
     if (o) unpin(*o);
+}
+
+/// Loads an object, calls f with it, and notifies the watches. Unlike open(), this works when the program holds all
+/// memory, because the object can be evicted right away. An unknown object is no failure: a state will replace it.
+void space_body::look_into(object_type& type, std::string const& key, std::function<void(object*, bool has_failed)> f) {
+    open_handler look = while_running([this, f = std::move(f)](boost::system::error_code ec, object* o) {
+        f(o, ec && ec != node_errc::object_unknown);
+        if (o) unpin(*o);
+        notify_watches();
+    });
+    if (ended() || rebuilding() || find(type, key)) return open(type, key, std::move(look));
+    if (objects_.load({&type, key}, std::move(look))) load(type, key);
 }
 
 } // namespace dunlin

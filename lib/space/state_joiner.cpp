@@ -126,7 +126,7 @@ bool state_joiner::join_cold(type_and_key const& name, object_state const& row, 
     auto before = is_watched ? codec_.encode(*o) : std::string();
     objects_.join(*o, other.get(), is_known);
     auto state = codec_.encode(*o);
-    if (is_watched) host_.note_joined(*o, state != before);
+    if (is_watched) host_.note_joined(*o, !is_known || state != before);
     if (o->fields().vacant(o->value())) {
         if (row.is != row_presence::absent || in_place_) host_.write_joined(*o, {});
         return true;

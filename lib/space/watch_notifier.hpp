@@ -19,6 +19,10 @@ public:
     void note(object const& o, change_record const& c, bool is_saved);
     /// Notes a change of an object that is not in memory.
     void note(object_type const& type, change_record const& c, bool is_saved);
+    /// Notes that any objects of the type may have changed. `erased`: some may also have been erased.
+    void note_without_key(object_type const& type, bool erased) {
+        note(type, {{}, ~std::uint64_t(0) >> 1, erased, true, dot()}, true);
+    }
     /// Calls the watches for which a change was noted.
     void notify();
     /// The entries in `durable` are on disk now. Watches that wait for the disk can report these changes.

@@ -68,9 +68,7 @@ public:
     bool const in_place;
     /// Received objects that the space joins in its last step: those in memory here, or all if there is no file.
     std::map<type_and_key, object_state> objects;
-    /// Changes for watches: type -> key -> whether the object is erased. A watch reports only a limited number of keys,
-    /// so this map does not grow much beyond that limit.
-    std::map<std::string, std::map<std::string, bool>> changed;
+    std::map<std::string, changes_by_key> changed; // for the watches, by the name of the type
     // The next two members are used only for a state that is written in place.
     std::set<type_and_key> late;   // objects in `changed` that got deltas from the entries sent after the objects
     std::int64_t first_end_ms = 0; // the earliest deadline in the received rows; 0: there is none

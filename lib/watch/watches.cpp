@@ -68,8 +68,9 @@ void object_watch::cancel() {
 void object_watch::join(change_record& to, change_record const& c) {
     to.members |= c.members;
     // For one object, the later change decides whether it is erased. A record without a key covers several objects, and
-    // stays marked if any of them was erased.
-    to.erased = c.erased || (to.erased && to.key.empty());
+    // stays marked if any of them was erased. An ephemeral creates no object.
+    to.erased = c.erased || (to.erased && (to.key.empty() || c.ephemeral));
+    to.ephemeral = to.ephemeral && c.ephemeral;
     to.remote |= c.remote;
     if (c.last) to.last = c.last;
 }
@@ -77,34 +78,32 @@ void object_watch::join(change_record& to, change_record const& c) {
 /// Adds a change to the record of its key. If there are too many keys, the change goes into one record without a key.
 /// The user can then find changed objects by listing them, but not erased objects. So the limit is higher for the keys
 /// of erased objects.
-void object_watch::merge(change_record const& c) {
-    if (ready_.size() < (c.erased ? erased_max : keys_max) || ready_.contains(c.key)) {
-        auto [it, fresh] = ready_.try_emplace(c.key, c);
-        if (!fresh) join(it->second, c);
-        return;
-    }
-    auto [it, fresh] = ready_.try_emplace(std::string(), c);
-    if (!fresh) join(it->second, c);
-    it->second.key.clear();
+void changes_by_key::add(change_record const& c) {
+    auto most = object_watch::keys_max + (c.erased ? 1 + object_watch::erased_max : 0);
+    bool fits = records_.size() < most || records_.contains(c.key);
+    auto [it, fresh] = records_.try_emplace(fits ? c.key : std::string(), c);
+    if (!fits) it->second.key.clear();
+    if (!fresh) object_watch::join(it->second, c);
 }
 
+/// A change that needs no save still waits behind the unsaved ones, because the last change of an object decides
+/// whether it is reported as erased.
 void object_watch::note(change_record c, bool saved) {
     if (c.ephemeral && when_ == when::saved) return;
-    if (when_ == when::applied || saved || !c.last) return merge(c);
-    if (unsaved_.size() < unsaved_max) return unsaved_.push_back(std::move(c));
-    auto& last = unsaved_.back();
-    if (last.key != c.key) {
-        last.key.clear();
-        last.members = ~std::uint64_t(0) >> 1;
-    }
-    join(last, c);
+    bool needs_save = when_ == when::saved && !saved && c.last;
+    if (!needs_save && unsaved_.empty()) return ready_.add(c);
+    bool is_new = needs_save && (unsaved_.empty() || !unsaved_.back().entries.covers(c.last));
+    if (is_new && unsaved_.size() < unsaved_max) unsaved_.emplace_back();
+    if (is_new) unsaved_.back().entries.add(c.last);
+    unsaved_.back().changes.add(c);
 }
 
 void object_watch::saved(version_vector const& durable) {
     if (held_ && durable.covers(*held_)) held_.reset();
-    while (!unsaved_.empty() && durable.covers(unsaved_.front().last)) {
-        merge(unsaved_.front());
-        unsaved_.pop_front();
+    for (; !unsaved_.empty(); unsaved_.pop_front()) {
+        auto& [entries, changes] = unsaved_.front();
+        if (!std::all_of(entries.begin(), entries.end(), [&](dot d) { return durable.covers(d); })) break;
+        for (auto& [key, c] : changes) ready_.add(c);
     }
     if (waits.is_linked() && has_news()) group_->look_at(*this);
 }
@@ -113,13 +112,10 @@ std::optional<change_record> object_watch::take() {
     if (!has_news()) return std::nullopt;
     if (first_) {
         first_ = false;
-        auto all = change_record{object_->key, ~std::uint64_t(0) >> 1, false, false, dot()};
-        ready_.clear();
-        return all;
+        bool erased = !ready_.empty() && ready_.take().erased;
+        return change_record{object_->key, ~std::uint64_t(0) >> 1, erased, false, dot()};
     }
-    auto c = std::move(ready_.begin()->second);
-    ready_.erase(ready_.begin());
-    return c;
+    return ready_.take();
 }
 
 void object_watch::deliver() {

@@ -6,14 +6,14 @@
 //
 // Watches are notified after a whole entry was applied. A watch made with `when::saved` reports a change only when the
 // change is on this node's disk. The same holds for the present state, which the watch of an object reports first.
-// Bounds  A watch distinguishes 62 members (all others share one bit), 1,024 keys of a type (16,384 if the objects were
-//         erased), and 64 unsaved entries. Beyond that, changes are merged. A record may then name a member that did
-//         not change, but it never misses a change. A record that covers several objects has no key.
+// Bounds  A watch distinguishes 62 members (all others share one bit), 1,024 keys of a type (and 16,384 more if the
+//         objects were erased), and 64 unsaved entries. Beyond that, changes are merged. A record may then name a
+//         member that did not change, but it never misses a change. A record that covers several objects has no key.
 //
 // Folder lib/watch/: what each watch has not reported yet. Read next: watch_group.hpp: the watches of one object or
 // type.
 #pragma once
-#include "../../crdt/causal/dot.hpp"
+#include "../../crdt/causal/dots.hpp"
 #include <boost/asio/any_completion_handler.hpp>
 #include <boost/intrusive/list_hook.hpp>
 #include <boost/smart_ptr/intrusive_ptr.hpp>
@@ -41,6 +41,21 @@ struct change_record {
     bool remote = false;
     dot last;               // the latest entry among these changes; used for the receipt
     bool ephemeral = false; // a change of ephemerals, which are never written to disk
+};
+
+/// Changes of the objects of one type: a record for each key, and one without a key for those that do not fit.
+class changes_by_key {
+    std::map<std::string, change_record> records_;
+
+public:
+    void add(change_record const& c);
+    /// Removes and returns the first record. There must be one.
+    change_record take() { return std::move(records_.extract(records_.begin()).mapped()); }
+    void erase(std::string const& key) { records_.erase(key); }
+    bool contains(std::string const& key) const { return records_.contains(key); }
+    bool empty() const { return records_.empty(); }
+    auto begin() const { return records_.begin(); }
+    auto end() const { return records_.end(); }
 };
 
 std::string change_json(struct_ops const& type, change_record const& c);
@@ -88,13 +103,17 @@ private:
     boost::intrusive_ptr<watch_group> group_;
     bool first_ = true; // the present state of the object was not reported yet
     bool stopped_ = false;
-    std::map<std::string, change_record> ready_;
-    std::deque<change_record> unsaved_;
+    changes_by_key ready_;
+    /// Changes that are reported when these entries are on disk.
+    struct unsaved_changes {
+        removal entries; // the last one of each writer
+        changes_by_key changes;
+    };
+    std::deque<unsaved_changes> unsaved_;
     std::optional<version_vector> held_; // the present state is reported only when these entries are on disk
     /// The handler given to next(). Only this watch owns it. So while a weak_ptr to it is valid, the watch exists.
     std::shared_ptr<change_handler> waiting_;
 
-    void merge(change_record const& c);
     bool has_news() const { return first_ ? !held_ : !ready_.empty(); }
     std::optional<change_record> take();
 };

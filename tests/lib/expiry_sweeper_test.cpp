@@ -69,8 +69,10 @@ struct expired_objects : testing::Test, expiry_host, member_contact {
     bool is_runs(object const&) const override { return false; }
     bool has_file() const override { return false; }
     void find_due(due_query, std::function<void(std::vector<due_item> const*)>) override {}
-    void load_due(due_item const&, std::function<void()>) override {}
-    void load_cold(type_and_key const&, std::function<void()>) override {}
+    void clock_went_back() override {}
+    object_type* type_of_row(due_item const&) override { return nullptr; }
+    void load_due(due_item const&, std::function<void(bool)>) override {}
+    void load_cold(type_and_key const&, std::function<void(bool)>) override {}
     std::vector<type_and_key> cold_that_ends() override { return {}; }
 };
 
