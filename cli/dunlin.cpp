@@ -6,6 +6,7 @@
 #include "asking.hpp"
 #include "objects.hpp"
 #include "release.hpp"
+#include "repair.hpp"
 #include <dunlin/lib/schema/schema.hpp>
 #include <dunlin/net/explain.hpp>
 #include <dunlin/net/system.hpp>
@@ -26,6 +27,8 @@ dunlin set ADDRESS TYPE KEY PATH OPERATION [VALUE]
                                      changes a field of an object; prints the object when the change is saved
 dunlin remove ADDRESS MEMBER         takes a member that will never return out of the cluster, for good
 dunlin release ADDRESS               lets the cluster spend the rights that this node withholds ("withheld" in its status)
+dunlin repair ADDRESS SOURCE         replaces the state of a node with that of the node at SOURCE; needs a restart
+dunlin repair ADDRESS                follows the repair of that node until it ends
 dunlin help                          this text
 
 ADDRESS is host:port of any running node. FILE is the data file of a node that does not run. MEMBER is the id of a node
@@ -74,6 +77,7 @@ constexpr command commands[] = {{"key", "new, and perhaps a FILE for it", 1, 2},
                                 {"watch", "ADDRESS TYPE KEY", 3},
                                 {"set", "ADDRESS TYPE KEY PATH OPERATION, and perhaps a VALUE", 4, 10'000},
                                 {"release", "ADDRESS", 1},
+                                {"repair", "ADDRESS SOURCE, or ADDRESS alone to follow a repair", 1, 2},
                                 {"remove", "ADDRESS MEMBER", 2}};
 
 /// Throws unless `words` is a known command with the right number of arguments.
@@ -100,6 +104,7 @@ int run(std::vector<std::string> words) {
     if (words[0] == "schema") return schema(words[1], key);
     if (words[0] == "remove") return print(ask(words[1], key, {"remove", words[2]}), words[1]);
     if (words[0] == "release") return release(words[1], key);
+    if (words[0] == "repair") return words.size() > 2 ? repair(words[1], words[2], key) : follow_repair(words[1], key);
     object_name const object{words[1], words[2], words[3]};
     if (words[0] == "watch") return watch(object, key);
     if (words[0] == "set") return set(object, {words.begin() + 4, words.end()}, key);

@@ -121,7 +121,7 @@ std::string metrics_text(node_stats const& s) {
 }
 
 probe_answer live_answer(readiness r) {
-    if (r == readiness::stopped) return {false, "the node has stopped\n"};
+    if (r == readiness::stopped || r == readiness::removed || r == readiness::needs_restart) return ready_answer(r);
     return {true, "ok\n"};
 }
 
@@ -137,6 +137,10 @@ probe_answer ready_answer(readiness r) {
         return {false, "the data file has failed; the alarms of the node say why\n"};
     case readiness::removed:
         return {false, "the node was removed from its cluster; restart it as a new node\n"};
+    case readiness::needs_restart:
+        return {false, "the node must be restarted; its alarms say why\n"};
+    case readiness::repairing:
+        return {false, "the node is being repaired\n"};
     case readiness::stopped:
         break;
     }

@@ -19,7 +19,7 @@ struct probe_answer {
     bool ok = false; // true: answer with HTTP status 200; false: with 503
     std::string text;
 };
-/// A node counts as live until it has stopped, even if it is not ready: a restart would not make it ready.
+/// A node counts as live unless it has stopped, or only a restart can make it ready.
 probe_answer live_answer(readiness r);
 probe_answer ready_answer(readiness r);
 

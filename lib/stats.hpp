@@ -20,6 +20,8 @@ enum class readiness : std::uint8_t {
     file_failed,      // the node has lost its file, and tries to open it again
     removed,          // the node was removed from its cluster, and refuses every open and every change
     stopped,
+    needs_restart, // only a restart can help, for example because the data file is outdated; an alarm says why
+    repairing,     // `dunlin repair` is replacing the state of the node
 };
 
 /// Counts events by the time that they took.

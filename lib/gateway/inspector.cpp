@@ -43,6 +43,10 @@ char const* name_of_state(readiness r) {
         return "file_failed";
     case readiness::removed:
         return "removed";
+    case readiness::needs_restart:
+        return "needs_restart";
+    case readiness::repairing:
+        return "repairing";
     case readiness::stopped:
         return "stopped";
     }

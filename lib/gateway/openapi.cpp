@@ -17,7 +17,7 @@ constexpr std::string_view description = R"json({
 "/metrics":{"get":{"tags":["monitoring"],"operationId":"readMetrics","summary":"The figures of the node, for Prometheus",
 "responses":{"200":{"description":"The text format of Prometheus","content":{"text/plain":{"schema":{"type":"string"}}}},
 "4XX":{"$ref":"#/components/responses/Problem"}}}},
-"/livez":{"get":{"tags":["monitoring"],"operationId":"isLive","summary":"Whether the node runs","security":[],
+"/livez":{"get":{"tags":["monitoring"],"operationId":"isLive","summary":"Whether the node runs and needs no restart","security":[],
 "responses":{"200":{"description":"It runs"},"503":{"$ref":"#/components/responses/Problem"}}}},
 "/readyz":{"get":{"tags":["monitoring"],"operationId":"isReady","summary":"Whether the node is ready for requests","security":[],
 "responses":{"200":{"description":"It is ready"},"503":{"$ref":"#/components/responses/Problem"}}}},

@@ -7,6 +7,8 @@ namespace dunlin {
 namespace {
 /// The most runs that one proposal for a closing may name, because the proposal must fit into an entry.
 constexpr std::size_t runs_most = 8192;
+/// A caller withdraws a proposal within this time after it has become impossible.
+constexpr std::chrono::seconds withdrawal_time{90};
 
 void write_node(encoder& out, node_id const& n) { out.raw({reinterpret_cast<char const*>(n.data()), n.size()}); }
 node_id read_node(decoder& in) {
@@ -38,11 +40,28 @@ std::set<node_id> away(closing_view const& v) {
     return all;
 }
 
+/// For each node that has entries, the lowest number of a run that may go on. This is its highest run, unless a lower
+/// run has written with knowledge of all entries of the highest.
+std::map<node_id, std::uint32_t> present_runs(heads const& known) {
+    auto& table = known.table();
+    std::map<node_id, std::uint32_t> highest, present; // a slot, and a run number
+    for (std::uint32_t s = 0; s < known.size(); ++s)
+        if (known[s].number) {
+            auto& slot = highest.try_emplace(table.id(s).node, s).first->second;
+            if (table.id(slot) < table.id(s)) slot = s;
+        }
+    for (std::uint32_t s = 0; s < known.size(); ++s)
+        if (auto& w = table.id(s); known[s].number) {
+            auto top = highest[w.node];
+            auto& run = present.try_emplace(w.node, table.id(top).run).first->second;
+            if (known[s].dependencies[top] >= known[top].number) run = std::min(run, w.run);
+        }
+    return present;
+}
+
 id_vector ended_runs(closing_view const& v) {
-    std::map<node_id, std::uint32_t> last;
+    auto last = present_runs(v.known);
     id_vector all;
-    for (std::uint32_t s = 0; s < v.known.size(); ++s)
-        if (auto& w = v.known.table().id(s); v.known[s].number) last[w.node] = std::max(last[w.node], w.run);
     for (std::uint32_t s = 0; s < v.known.size(); ++s)
         if (auto& w = v.known.table().id(s); v.known[s].number && (w.run < last[w.node] || is_gone(v, w.node)))
             all.push_back({w, v.known[s].number});
@@ -190,16 +209,34 @@ std::uint32_t closing::later_run(closing_view const& v) {
     return last == v.own.run ? 0 : last;
 }
 
+bool closing::seems_ended(closing_view const& v) {
+    return later_run(v) && present_runs(v.known)[v.own.node] > v.own.run;
+}
+
+std::uint64_t closing::own_end(closing_view const& v, closing_object const& o) {
+    auto open = open_call(v, o);
+    if (!open || !after(v, *open).contains(v.own)) return 0;
+    if (auto last = number_in(open->runs, v.own)) return last;
+    // The proposal is older than our first entry. Its caller refuses that entry, and has to withdraw the proposal.
+    bool is_overdue = !v.is_new && v.linked.contains(open->caller) && open->at + withdrawal_time <= v.now;
+    return is_overdue ? dot::number_max : 0;
+}
+
 bool closing::is_due(closing_view const& v, closing_object const& o) const {
-    if (later_run(v) || !v.cluster.is_known || !v.is_level || !away(v).empty() || caller(v) != v.own.node) return false;
+    if (!v.cluster.is_known || !v.is_level || !away(v).empty() || caller(v) != v.own.node) return false;
     auto ended = ended_runs(v);
-    if (!has_enough(v, ended)) return false;
+    return has_enough(v, ended) && !is_too_early(v, o, ended);
+}
+
+/// True if the first closing was announced for a time that has not come yet.
+bool closing::is_too_early(closing_view const& v, closing_object const& o, id_vector const& ended) const {
     bool by_a_wrong_clock = o.begins_ms.value() > (v.now + 2 * pace_.every).count();
     bool announced = o.begins_ms.value() && (o.begins_ms.value() <= v.now.count() || by_a_wrong_clock);
-    return v.known.closed().closing() || !o.begins_ms.value() || announced || ended.size() >= pace_.hurry;
+    return !v.known.closed().closing() && o.begins_ms.value() && !announced && ended.size() < pace_.hurry;
 }
 
 closing::step closing::next(closing_view const& v, closing_object const& o) const {
+    if (seems_ended(v)) return v.is_level && is_wanted(v, o) ? step::go_on : step::none;
     auto open = open_call(v, o);
     if (!open) {
         if (!is_due(v, o)) return step::none;
@@ -225,6 +262,10 @@ void closing::take(step what, closing_view const& v, closing_object& o, std::uin
         return;
     case step::announce:
         o.begins_ms = (v.now + pace_.every).count();
+        return;
+    case step::go_on:
+        // Only the dependencies of this entry matter. No node reads the value, and the next proposal erases it.
+        o.answers[name_of(v.own.node) + " goes on"] = std::to_string(id);
         return;
     case step::withdraw:
         o.call = std::string();
@@ -260,9 +301,11 @@ std::set<node_id> closing::waits_for(closing_view const& v, closing_object const
     std::set<node_id> all;
     if (auto open = open_call(v, o)) {
         all = not_answered(*open, o);
-        all.insert(open->caller);
-    } else if (has_enough(v, ended_runs(v)))
-        if (all = away(v); all.empty()) all.insert(caller(v));
+        if (all.empty() || !v.linked.contains(open->caller)) all.insert(open->caller);
+    } else if (auto ended = ended_runs(v); has_enough(v, ended)) {
+        all = away(v);
+        if (all.empty() && v.cluster.is_known && !is_too_early(v, o, ended)) all.insert(caller(v));
+    }
     all.erase(v.own.node);
     return all;
 }

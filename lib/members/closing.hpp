@@ -21,11 +21,16 @@
 //
 // These words have a fixed meaning here:
 //
-//   ended     A run has ended if a later run of its node has written to the space, or if its node is gone.
+//   ended     A run has ended if a later run of its node has written to the space, or if its node is gone. But
+//             see below for runs that go on.
 //   gone      A node is gone if it is neither linked nor in the roster.
 //   away      A node is away if it may write to the space, but cannot be asked because it is not linked.
 //   closed    A run is closed if a closing has named it.
 //   retired   A run is retired if it was closed before the latest closing.
+//
+// After a restore, the present run of a node may have a lower number than runs that have ended. It then writes an entry
+// that depends on the last entry of the node's highest run. This shows to all nodes that it goes on. That run and the
+// higher ones stay open until the node's next start, which takes a number above them. Other runs are closed as usual.
 //
 // The first closing of a space is announced a day before it begins. Until it begins, a node can be downgraded to the
 // first release. Two nodes that have each closed runs on their own cannot form one cluster later. So a node that is
@@ -105,7 +110,7 @@ struct closing_view {
 
 class closing {
 public:
-    enum class step { none, announce, call, withdraw, answer, close };
+    enum class step { none, announce, call, withdraw, answer, close, go_on };
 
     explicit closing(closing_pace const& pace) : pace_(pace) {}
     step next(closing_view const& v, closing_object const& o) const;
@@ -118,9 +123,14 @@ public:
     static closed_runs promised(closing_view const& v, closing_object const& o);
     /// Looks for a run of this node that has entries in this space and a higher number than the present run. Returns
     /// the highest such number, or 0. Run numbers come from the clock, so an earlier run has a higher number if its
-    /// clock was ahead. To other nodes, the present run then looks as if it had ended.
+    /// clock was ahead, or after many quick restarts.
     static std::uint32_t later_run(closing_view const& v);
-    /// The nodes for which a closing waits, if there is something to close.
+    /// True if there is a later_run(), and the present run has not shown yet that it goes on.
+    static bool seems_ended(closing_view const& v);
+    /// If the pending proposal would close the present run, returns the last entry that it names for it. If it
+    /// names none and should have been withdrawn by now, returns dot::number_max. Otherwise returns 0.
+    static std::uint64_t own_end(closing_view const& v, closing_object const& o);
+    /// The other nodes whose turn it is in a closing, and the members without which a due closing cannot be proposed.
     std::set<node_id> waits_for(closing_view const& v, closing_object const& o) const;
 
 private:
@@ -128,6 +138,7 @@ private:
 
     static node_id caller(closing_view const& v);
     bool is_due(closing_view const& v, closing_object const& o) const;
+    bool is_too_early(closing_view const& v, closing_object const& o, id_vector const& ended) const;
     bool has_enough(closing_view const& v, id_vector const& ended) const;
 };
 

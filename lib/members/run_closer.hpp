@@ -29,8 +29,11 @@ public:
     /// Called after all new closings were applied.
     virtual void runs_are_closed() = 0;
     /// Called if an earlier run of this node has a higher run number than the present run. This happens if the clock
-    /// was ahead during the earlier run. The next run must get a number above `run`.
+    /// was ahead during the earlier run, or after a restore. The next run must get a number above `run`. The next entry
+    /// must depend on the other runs of this node.
     virtual void later_run_found(std::uint32_t run) = 0;
+    /// Called if another node keeps proposing to close the present run. Nothing is closed until this node restarts.
+    virtual void run_holds_up_closing() = 0;
 
 protected:
     ~closing_host() = default;
@@ -62,7 +65,7 @@ public:
 
     void cluster_is(cluster_view view);
     cluster_view const& cluster() const { return cluster_; }
-    /// The nodes for which the next closing waits: they are not linked, or have not taken their step yet.
+    /// The nodes for which the next closing waits: they are not linked, or their step is overdue.
     std::set<node_id> waits_for() const;
     /// If this node has agreed to close the run `w`, returns the last entry of `w` that it may accept. Otherwise
     /// returns nothing.
@@ -71,6 +74,8 @@ public:
 private:
     using instant = std::chrono::nanoseconds;
     static constexpr std::chrono::seconds look_again{1}, look_rarely{60};
+    /// A healthy node takes its step within this time, even if it looks only rarely.
+    static constexpr std::chrono::seconds step_time{90};
 
     closing_host& host_;
     clock const& time_;
@@ -82,9 +87,13 @@ private:
     closed_runs promised_;
     bool changed_ = false;
     instant due_{}, call_after_{}, started_{};
+    std::set<node_id> awaited_; // whose turn it has been since awaited_since_
+    instant awaited_since_{};
+    std::uint64_t goes_on_since_ = 0; // an entry with which this run has shown that it goes on; 0: none
 
     closing_object& agreement() const { return *static_cast<closing_object*>(object_->value()); }
     closing_view view() const;
+    void look_at_own_runs(closing_view const& seen);
 };
 
 } // namespace dunlin

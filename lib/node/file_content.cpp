@@ -13,6 +13,7 @@ void file_content::on_meta(std::uint32_t key, bytes_view value) {
     if (key == meta_run) run = std::uint32_t(decoder(value).u());
     if (key > meta_file_runs) spaces_[key - meta_file_runs].file_runs = value;
     is_removed = is_removed || key == meta_removed;
+    is_outdated = is_outdated || key == meta_outdated;
 }
 
 void file_content::on_space(std::uint32_t space, std::uint64_t at, bytes_view joined, bytes_view heads) {

@@ -22,7 +22,7 @@ public:
 
     std::map<std::uint32_t, std::string> names; // the name of each space, by its number
     std::uint32_t run = 0;
-    bool is_removed = false;
+    bool is_removed = false, is_outdated = false;
     std::vector<store_damage> damage;
     std::uint64_t checkpoint_row = 0; // must be set before take() is called
 

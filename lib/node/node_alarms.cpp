@@ -20,6 +20,12 @@ void node_body::alarm(node_alarm a) {
     boost::asio::post(executor_, while_alive(weak_from_this(), [this, a = std::move(a)] { report(a); }));
 }
 
+void node_body::needs_restart(node_alarm why) {
+    needs_restart_ = true;
+    why.severity = severity::error;
+    alarm(std::move(why));
+}
+
 void node_body::report(node_alarm const& a) {
     bool is_alarm = a.kind != alarm_kind::event;
     bool is_for_lines = is_alarm && !alarm_ && write_line_;

@@ -133,6 +133,8 @@ void node_links::answer(std::vector<std::string> const& words, std::function<voi
         return release_withheld(node_, [either](boost::system::error_code ec, std::int64_t released) {
             either(bool(ec), ec ? ec.message() : "{\"released\":" + std::to_string(released) + "}");
         });
+    if (is("repair", 0)) return text(node_.repair().status());
+    if (is("repair", 1)) return reply(repair(words[1]));
     if (is("remove", 1))
         return remove(words[1], [reply](std::string const& problem, node_id const& removed) {
             boost::json::object out;

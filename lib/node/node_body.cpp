@@ -48,6 +48,7 @@ void node_body::drop() {
     stopped_ = true;
     reopen_timer_.reset();
     stop_timer_.reset();
+    repair_.stop();
     drop_links();
     for (auto& [name, s] : spaces_)
         if (s->executor() == executor_)
@@ -102,17 +103,12 @@ void node_body::route_to_node(space_setup& setup) {
     };
     if (store_)
         setup.run_has_ended = [this, on_node, store = std::weak_ptr(store_)](std::uint32_t run, bool is_file_spoilt) {
-            encoder number;
-            number.u(run);
             auto file = store.lock();
-            if (file) file->write(meta_write{meta_run, number.take()});
             if (file && is_file_spoilt) file->write(meta_write{meta_outdated, std::string(1, '\1')});
-            on_node([this, run] { run_noted_ = std::max(run_noted_, run); });
+            on_node([this, run] { note_run(run); });
         };
-    setup.alarm = [this, on_node](node_alarm a) {
-        if (a.text.find("restart this node") != a.text.npos) a.severity = severity::error;
-        on_node([this, a = std::move(a)] { report(a); });
-    };
+    setup.needs_restart = [this, on_node] { on_node([this] { needs_restart_ = true; }); };
+    setup.alarm = [this, on_node](node_alarm a) { on_node([this, a = std::move(a)] { report(a); }); };
     setup.on_long_log = [this, on_node] {
         on_node([this] {
             if (stopped_) return;
@@ -151,7 +147,7 @@ space node_body::space_named(std::string const& name, any_io_executor executor) 
     }
     // The thread check comes only here, because any thread may look up a space that already exists.
     thread_check::scope inside(*threads_);
-    if (stopped_) return {ended_space(name, executor), weak_from_this()};
+    if (stopped_ || repair_.has_ended_changes()) return {ended_space(name, executor), weak_from_this()};
     auto s = make_space(name, executor);
     if (begun_) {
         if (store_) start_space(s, nullptr, [] {});

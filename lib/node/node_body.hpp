@@ -20,6 +20,7 @@
 #include "../space/space_body.hpp"
 #include "../store/store.hpp"
 #include "file_content.hpp"
+#include "repair.hpp"
 #include <atomic>
 
 namespace dunlin {
@@ -48,6 +49,11 @@ public:
     void remove(std::string const& member, done_handler handler);
     /// Called when node `by` or the roster says that this node was removed. The program's spaces then refuse changes.
     void was_removed(node_id const& by);
+    /// Raises the alarm `why`, and fails the probes for the rest of this run.
+    void needs_restart(node_alarm why);
+    node_repair& repair() { return repair_; }
+    /// The next run of this node must have a greater number than this.
+    std::uint32_t highest_run() const { return std::max(writer_.run, run_noted_); }
     /// Raises an alarm. May be called from any executor.
     void alarm(node_alarm a);
     std::function<void(std::string const&)> alarm_;
@@ -110,11 +116,12 @@ private:
     std::uint32_t run_noted_ = 0;            // latest run number that spaces have written to the file
     boost::system::error_code cannot_start_; // set if the file failed during the start; the node cannot go on
     bool begun_ = false;                     // start_spaces() has run, so new spaces start at once
-    bool stopped_ = false, removed_ = false;
+    bool stopped_ = false, removed_ = false, needs_restart_ = false;
     unsigned const forks_ = forks(); // forks() at construction; it differs in a forked child process
     std::function<void(std::string const&)> write_line_;
     alarm_lines lines_;
     node_figures figures_;
+    node_repair repair_{*this};
 
     void route_to_node(space_setup& setup);
     std::shared_ptr<space_body> make_space(std::string const& name, any_io_executor executor);
@@ -136,6 +143,7 @@ private:
     // node_file.cpp
     void open_file();
     void read_file();
+    void note_run(std::uint32_t run);
     void opened(std::shared_ptr<file_content> const& found, boost::system::error_code ec, std::string const& moved_to);
     void start_space(std::shared_ptr<space_body> const& s, std::shared_ptr<file_content> const& found,
                      std::function<void()> done);

@@ -72,6 +72,7 @@ void node_body::open_file() {
             alarm({"the file: " + about_data(ec).message(), severity::error, "the file failed"});
         if (s == store_state::open && ec) file_was_deleted(ec);
         if (s == store_state::broken) file_moved_ |= ec == store_errc::replaced_file;
+        if (s == store_state::broken) needs_restart_ |= ec == store_errc::replaced_file;
         if (s == store_state::broken) file_failed(ec);
         // If the disk is full, the store retries later, but stop() must not wait for that. So fail its last save.
         if (s == store_state::disk_full) saved(ec);
@@ -79,6 +80,7 @@ void node_body::open_file() {
             for (auto& [name, full] : spaces_)
                 boost::asio::post(full->executor(), [full = full] { full->file_full(); });
     }));
+    if (!repair_.read_order(file_options())) return finish_start(about_data(store_errc::unwritable));
     read_file();
 }
 
@@ -97,10 +99,13 @@ void node_body::file_was_deleted(boost::system::error_code ec) {
 void node_body::read_file() {
     auto found = std::make_shared<file_content>(true);
     auto o = file_options();
-    // A node with links moves a file aside if it is marked as removed or outdated. A node without links opens such a
-    // file, because a person may want to read data that no other node has.
+    // A node with links moves a file aside if it is marked as removed or outdated, or is to be repaired. A node without
+    // links opens such a file, because a person may want to read data that no other node has.
     if (!options_.listen().empty() || !options_.join().empty())
-        o.moves_marked = {{meta_removed, "removed"}, {meta_outdated, "outdated"}};
+        o.moves_as = [found = found.get(), order = repair_.order()]() -> char const* {
+            if (found->is_removed || found->is_outdated) return found->is_removed ? "removed" : "outdated";
+            return order && order->replaces(found->run) ? "before-repair" : nullptr;
+        };
     store_->open(o, found,
                  while_alive(weak_from_this(), [this, found](boost::system::error_code ec, store_summary const& s) {
                      found->checkpoint_row = s.checkpoint_row;
@@ -112,6 +117,10 @@ void node_body::opened(std::shared_ptr<file_content> const& found, boost::system
                        std::string const& moved_to) {
     if (stopped_) return; // drop() completes the pending start() calls
     if (ec == store_errc::reopen_needed && !moved_to.empty()) {
+        if (!found->is_removed && !found->is_outdated) {
+            alarm({"this node is being repaired: its old file was moved to " + moved_to});
+            return read_file();
+        }
         if (!found->is_removed) return begin_empty(found->run, moved_to);
         try {
             begin_anew(moved_to);
@@ -129,6 +138,11 @@ void node_body::opened(std::shared_ptr<file_content> const& found, boost::system
         alarm({"a row of the file " + options_.data() + " is damaged: place " + std::to_string(int(d.where)) +
                    ", number " + std::to_string(d.number) + "; what it held comes back from peers",
                severity::warning, "a row is damaged"});
+    if (!repair_.file_is_open(found->run)) return finish_start(about_data(store_errc::unwritable));
+    if (auto& order = repair_.order()) {
+        run_before_ = std::max(run_before_, order->run);
+        for (auto& name : order->spaces) make_space(name, executor_);
+    }
     for (auto& [number, name] : found->names) make_space(name, executor_);
     auto run_number = outside_ && outside_->run
                           ? outside_->run
@@ -138,6 +152,15 @@ void node_body::opened(std::shared_ptr<file_content> const& found, boost::system
     run.u(writer_.run);
     store_->write(meta_write{meta_run, run.take()});
     start_spaces(found);
+}
+
+/// Makes the next run get a number above `run`. The spaces may know different runs, so the number only rises.
+void node_body::note_run(std::uint32_t run) {
+    if (!store_ || run <= highest_run() || repair_.is_ordered()) return;
+    run_noted_ = run;
+    encoder number;
+    number.u(run);
+    store_->write(meta_write{meta_run, number.take()});
 }
 
 /// Called after this node's file was moved aside because it was outdated. The node keeps its id, so its next run needs
@@ -160,9 +183,10 @@ void node_body::start_space(std::shared_ptr<space_body> const& s, std::shared_pt
     if (held->objects_hold)
         alarm({"the file " + options_.data() + " lacks the newest heads of space " + s->name() +
                ", which an earlier release could not save: they are made from its log"});
-    auto then = [s, me = writer_, waits = !alone(), done = std::move(done)] {
+    auto then = [s, me = writer_, waits = !alone(), source = repair_.source_of(s->name()), done = std::move(done)] {
         if (waits) s->wait_for_others();
         s->own(me);
+        if (source) s->machine().refill_from(*source);
         s->start(done);
     };
     boost::asio::post(s->executor(), [s, held, then = std::move(then)] {
@@ -231,33 +255,31 @@ void node_body::reopened(file_content& found, boost::system::error_code ec, stor
     // new file.
     if (!summary.moved_to.empty()) {
         file_moved_ = true;
-        return alarm({"pages of the file are damaged: it was moved to " + summary.moved_to +
-                          ", nothing more is saved; restart this node, it begins empty and its peers refill it",
-                      severity::error});
+        return needs_restart({"pages of the file are damaged: it was moved to " + summary.moved_to +
+                              ", nothing more is saved; restart this node, it begins empty and its peers refill it"});
     }
     if (!ec && summary.fresh) {
         file_moved_ = true;
-        return alarm({"the file " + options_.data() +
-                          " is gone: nothing more is saved; restart this node, it begins empty and its peers refill it",
-                      severity::error});
+        return needs_restart(
+            {"the file " + options_.data() +
+             " is gone: nothing more is saved; restart this node, it begins empty and its peers refill it"});
     }
     if (ec) {
         alarm({"the file could not be opened again: " + about_data(ec).message(), severity::error, "the file failed"});
         return file_failed(ec);
     }
     if (summary.is_short)
-        return alarm({"the file " + options_.data() +
-                          " has lost what was saved: nothing more is saved; restart this node, and peers refill it",
-                      severity::error});
+        return needs_restart(
+            {"the file " + options_.data() +
+             " has lost what was saved: nothing more is saved; restart this node, and peers refill it"});
     // A later run number in the file shows that another process has used it. This node does not know the entries of
     // that process, so it must not write to the file any more.
-    if (found.run > std::max(writer_.run, run_noted_))
-        return alarm({"another process has used the file " + options_.data() +
-                          " meanwhile: nothing more is saved; restart this node",
-                      severity::error});
-    if (found.run < writer_.run) {
+    if (found.run > highest_run())
+        return needs_restart({"another process has used the file " + options_.data() +
+                              " meanwhile: nothing more is saved; restart this node"});
+    if (found.run < highest_run()) {
         encoder run;
-        run.u(writer_.run);
+        run.u(highest_run());
         store_->write(meta_write{meta_run, run.take()});
     }
     reopen_delay_ = std::chrono::seconds(1);

@@ -95,6 +95,11 @@ void node_links::start() {
     departures_->on_removed = [this] { refresh_soon(std::chrono::milliseconds(0)); };
     departures_->on_silence = [this] { tell_cluster(); };
     mesh_.start();
+    // The roster of a node that is being refilled is empty, and the source need not be among its `join` addresses.
+    if (auto& order = node_.repair().order()) {
+        mesh_.learn({order->source, {}, {order->address}}, peers::source::roster);
+        node_.repair().follow_refill();
+    }
     open_space(roster_space_);
     // Open the spaces only after the removed nodes are known. Otherwise a space could accept their entries.
     departures_->start([this] {

@@ -8,9 +8,11 @@ readiness node_body::readiness() const {
     using is = dunlin::readiness;
     if (stopped_) return is::stopped;
     if (removed_) return is::removed;
+    if (needs_restart_ || cannot_start_) return is::needs_restart;
     if (!started_) return is::starting;
     auto file = store_ ? store_->state() : store_state::open;
     if (file != store_state::open && file != store_state::disk_full) return is::file_failed;
+    if (repair_.keeps_from_serving()) return is::repairing;
     bool waited = seams_->clock.steady_now() - figures_.started >= sync_deadline();
     return waited || spaces_.at("main")->synced() ? is::ready : is::awaiting_cluster;
 }

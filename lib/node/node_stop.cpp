@@ -41,6 +41,7 @@ void node_body::stop(done_handler handler) {
     if (stopped_ && !stopping) return answer_all(stopping_, {});
     if (stopping) return;
     stopped_ = true;
+    repair_.stop();
     leave_silent_spaces([this, end_them = later(&node_body::end_changes), weak = weak_from_this()] {
         leave_roster(while_alive(weak, [this, end_them] { mend_file(end_them); }));
     });

@@ -11,7 +11,10 @@ space_body::space_body(space_setup setup)
     : setup_(std::move(setup)), store_(setup_.store), heads_(table_), forks_(forks()),
       figures_(*setup_.clock, setup_.executor,
                setup_.on_figures ? std::function<void()>([this] { setup_.on_figures(figures()); }) : nullptr),
-      schema_(types_, table_, [this](auto& text) { setup_.alarm({alarm_kind::setting, text}); }),
+      schema_(types_, table_,
+              [this](auto& text) {
+                  setup_.alarm({alarm_kind::setting, text});
+              }),
       ephemerals_(types_, *setup_.clock, *this, setup_.memory_bytes / 8),
       gossip_(setup_, contact_, figures_,
               {[this] { return look_around(); }, [this] { copies_changed(); }, [this] { waits_.synced(); }}),
@@ -110,6 +113,16 @@ bool space_body::has_sent_all() {
     return all && ephemerals_.table().has_sent_all();
 }
 
+handover space_body::hand_over(node_id const& to, bool is_last) {
+    thread_check::scope inside(threads());
+    // A busy or overloaded space could not return the rights in its pockets.
+    if (!gossip_ || is_busy() || (!changes_ended_ && overloaded())) return {handover::stage::not_ready};
+    is_last ? end_changes() : void(seal());
+    auto left = gossip_->hand_over(to, is_last, now(), gossip_.out());
+    gossip_.act();
+    return left;
+}
+
 // ---- gossip
 
 /// Periodic work, done at least ten times a second while there are links. Returns false if the replication must wait.
@@ -170,8 +183,9 @@ void space_body::receive(peer_number from, space_message&& content) {
         return notify_watches();
     }
     // No entry is applied while a state is being joined. Messages are ignored then, and gossip fetches their entries
-    // later.
-    if (stopped_ || shut_out_ || !gossip_ || rebuilding()) return;
+    // later. The exception is `closed`: a peer of release 0.2 does not repeat it, and the link is useless without it.
+    if (stopped_ || shut_out_ || !gossip_) return;
+    if (rebuilding() && !std::holds_alternative<word::closed>(content)) return;
     if (auto w = std::get_if<word::progress>(&content)) return tombstones_.receive(from, *w);
     // All spaces of the file share one log, so another space may have caused old rows to be cut. Tell log_ of that.
     if (store_) log_.rows_were_cut(store_->first_row());

@@ -176,6 +176,8 @@ public:
     void end_changes();
     /// After end_changes(): true when every linked peer has all our entries.
     bool has_sent_all();
+    /// Like replication::hand_over(). The last round also calls end_changes().
+    handover hand_over(node_id const& to, bool is_last);
     /// Called if the roster names no other member. Then no peer can replace the entries that the file has lost.
     void nobody_else();
     /// Called when the file fails. All waits for a save fail now, and nothing is written until the file is open again.
@@ -271,6 +273,7 @@ private:
 
     // calls that wait until rebuilding() is false
     run_closer closer_{*this, *setup_.clock, *setup_.chance, heads_, setup_.closing};
+    bool holds_up_closing_ = false; // the alarm of run_holds_up_closing() was raised
     object_trimmer trimmer_{heads_};
     common_entries common_{table_, heads_.closed(), [this] { return closer_.closings(); }};
     tombstone_collector tombstones_{*this, setup_, heads_, store_ ? durable_ : heads_.applied()};
@@ -385,6 +388,8 @@ private:
     void close_runs(closed_runs const& then) override;
     void runs_are_closed() override;
     void later_run_found(std::uint32_t run) override;
+    void run_holds_up_closing() override;
+    void needs_restart(node_alarm why);
     void outdated() override;
     void run_has_ended(bool has_spoken);
     bool may_free_tombstones() const override;

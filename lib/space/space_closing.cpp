@@ -64,6 +64,24 @@ void space_body::runs_are_closed() {
 
 void space_body::later_run_found(std::uint32_t run) {
     if (setup_.run_has_ended) setup_.run_has_ended(run, false);
+    table_.each_run(setup_.node, [&](std::uint32_t slot) {
+        if (slot != self_ && heads_[self_].dependencies[slot] < heads_[slot].number) unnamed_.add(slot);
+    });
+}
+
+void space_body::run_holds_up_closing() {
+    if (std::exchange(holds_up_closing_, true)) return;
+    needs_restart({alarm_kind::membership,
+                   "an earlier run of this node has a higher number, so a node of release 0.2 cannot close runs "
+                   "in space " +
+                       setup_.name + ": restart this node"});
+}
+
+/// Raises an alarm about a state that only a restart of the node can end.
+void space_body::needs_restart(node_alarm why) {
+    why.severity = severity::error;
+    setup_.alarm(why);
+    if (setup_.needs_restart) setup_.needs_restart();
 }
 
 /// Called if this copy of the space conflicts with the runs that the other nodes have closed. The space then refuses
@@ -71,7 +89,7 @@ void space_body::later_run_found(std::uint32_t run) {
 void space_body::outdated() {
     if (shut_out_ || rows_mislead()) return;
     auto why = explained(node_errc::outdated, "space " + setup_.name);
-    setup_.alarm({alarm_kind::membership, why.message()});
+    needs_restart({alarm_kind::membership, why.message()});
     auto& self = table_.id(self_);
     if (setup_.run_has_ended) setup_.run_has_ended(std::max(self.run, heads_.closed().latest_run(self.node)), true);
     shut_out(why);
@@ -85,8 +103,8 @@ void space_body::run_has_ended(bool has_spoken) {
     if (setup_.run_has_ended) setup_.run_has_ended(heads_.closed().latest_run(table_.id(self_).node), has_spoken);
     if (has_spoken && store_) return outdated();
     if (shut_out_) return;
-    setup_.alarm({alarm_kind::membership, "the others have taken this run of the node for over, in space " +
-                                              setup_.name + ": restart this node"});
+    needs_restart({alarm_kind::membership, "the others have taken this run of the node for over, in space " +
+                                               setup_.name + ": restart this node"});
     shut_out(explained(node_errc::outdated, "space " + setup_.name));
 }
 

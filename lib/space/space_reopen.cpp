@@ -70,8 +70,8 @@ void space_body::after_reopening(std::function<void()> then) {
 
 /// Called when saved entries are lost. The space continues as if the file were still closed.
 void space_body::rows_are_lost() {
-    setup_.alarm("the file has lost saved entries of space " + setup_.name +
-                 ": nothing more of it is saved; restart this node");
+    needs_restart("the file has lost saved entries of space " + setup_.name +
+                  ": nothing more of it is saved; restart this node");
     rereader_.end();
     join_has_ended();
 }

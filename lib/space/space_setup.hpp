@@ -26,6 +26,8 @@ struct space_setup {
     /// The next run of this node must get a higher number than the first argument, for example because that run is
     /// closed. If `is_file_spoilt`, no peer accepts the file any more, so the node must not start with it again.
     std::function<void(std::uint32_t, bool is_file_spoilt)> run_has_ended;
+    /// Tells the node that only a restart can help this space.
+    std::function<void()> needs_restart;
     /// If true, there is no peer to wait for, so the space counts as synced at once.
     bool alone = true;
     std::function<void(peer_number, space_message&&)> send; // sends on a link; called on the space's executor

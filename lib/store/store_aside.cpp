@@ -1,10 +1,14 @@
 // Store aside: confirms that a file is damaged, and moves it aside to another name. The file is never deleted.
+#include "store_aside.hpp"
 #include "store_connection.hpp"
 #include "store_file.hpp"
 #include <algorithm>
 #include <cstdio>
+#include <fcntl.h>
+#include <fstream>
 #include <memory>
 #include <sys/stat.h>
+#include <unistd.h>
 
 namespace dunlin {
 namespace {
@@ -38,6 +42,18 @@ public:
             if (to.file_->pMethods->xWrite(to.file_.get(), page, n, at)) return false;
         }
         return !to.file_->pMethods->xSync(to.file_.get(), SQLITE_SYNC_NORMAL);
+    }
+    bool write(std::string const& text) {
+        return !file_->pMethods->xWrite(file_.get(), text.data(), int(text.size()), 0) &&
+               !file_->pMethods->xSync(file_.get(), SQLITE_SYNC_NORMAL);
+    }
+    bool read(std::string& text) {
+        return text.empty() || !file_->pMethods->xRead(file_.get(), text.data(), int(text.size()), 0);
+    }
+    std::size_t size() {
+        sqlite3_int64 bytes = 0;
+        file_->pMethods->xFileSize(file_.get(), &bytes);
+        return std::size_t(bytes);
     }
 };
 
@@ -75,6 +91,51 @@ std::string on_its_way(std::string const& to) { return to + "-wal.moving"; }
 
 } // namespace
 
+bool write_note(store_options const& file, std::string const& name, std::string const& text) {
+    if (!erase_note(file, name)) return false;
+    auto path = file.path + "." + name;
+    if (auto vfs = vfs_of(file)) {
+        // The first sync of a journal also syncs the folder.
+        vfs_file out(vfs, path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_MAIN_JOURNAL);
+        return out && out.write(text);
+    }
+    int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0) return false;
+    bool written = ::write(fd, text.data(), text.size()) == ssize_t(text.size()) && ::fsync(fd) == 0;
+    written = ::close(fd) == 0 && written;
+    sync_folder_with(path);
+    return written;
+}
+
+std::optional<std::string> read_note(store_options const& file, std::string const& name) {
+    // A note has at most the names of all spaces. Of a larger file, only the beginning is read.
+    constexpr std::size_t note_bytes_max = 4 << 20;
+    auto vfs = vfs_of(file);
+    auto path = file.path + "." + name;
+    std::string text;
+    if (!exists(vfs, path)) return text;
+    if (vfs) {
+        vfs_file in(vfs, path, SQLITE_OPEN_READONLY);
+        if (in) text.resize(std::min(in.size(), note_bytes_max));
+        return in && in.read(text) ? std::optional(text) : std::nullopt;
+    }
+    std::ifstream in(path, std::ios::binary);
+    text.resize(note_bytes_max);
+    in.read(text.data(), std::streamsize(text.size()));
+    text.resize(std::size_t(in.gcount()));
+    return in.is_open() && !in.bad() ? std::optional(text) : std::nullopt;
+}
+
+bool erase_note(store_options const& file, std::string const& name) {
+    auto vfs = vfs_of(file);
+    auto path = file.path + "." + name;
+    if (!exists(vfs, path)) return true;
+    if (vfs) return !vfs->xDelete(vfs, path.c_str(), 1);
+    if (::unlink(path.c_str()) != 0) return false;
+    sync_folder_with(path);
+    return true;
+}
+
 /// Moves the WAL first, because otherwise SQLite could replay it into a new database. A database without its WAL lacks
 /// the last commits, but looks undamaged. So if the move is interrupted, put_back() finds the WAL under its temporary
 /// name, and moves both files back.
@@ -96,7 +157,7 @@ boost::system::error_code store_file::put_back(store_options const& options) {
     // have deleted some of the files.
     constexpr int looked_at_least = 16;
     auto vfs = vfs_of(options);
-    for (auto why : {"damaged", "removed", "outdated"})
+    for (auto why : {"damaged", "removed", "outdated", "before-repair"})
         for (int n = 1; n < 1000; ++n) {
             auto to = aside_name(options, why, n), wal = on_its_way(to);
             if (!exists(vfs, wal)) {

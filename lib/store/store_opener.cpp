@@ -1,5 +1,4 @@
 #include "store_opener.hpp"
-#include <set>
 
 namespace dunlin {
 namespace {
@@ -11,12 +10,7 @@ bool loses_names(store_damage const& d) {
 /// Forwards all calls, and records the facts that decide whether the file can be used.
 struct noting_sink final : passing_sink {
     using passing_sink::passing_sink;
-    std::set<std::uint32_t> meta; // the keys that were found in the table `meta`
-    bool lost_names = false;      // a name or the heads of a space are damaged, so some objects cannot be interpreted
-    void on_meta(std::uint32_t key, bytes_view value) override {
-        meta.insert(key);
-        to_.on_meta(key, value);
-    }
+    bool lost_names = false; // a name or the heads of a space are damaged, so some objects cannot be interpreted
     void on_damage(store_damage const& damage) override {
         lost_names |= loses_names(damage);
         to_.on_damage(damage);
@@ -48,9 +42,7 @@ boost::system::error_code store_opener::open_or_move(store_options const& option
         error = file_.broken() ? file_.broken_reason() : make_error_code(store_errc::disk_full);
     if (!error) error = file_.scan(sink, summary);
     if (!error && sink.lost_names && options.moves_damaged && !was_open_) return without_names(options, summary);
-    if (!error)
-        for (auto& [mark, why] : options.moves_marked)
-            if (sink.meta.contains(mark)) return move_marked(options, why, summary);
+    if (auto why = !error && options.moves_as ? options.moves_as() : nullptr) return move_marked(options, why, summary);
     return error == store_errc::damaged_file ? check_and_open(options, to, summary, true) : error;
 }
 
@@ -87,8 +79,7 @@ boost::system::error_code store_opener::without_names(store_options const& optio
     return store_errc::damaged_file;
 }
 
-/// Moves aside a file that has one of the `meta` keys in store_options::moves_marked. The file is not damaged, and is
-/// not deleted.
+/// Moves aside a file for which store_options::moves_as has a suffix. The file is not damaged, and is not deleted.
 boost::system::error_code store_opener::move_marked(store_options const& options, std::string const& why,
                                                     store_summary& summary) {
     file_.close();

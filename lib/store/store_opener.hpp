@@ -46,7 +46,7 @@ public:
 
     /// Opens the file and passes its contents to the sink. The result reopen_needed means that the caller must call
     /// open() again. That happens if the sink has received only a part of the contents, or if the file was moved aside
-    /// (store_options::moves_marked).
+    /// (store_options::moves_as).
     error_code open(store_options const& options, store_sink& sink, store_summary& summary);
     /// Tells the opener that the file was closed because of the error `why`.
     void failed(error_code why);

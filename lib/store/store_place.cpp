@@ -12,6 +12,7 @@
 //
 // Only real files are checked, because nobody deletes the files of a simulated disk.
 #include "../../crdt/type/table.hpp"
+#include "store_aside.hpp"
 #include "store_connection.hpp"
 #include "store_file.hpp"
 #include <cerrno>
@@ -23,9 +24,7 @@
 #include <utility>
 
 namespace dunlin {
-namespace {
 
-/// Syncs the folder of the file, so that a new file name survives a power loss.
 void sync_folder_with(std::string const& path) {
     auto folder = std::filesystem::path(path).parent_path().string();
     int fd = ::open(folder.empty() ? "." : folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -33,6 +32,8 @@ void sync_folder_with(std::string const& path) {
     ::fsync(fd); // errors are ignored: some file systems cannot sync a folder
     ::close(fd);
 }
+
+namespace {
 
 std::int64_t changed_ns(struct stat const& of) {
     return std::int64_t(of.st_mtim.tv_sec) * 1'000'000'000 + of.st_mtim.tv_nsec;

@@ -18,6 +18,7 @@
 #include "../tuning/thresholds.hpp"
 #include <boost/system/error_code.hpp>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <variant>
@@ -236,7 +237,7 @@ struct store_summary {
     std::uint64_t damaged_rows = 0;
     bool fresh = false;    // this opening created the file
     bool is_short = false; // the file was opened again, and has lost confirmed commits
-    /// The new path of the file, if open() has moved it aside (see moves_damaged and moves_marked below).
+    /// The new path of the file, if open() has moved it aside (see moves_damaged and moves_as below).
     std::string moved_to;
 };
 
@@ -250,8 +251,8 @@ struct store_options {
     std::uint64_t file_bytes_max = 0;   // writes beyond this size fail with disk_full; 0: no limit but the disk
     std::size_t cache_bytes = std::size_t(64) << 20;
     bool moves_damaged = false; // open() moves a file with damaged pages aside
-    // Maps `meta` keys to suffixes. If the file has one of these keys, open() moves it to FILE.SUFFIX-N.
-    std::map<std::uint32_t, std::string> moves_marked;
+    // Called when the sink has the contents of the file. If it returns a suffix, open() moves it to FILE.SUFFIX-N.
+    std::function<char const*()> moves_as;
     bool only_existing = false;     // open() fails on an empty file instead of setting it up
     bool forget_power_loss = false; // tests only: synchronous=NORMAL, so a power loss may undo confirmed commits
     dunlin::thresholds thresholds = {};

@@ -37,6 +37,11 @@ public:
     /// Returns true if copies() may now return more than before.
     bool raise(node_id const& node, id_vector const& durable, bool exactly);
 
+    /// The last entry of the writer in this slot that the node has on disk.
+    std::uint64_t on_disk(node_id const& node, std::uint32_t slot) const {
+        auto it = holders_.find(node);
+        return it == holders_.end() ? 0 : it->second.durable[slot];
+    }
     /// How many counted nodes have the entry on disk.
     std::size_t copies(writer_id const& w, std::uint64_t number) const;
     /// How many counted nodes are witnesses of the entry `number` of our present run. A witness has that entry on disk,

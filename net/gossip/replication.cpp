@@ -97,12 +97,14 @@ std::size_t replication::counted_links() const {
 }
 
 bool replication::is_level() const {
-    return std::all_of(peers_.begin(), peers_.end(), [&](auto& p) { return p.heard && !lacks(p); });
+    return !source_ && std::all_of(peers_.begin(), peers_.end(), [&](auto& p) { return p.heard && !lacks(p); });
 }
 
 bool replication::is_claimed_above(writer_id const& w, std::uint64_t number) const {
     auto slot = space_.known().table().find(w);
-    return std::any_of(peers_.begin(), peers_.end(), [&](auto& p) { return p.known[slot] > number; });
+    // If we refuse entries that the writer's own node has, they may be of a lower run that has no slot here.
+    auto claims = [&](auto& p) { return p.known[slot] > number || (p.has_refused && p.node == w.node); };
+    return std::any_of(peers_.begin(), peers_.end(), claims);
 }
 
 std::vector<node_id> replication::linked() const {
@@ -190,6 +192,7 @@ replication::peer& replication::best_to_pull_from(peer& p) {
 }
 
 void replication::pull_from(peer& asked, instant now, actions& out) {
+    if (!takes_entries()) return;
     bool alone = in_.active && now < in_.begun + bounds_.state_alone;
     if (pull_.ticket || alone || now < asked.not_before || space_.full()) return;
     auto& p = best_to_pull_from(asked);
@@ -239,7 +242,7 @@ void replication::check_synced(peer const& p, actions& out) {
 }
 
 void replication::become_synced(actions& out) {
-    if (std::exchange(synced_, true)) return;
+    if (source_ || std::exchange(synced_, true)) return;
     out.emplace_back(event::synced{});
 }
 
@@ -262,11 +265,14 @@ void replication::ask(instant now, chance& random, actions& out) {
     if (!synced_ && !peers_.empty() && now >= first_peer_ + every &&
         std::all_of(peers_.begin(), peers_.end(), [&](auto& p) { return p.heard && !lacks(p); }))
         become_synced(out);
+    refill(now, out);
     auto ready = std::count_if(peers_.begin(), peers_.end(), [](auto& p) { return !p.congested; });
     if (!ready) return;
     auto pick = random.below(std::uint64_t(ready));
     for (auto& p : peers_) {
         if (p.congested || pick--) continue;
+        // A peer of release 0.2 drops `closed` while it joins a state, and never asks for it. So it is repeated.
+        if (space_.known().closed().closing()) send_closed(p, out);
         if (wanted_ && now >= p.not_before) return take_state_from(p, now, out);
         if (holding()) return send_heads(p, true, true, out);
         return send_digest(p, space_.known().digest(), out);

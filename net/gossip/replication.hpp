@@ -33,6 +33,7 @@
 // Folder net/gossip/: how a space becomes equal on all nodes, as a machine without I/O. Read next: heads.hpp (what a
 // node has of each writer) and ephemeral_table.hpp (values that are not stored). The other files are parts of the
 // machine.
+// length: one class, whose functions are in the files replication*.cpp
 #pragma once
 #include "../system/seams.hpp"
 #include "../wire/message.hpp"
@@ -140,6 +141,21 @@ using action = std::variant<event::send, event::fork_proved, event::fork_alarm, 
                             event::too_old, event::stranger, event::outdated, event::copies_changed, event::synced>;
 using actions = std::vector<action>;
 
+/// How far a peer is from having all entries of this node on its disk (replication::hand_over()).
+struct handover {
+    enum class stage : std::uint8_t {
+        complete,
+        sending,    // the peer lacks entries, and can pull them
+        dropped,    // the peer lacks entries that were dropped from our log
+        not_synced, // the peer has not caught up with the cluster, or is being repaired itself
+        no_answer,
+        not_linked,
+        not_ready, // this space cannot hand over at the moment
+    };
+    stage is = stage::complete;
+    std::uint64_t missing = 0; // entries that are not on the disk of the peer
+};
+
 struct replication_bounds {
     std::chrono::milliseconds pull_every{1000};
     std::chrono::milliseconds heads_every{100};
@@ -197,6 +213,7 @@ class replication {
         std::uint64_t digest_sent = 0; // the digest that we sent last
         enum class check { not_asked, asked, answered };
         check last_check = check::not_asked; // has_sent_all() asks for the peer's heads once
+        bool has_answered = false;           // the peer has sent heads since this round of hand_over() began
     };
     struct pull_under_way {
         peer_number from = 0;
@@ -218,6 +235,10 @@ class replication {
         std::uint64_t token = 0;   // names the transfer; chosen by the space
         std::string cursor;        // the cursor that the peer asked for
         instant deadline{};
+    };
+    struct handover_round {
+        version_vector wanted;
+        bool is_last = false;
     };
     struct absorbed {
         std::size_t applied = 0;
@@ -243,6 +264,8 @@ class replication {
     bool started_ = false, synced_ = false, wanted_ = false;
     std::uint64_t last_request_ = 0;
     entry_body body_;
+    std::optional<handover_round> handover_;
+    std::optional<node_id> source_; // see refill_from()
 
 public:
     replication(replica& space, writer_id const& own, replication_bounds bounds = {});
@@ -284,7 +307,8 @@ public:
     dunlin::confirmed& confirmed() { return confirmed_; }
     /// Call it after a closing. Sends the new number of closings to all peers.
     void closed(actions& out);
-    /// Whether some peer says that it has entries of the writer above this number.
+    /// Whether some peer says that it has entries of the writer above this number, or the writer's node has entries
+    /// that this node refuses.
     bool is_claimed_above(writer_id const& w, std::uint64_t number) const;
     std::vector<node_id> linked() const;
     /// The number of links to counted nodes.
@@ -306,6 +330,19 @@ public:
     /// From now on no entries of the writer are applied.
     void freeze(writer_id const& w) { forks_.freeze(w); }
     bool frozen(writer_id const& w) const { return forks_.is_frozen(w); }
+
+    // The two halves of a repair (replication_repair.cpp).
+    /// Makes the node `to` pull the entries that we had at the first call, and says how far it is. Call it again until
+    /// that is complete. Then do the same with `is_last`: from then on the space takes no entries and no state.
+    handover hand_over(node_id const& to, bool is_last, instant now, actions& out);
+    /// Gives up a handover before its last round.
+    void end_handover() { handover_.reset(); }
+    /// The space takes no entries and is not synced until it has joined the state of this node.
+    void refill_from(node_id const& source) { source_ = source; }
+    bool awaits_refill() const { return source_.has_value(); }
+    /// The bytes of the incoming state that have arrived so far.
+    std::uint64_t state_bytes() const { return in_.bytes; }
+
     std::size_t waiting_entries() const { return waiting_.entries(); }
     std::size_t waiting_bytes() const { return waiting_.bytes(); }
 
@@ -313,6 +350,10 @@ private:
     peer* find(peer_number p);
     std::uint32_t own_slot() const { return space_.known().table().find(own_); }
     bool holding() const { return held_until_ != 0; }
+    bool is_sealed_off() const { return handover_ && handover_->is_last; }
+    bool takes_entries() const { return !source_ && !is_sealed_off(); }
+    bool says_synced() const { return synced_ && !handover_; }
+    void refill(instant now, actions& out);
     std::uint64_t shown(std::uint32_t slot) const;
     bool lacks(peer const& p) const; // whether the peer has entries that we lack
     id_vector have(peer const& p) const;

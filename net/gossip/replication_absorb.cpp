@@ -24,6 +24,7 @@ replication::absorbed replication::walk(peer* from, series const& s, instant now
     auto number = [&] { return known.of(s.writer).number; };
     if (forks_.is_frozen(s.writer) || (from && (from->apart || from->suspects.contains(s.writer)))) return done;
     if (known.closed().contains(s.writer)) return done;
+    if (!takes_entries()) return done;
     if (s.last() < number()) return done;
     if (s.writer == own_ && s.last() > number()) {
         if (from && from->suspects.size() < suspects_max && from->suspects.insert(own_).second)
@@ -142,6 +143,7 @@ void replication::on(peer& p, word::behind& w, instant now, actions& out) {
 }
 
 void replication::take_state_from(peer& p, instant now, actions& out) {
+    if (is_sealed_off() || (source_ && (p.node != *source_ || !p.synced))) return;
     if (p.has_refused || (in_.active && (in_.from == p.number || !drags()))) return;
     if (in_.active) abandon(now);
     in_ = {};
@@ -203,6 +205,7 @@ void replication::state_finished(bool ok, instant now, actions& out) {
         if (from) from->not_before = now + bounds_.state_deadline;
         return;
     }
+    source_.reset();
     wanted_ = false;
     drain(now, out);
     for (auto& p : peers_) {

@@ -7,6 +7,9 @@
 //                old copy of a file, no node can tell which entries of closed runs it lacks. It is told that its copy
 //                is too old to be joined (`outdated`), and it stops.
 //   no answer    The peer runs a release from before closings existed. It would refuse our entries.
+//
+// The message goes out when a link is made, after each closing, and with each periodic digest. A space handles it even
+// while it joins a state.
 #include "replication.hpp"
 #include <algorithm>
 
@@ -23,7 +26,13 @@ void replication::send_closed(peer& p, actions& out, bool outdated) {
 }
 
 void replication::closed(actions& out) {
-    for (auto& p : peers_) send_closed(p, out);
+    auto ours = space_.known().closed().closing();
+    for (auto& p : peers_) {
+        // A state may bring many closings at once. A linked peer need not have taken part in them.
+        bool has_jumped = p.told_closing.value_or(0) + 1 < ours;
+        if (has_jumped && p.closing && *p.closing + 2 <= ours) p.apart = true;
+        send_closed(p, out);
+    }
 }
 
 void replication::on(peer& p, word::closed& w, instant, actions& out) {

@@ -10,10 +10,10 @@ void replication::on(peer& p, word::digest& w, instant, actions& out) {
     p.known = p.offered = space_.known().applied();
     confirmed_.hear(p.node, p.known);
     p.heard = true;
-    p.unknown_more = false;
+    p.unknown_more = p.has_refused = false;
     check_synced(p, out);
     if (w.durable != copies_.digest(p.node)) return send_heads(p, true, true, out);
-    send(p, word::same{durable_digest(), synced_}, out);
+    send(p, word::same{durable_digest(), says_synced()}, out);
 }
 
 void replication::on(peer& p, word::same& w, instant, actions& out) {
@@ -34,6 +34,7 @@ void replication::on(peer& p, word::heads& w, instant now, actions& out) {
         if (p.last_check == peer::check::asked) p.last_check = peer::check::answered;
     }
     p.synced = w.synced;
+    p.has_answered = true;
     bool is_old = false;
     version_vector listed;
     for (auto& c : w.list) {
@@ -61,6 +62,7 @@ void replication::on(peer& p, word::heads& w, instant now, actions& out) {
     if (copies_.raise(p.node, w.durable, w.complete)) out.emplace_back(event::copies_changed{});
     if (w.reply) send_heads(p, false, false, out, true);
     check_synced(p, out);
+    refill(now, out);
     if (lacks(p)) pull_from(p, now, out);
 }
 
@@ -83,7 +85,7 @@ bool replication::has_sent_all(actions& out) {
 void replication::send_digest(peer& p, std::uint64_t digest, actions& out) {
     ++p.asked;
     p.digest_sent = digest;
-    send(p, word::digest{digest, durable_digest(), synced_}, out);
+    send(p, word::digest{digest, durable_digest(), says_synced()}, out);
 }
 
 /// Sends all heads if `complete` is set, and otherwise only the heads that are new to the peer. Adds the durable vector
@@ -92,7 +94,7 @@ void replication::send_heads(peer& p, bool complete, bool reply, actions& out, b
     word::heads w;
     w.complete = complete;
     w.reply = reply;
-    w.synced = synced_;
+    w.synced = says_synced();
     auto& known = space_.known();
     for (std::uint32_t s = 0; s < known.size(); ++s) {
         auto& h = known[s];

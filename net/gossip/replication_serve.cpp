@@ -74,6 +74,7 @@ void replication::end_transfer(transfer_out& t) {
 }
 
 bool replication::may_give_state(peer const& p) const {
+    if (handover_) return false;
     return serving_.size() < bounds_.transfers - (p.counted ? 0 : 1) && !holding();
 }
 
@@ -104,6 +105,7 @@ void replication::state_read(std::uint64_t request, state_piece&& piece, instant
     auto cursor = std::move(it->cursor);
     // While our own entries are held back, end the transfer, because the state may include them.
     piece.gone = piece.gone || holding();
+    if (handover_) piece.gone = true;
     if (piece.last || piece.gone) {
         end_transfer(*it);
         serving_.erase(it);

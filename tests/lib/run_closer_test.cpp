@@ -33,6 +33,8 @@ struct closer_of_node_2 : testing::Test, closing_host {
     run_closer closer{*this, clock, random, known, {1, 24h, 1024}};
     bool may = true;
     int entries = 0, closed = 0;
+    std::uint32_t later = 0;
+    bool holds_up = false;
 
     closer_of_node_2() {
         applied(over, 5);
@@ -65,7 +67,8 @@ struct closer_of_node_2 : testing::Test, closing_host {
     }
     void close_runs(closed_runs const& then) override { known.adopt(then); }
     void runs_are_closed() override { ++closed; }
-    void later_run_found(std::uint32_t) override { ADD_FAILURE(); }
+    void later_run_found(std::uint32_t run) override { later = run; }
+    void run_holds_up_closing() override { holds_up = true; }
 };
 
 TEST_F(closer_of_node_2, answers_a_call_and_takes_no_more_entries_of_its_runs) {
@@ -73,6 +76,9 @@ TEST_F(closer_of_node_2, answers_a_call_and_takes_no_more_entries_of_its_runs) {
     EXPECT_EQ(said().answers.size(), 1u);
     EXPECT_EQ(closer.last_of(over), 5u);
     EXPECT_FALSE(closer.last_of(caller));
+    EXPECT_TRUE(closer.waits_for().empty()) << "the caller is linked, and has time for its step";
+    closer.look();
+    clock.now += 2min;
     EXPECT_EQ(closer.waits_for(), std::set{caller.node});
     EXPECT_EQ(closed, 0);
 }
@@ -87,6 +93,29 @@ TEST_F(closer_of_node_2, closes_the_runs_when_it_hears_the_closing) {
     EXPECT_FALSE(closer.last_of(over)) << "the promise is kept";
     changed();
     EXPECT_EQ(closed, 1);
+}
+
+// A caller of release 0.2 takes each run for ended if its node has a run with a higher number.
+TEST_F(closer_of_node_2, reports_a_caller_that_wants_to_close_a_run_that_goes_on) {
+    writer_id const ahead{us.node, 9};
+    auto propose = [&](std::uint64_t own_last) {
+        said().call = closing_call{own_last, 1, 100h, caller.node, cluster.members, {{us, own_last}}, {}}.write();
+        changed();
+        closer.look();
+    };
+    EXPECT_EQ(later, 0u);
+    applied(ahead, 2);
+    entries = 0;
+    propose(3);
+    EXPECT_EQ(later, 9u);
+    EXPECT_EQ(entries, 1) << "it shows that it goes on";
+    head shown{4, 1, {1}, {}};
+    shown.dependencies.raise(table.find(ahead), 2);
+    known.adopt(table.find(us), shown);
+    propose(3);
+    EXPECT_FALSE(holds_up) << "the caller has not seen that entry yet";
+    propose(4);
+    EXPECT_TRUE(holds_up);
 }
 
 TEST_F(closer_of_node_2, looks_once_a_second) {

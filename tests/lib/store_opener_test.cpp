@@ -46,7 +46,7 @@ TEST_F(store_opening, moves_a_marked_file_aside) {
     EXPECT_FALSE(open());
     std::vector<store_write> const writes{meta_write{16, "gone"}};
     EXPECT_EQ(file.write_batch(1000, writes).outcome, commit_outcome::ok);
-    options.moves_marked[16] = "removed";
+    options.moves_as = [&] { return summary.fresh ? nullptr : "removed"; };
     EXPECT_EQ(open(), store_errc::reopen_needed);
     EXPECT_EQ(summary.moved_to, options.path + ".removed-1");
     EXPECT_FALSE(open());

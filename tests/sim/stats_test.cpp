@@ -23,7 +23,9 @@ dunlin::space_stats main_space(cluster& c, std::size_t i) {
 }
 
 void change_times(cluster& c, std::size_t i, int times, bool saved = false) {
-    for (int k = 0; k < times; ++k) change(c, i, "alice", [](player& p) { p.score += 1; }, saved);
+    for (int k = 0; k < times; ++k)
+        change(
+            c, i, "alice", [](player& p) { p.score += 1; }, saved);
 }
 
 /// Settles, and then waits for the confirmations. Nodes tell each other about once a second which entries they have.
@@ -218,12 +220,13 @@ TEST(readiness, ends_while_the_file_has_failed) {
 
 TEST(readiness, is_what_the_probes_say) {
     using namespace dunlin;
-    for (auto r : {readiness::starting, readiness::awaiting_cluster, readiness::file_failed, readiness::removed}) {
+    for (auto r : {readiness::starting, readiness::awaiting_cluster, readiness::file_failed, readiness::repairing}) {
         EXPECT_FALSE(ready_answer(r).ok);
         EXPECT_TRUE(live_answer(r).ok) << "a restart would not help";
     }
     EXPECT_TRUE(ready_answer(readiness::ready).ok && live_answer(readiness::ready).ok);
-    EXPECT_FALSE(ready_answer(readiness::stopped).ok || live_answer(readiness::stopped).ok);
+    for (auto r : {readiness::stopped, readiness::removed, readiness::needs_restart})
+        EXPECT_FALSE(ready_answer(r).ok || live_answer(r).ok);
 }
 
 // ---- log

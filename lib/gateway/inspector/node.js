@@ -10,6 +10,8 @@ const states = {
     awaiting_cluster: "waiting for the cluster",
     file_failed: "has lost its data file, and tries to open it again",
     removed: "removed from the cluster",
+    needs_restart: "must be restarted",
+    repairing: "is being repaired",
     stopped: "stopped",
 }
 
