@@ -2,11 +2,12 @@
 // asks a node to make the change.
 //
 // The exit status is 0 on success, 1 if the command failed (no answer, wrong key, no such object), and 2 if the
-// arguments are wrong.
+// arguments are wrong. `verify` ends with 3 if nodes differ.
 #include "asking.hpp"
 #include "objects.hpp"
 #include "release.hpp"
 #include "repair.hpp"
+#include "verify.hpp"
 #include <dunlin/lib/schema/schema.hpp>
 #include <dunlin/net/explain.hpp>
 #include <dunlin/net/system.hpp>
@@ -25,6 +26,7 @@ dunlin get ADDRESS TYPE KEY          an object, as that node sees it
 dunlin watch ADDRESS TYPE KEY        the same, and again after each change, until Ctrl-C
 dunlin set ADDRESS TYPE KEY PATH OPERATION [VALUE]
                                      changes a field of an object; prints the object when the change is saved
+dunlin verify ADDRESS                compares the objects of a node and its peers; exit status 3 if they differ
 dunlin remove ADDRESS MEMBER         takes a member that will never return out of the cluster, for good
 dunlin release ADDRESS               lets the cluster spend the rights that this node withholds ("withheld" in its status)
 dunlin repair ADDRESS SOURCE         replaces the state of a node with that of the node at SOURCE; needs a restart
@@ -72,6 +74,7 @@ struct command {
 };
 constexpr command commands[] = {{"key", "new, and perhaps a FILE for it", 1, 2},
                                 {"status", "ADDRESS", 1},
+                                {"verify", "ADDRESS", 1},
                                 {"schema", "ADDRESS or FILE", 1},
                                 {"get", "ADDRESS TYPE KEY", 3},
                                 {"watch", "ADDRESS TYPE KEY", 3},
@@ -101,6 +104,7 @@ int run(std::vector<std::string> words) {
     check(words);
     if (words[0] == "key") return new_key(words.size() > 2 ? words[2] : "");
     if (words[0] == "status") return print(ask(words[1], key, {"status"}), words[1]);
+    if (words[0] == "verify") return verify(words[1], key);
     if (words[0] == "schema") return schema(words[1], key);
     if (words[0] == "remove") return print(ask(words[1], key, {"remove", words[2]}), words[1]);
     if (words[0] == "release") return release(words[1], key);

@@ -86,6 +86,10 @@ void add_spaces(exposition& out, std::vector<space_stats> const& spaces) {
     }
     out.family("dunlin_synced", "gauge", "Whether the space has caught up with the cluster at least once.");
     for (auto& s : spaces) out.add({{"space", s.name}}, std::uint64_t(s.synced));
+    out.family("dunlin_comparisons_total", "counter", "Complete comparisons of the space with a peer.");
+    for (auto& s : spaces) out.add({{"space", s.name}}, s.comparisons);
+    out.family("dunlin_compared_objects_total", "counter", "Objects that this node has compared with those of a peer.");
+    for (auto& s : spaces) out.add({{"space", s.name}}, s.objects_compared);
     out.family("dunlin_memory_bytes", "gauge", "Size of the objects in memory.");
     for (auto& s : spaces) out.add({{"space", s.name}}, s.memory_bytes);
     out.family("dunlin_memory_objects", "gauge", "Objects in memory.");
@@ -108,6 +112,8 @@ void add_peers(exposition& out, std::vector<peer_stats> const& peers) {
     each("dunlin_peer_lag_seconds", "Age of the oldest change that the peer has not confirmed to have.",
          [](auto& p) { return p.lag_seconds; });
     each("dunlin_peer_unsent_bytes", "Bytes that wait to be sent to the peer.", [](auto& p) { return p.unsent_bytes; });
+    each("dunlin_peer_differing_objects", "Objects that differ from those of the peer, despite the same changes.",
+         [](auto& p) { return p.differing_objects; });
 }
 
 } // namespace

@@ -17,6 +17,7 @@
 #include "stats.hpp"
 #include "store/store_error.hpp"
 #include "tuning/thresholds.hpp"
+#include "verify/comparison_pace.hpp"
 
 namespace dunlin {
 
@@ -38,6 +39,7 @@ struct surroundings {
     std::size_t closes_runs = 0;               // close ended runs when there are this many; 0: the default
     std::chrono::milliseconds closes_every{0}; // after this time, fewer than closes_runs are enough
     dunlin::thresholds thresholds = {};
+    comparison_pace comparing = {};            // how often the node compares its objects with its peers
 };
 
 class node {

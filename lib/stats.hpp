@@ -58,6 +58,8 @@ struct space_stats {
     std::uint64_t memory_bytes = 0;        // used by the objects in memory
     std::uint64_t log_in_memory_bytes = 0; // past changes in memory, for peers
     duration_histogram saves;              // from the end of a turn until its change was on the disk
+    std::uint64_t comparisons = 0;         // complete comparisons of this space with a peer (docs/verify.md)
+    std::uint64_t objects_compared = 0;    // by the comparisons that this node has begun
 };
 
 struct peer_stats {
@@ -69,6 +71,9 @@ struct peer_stats {
     std::uint64_t lag_changes = 0;
     double lag_seconds = 0;
     std::uint64_t unsent_bytes = 0; // queued on the link to this peer
+    /// How many objects differ from those of the peer, in all spaces, although both nodes have the same changes. The
+    /// number falls when a later comparison finds fewer.
+    std::uint64_t differing_objects = 0;
 };
 
 struct node_stats {

@@ -27,7 +27,7 @@ char const* name_of(severity s) { return s == severity::note ? "note" : s == sev
 } // namespace
 
 char const* name_of(alarm_kind k) {
-    constexpr char const* names[] = {"file", "link", "clock", "entry", "membership", "setting", "event"};
+    constexpr char const* names[] = {"file", "link", "clock", "entry", "membership", "setting", "difference", "event"};
     return names[std::size_t(k)];
 }
 

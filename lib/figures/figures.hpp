@@ -50,6 +50,7 @@ struct space_figures {
     space_stats shown;
     std::map<node_id, lag> lags; // how far each peer is behind; only peers that were linked in this run
     lag lag_of_others;           // assumed for all other peers: they lack every change that this run made
+    std::map<node_id, std::uint64_t> differing; // how many objects differ from those of each peer
 };
 
 struct node_figures {

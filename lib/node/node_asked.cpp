@@ -6,6 +6,7 @@
 #include "node_body.hpp"
 #include "node_links.hpp"
 #include "withheld_rights.hpp"
+#include "verify_report.hpp"
 #include <boost/asio/post.hpp>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -135,6 +136,8 @@ void node_links::answer(std::vector<std::string> const& words, std::function<voi
         });
     if (is("repair", 0)) return text(node_.repair().status());
     if (is("repair", 1)) return reply(repair(words[1]));
+    if (is("verify", 1) && (words[1] == "begin" || words[1] == "report"))
+        return verify_report(node_, words[1] == "begin", text);
     if (is("remove", 1))
         return remove(words[1], [reply](std::string const& problem, node_id const& removed) {
             boost::json::object out;

@@ -86,6 +86,8 @@ std::shared_ptr<space_body> node_body::make_space(std::string const& name, any_i
     if (outside_) setup.thresholds = outside_->thresholds;
     if (outside_ && outside_->closes_runs)
         setup.closing = {outside_->closes_runs, outside_->closes_every, 16 * outside_->closes_runs};
+    if (outside_) setup.comparing = outside_->comparing;
+    setup.comparing_budget = comparing_budget_;
     route_to_node(setup);
     auto s = std::make_shared<space_body>(std::move(setup));
     spaces_[name] = s;

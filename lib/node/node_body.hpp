@@ -122,6 +122,7 @@ private:
     alarm_lines lines_;
     node_figures figures_;
     node_repair repair_{*this};
+    std::shared_ptr<comparison_budget> comparing_budget_ = std::make_shared<comparison_budget>();
 
     void route_to_node(space_setup& setup);
     std::shared_ptr<space_body> make_space(std::string const& name, any_io_executor executor);

@@ -64,6 +64,8 @@ node_stats node_body::stats() {
         auto f = s->executor() == executor_ ? s->figures() : figures_.elsewhere[name];
         f.shown.name = name; // a space on another executor may not have sent figures yet
         for (auto& [node, lag] : f.lags) were_linked.insert(node);
+        for (auto& p : out.peers)
+            if (auto it = f.differing.find(p.node); it != f.differing.end()) p.differing_objects += it->second;
         if (name != "dunlin") all.push_back(std::move(f));
     }
     auto now = std::chrono::duration<double>(seams_->clock.wall_now()).count();

@@ -105,6 +105,7 @@ bool cluster::restart(std::size_t i, nanoseconds limit) {
     outside.thresholds = thresholds_;
     outside.closes_runs = closes_runs_;
     outside.closes_every = closes_every_;
+    outside.comparing = comparing_;
     outside.new_identity = [&m](std::string const&) { m.own = identity::make(*m.chance); };
     m.node = std::make_unique<dunlin::node>(any_io_executor(m.run->get_executor()), m.settings, outside);
     m.node->on_alarm([&m](std::string const& text) { m.alarms.push_back(text); });

@@ -46,6 +46,7 @@ class cluster {
     std::function<void(std::size_t, dunlin::node&)> before_start_;
     std::size_t closes_runs_ = 0;
     std::chrono::milliseconds closes_every_{0};
+    comparison_pace comparing_;
 
     process& process_at(std::size_t i) const;
     std::vector<std::string> names(std::initializer_list<std::size_t> of) const;
@@ -110,6 +111,8 @@ public:
     void before_start(std::function<void(std::size_t, dunlin::node&)> f) { before_start_ = std::move(f); }
     /// Adds a host for a new node that joins all others, and returns its number. The host is not started yet.
     std::size_t add(adjuster const& adjust = {});
+    /// Sets how often nodes compare their objects (docs/verify.md). It affects only nodes that are started afterwards.
+    void compare_objects(comparison_pace pace) { comparing_ = pace; }
     /// Gives the later runs of node i other random numbers. Needed for a node whose file was lost: with the old random
     /// numbers it would become the same writer again.
     void skip_runs(std::size_t i, std::uint64_t runs = 1000);

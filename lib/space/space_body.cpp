@@ -130,6 +130,7 @@ bool space_body::look_around() {
     if (loaded_) pockets_.look();
     closer_.look();
     tombstones_.look();
+    comparisons_.look();
     look_whether_awake();
     if (now() >= ephemerals_due_) {
         ephemerals_due_ = now() + std::chrono::seconds(1);
@@ -153,6 +154,7 @@ void space_body::peer_up(peer_number p, node_id const& node, bool counted) {
     }
     ephemerals_.peer_up(p, node);
     tombstones_.poll().peer_up(p, node);
+    comparisons_.peer_up(p, node);
 }
 void space_body::peer_down(peer_number p) {
     contact_.link_closed(p);
@@ -163,6 +165,7 @@ void space_body::peer_down(peer_number p) {
     }
     ephemerals_.peer_down(p);
     tombstones_.poll().peer_down(p);
+    comparisons_.peer_down(p);
 }
 void space_body::congested(peer_number p, bool is) {
     if (!stopped_ && gossip_) {
@@ -182,6 +185,7 @@ void space_body::receive(peer_number from, space_message&& content) {
         if (!stopped_) ephemerals_.receive(from, *w);
         return notify_watches();
     }
+    if (!stopped_ && comparisons_.receive(from, content)) return;
     // No entry is applied while a state is being joined. Messages are ignored then, and gossip fetches their entries
     // later. The exception is `closed`: a peer of release 0.2 does not repeat it, and the link is useless without it.
     if (stopped_ || shut_out_ || !gossip_) return;

@@ -12,6 +12,7 @@
 // the file and its pending deltas in memory. An object is unknown if its row is damaged. An unknown object cannot be
 // opened and is not part of a digest. It does not count as erased, and it is fetched from peers.
 // Files    The functions are defined in space_*.cpp. Each heading in the class below names the files.
+// length: one class, whose functions are declared in one place
 // Threads  Used only on the space's executor, which may differ from the node's. The store answers via `on_executor`.
 //
 // length: one class, whose declarations cannot be split over files.
@@ -56,6 +57,7 @@ public:
     /// Size of the deltas that wait for objects that are not in memory.
     std::size_t pending_bytes() const { return cold_.received.bytes(); }
     space_figures figures();
+    comparison_runner& comparisons() { return comparisons_; }
 
     // ---- deferred calls, which are dropped if the space has stopped by then
     template <class F> auto while_running(F f) {
@@ -277,6 +279,7 @@ private:
     object_trimmer trimmer_{heads_};
     common_entries common_{table_, heads_.closed(), [this] { return closer_.closings(); }};
     tombstone_collector tombstones_{*this, setup_, heads_, store_ ? durable_ : heads_.applied()};
+    comparison_runner comparisons_{*this, setup_, heads_, codec_, types_, figures_};
     removed_nodes removed_;
     rights rights_;
     ended_pockets pockets_{*this, types_, heads_, *setup_.clock};

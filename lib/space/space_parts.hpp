@@ -23,6 +23,7 @@
 #include "../store/store.hpp"
 #include "catch_up.hpp"
 #include "checkpointer.hpp"
+#include "comparison_runner.hpp"
 #include "delta_saver.hpp"
 #include "entry_maker.hpp"
 #include "ephemeral_exchange.hpp"
@@ -49,6 +50,7 @@ class host_of_parts : public answer_host,
                       public check_host,
                       public checkpoint_host,
                       public closing_host,
+                      public comparison_host,
                       public delta_host,
                       public expiry_host,
                       public ephemeral_host,

@@ -6,6 +6,7 @@
 #include "../figures/figures.hpp"
 #include "../members/closing.hpp"
 #include "../store/store.hpp"
+#include "../verify/comparison_budget.hpp"
 
 namespace dunlin {
 
@@ -23,6 +24,8 @@ struct space_setup {
     dunlin::thresholds thresholds;
     std::chrono::milliseconds sync_deadline{3000};
     closing_pace closing;
+    comparison_pace comparing;
+    std::shared_ptr<comparison_budget> comparing_budget = std::make_shared<comparison_budget>(); // one for each node
     /// The next run of this node must get a higher number than the first argument, for example because that run is
     /// closed. If `is_file_spoilt`, no peer accepts the file any more, so the node must not start with it again.
     std::function<void(std::uint32_t, bool is_file_spoilt)> run_has_ended;

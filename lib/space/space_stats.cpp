@@ -35,6 +35,9 @@ space_figures space_body::figures() {
     s.memory_bytes = resident_bytes() + cold_.received.bytes();
     s.log_in_memory_bytes = log_.tail_bytes();
     s.saves = counts_.saves.taken();
+    s.comparisons = comparisons_.machine().complete_rounds();
+    s.objects_compared = comparisons_.machine().compared_objects();
+    f.differing = comparisons_.machine().differing();
     f.lag_of_others = {counts_.made, counts_.first_stamp};
     if (!gossip_) return f;
     for (auto& [node, peer] : gossip_->confirmed().peers()) f.lags[node] = lag_of(node, peer, heads_, log_);

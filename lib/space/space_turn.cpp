@@ -168,6 +168,7 @@ std::uint64_t space_body::publish(entry const& e, std::uint64_t prior, bool hold
         if (store_) counts_.saves.made(position, now());
         gossip_.act();
     }
+    comparisons_.applied(e);
     if (on_entry) on_entry(slot != self_);
     return position;
 }

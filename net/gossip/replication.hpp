@@ -394,6 +394,8 @@ private:
     void on(peer& p, word::busy& w, instant now, actions& out);
     void on(peer&, word::ephemerals&, instant, actions&) {} // handled by ephemeral_table instead
     void on(peer&, word::progress&, instant, actions&) {}   // handled by progress_poll instead
+    void on(peer&, word::compare&, instant, actions&) {}    // these two are handled in lib/verify/
+    void on(peer&, word::compared&, instant, actions&) {}
     void on(peer& p, word::closed& w, instant now, actions& out);
     void send_closed(peer& p, actions& out, bool outdated = false);
     bool understands(peer& p, space_message const& content, instant now, actions& out);

@@ -41,6 +41,9 @@ constexpr std::size_t ephemerals_max = 1024;
 constexpr std::size_t ephemeral_value_max = 16u << 10;
 constexpr std::size_t ephemeral_path_max = 17u << 10;
 constexpr std::size_t ephemeral_links_max = 1024;
+constexpr std::size_t digests_max = 1024;
+constexpr std::uint64_t hash_max = (std::uint64_t(1) << 41) - 1; // the greatest hash of an object
+constexpr std::chrono::milliseconds pause_max{3'600'000};
 constexpr std::uint32_t writers_max = 1u << 16;
 constexpr std::uint32_t spaces_max = 1u << 12;
 } // namespace wire_bounds
@@ -80,6 +83,13 @@ struct ephemeral_value {
     std::string value;
     std::string below{};
     bool operator==(ephemeral_value const&) const = default;
+};
+
+/// The name of an object, and the first 8 bytes of its digest.
+struct object_digest {
+    std::string type, key;
+    std::uint64_t digest = 0;
+    bool operator==(object_digest const&) const = default;
 };
 
 namespace word {
@@ -225,12 +235,36 @@ struct progress {
     id_vector saved;           // the entries on the sender's disk; all its entries if it has no file
     bool operator==(progress const&) const = default;
 };
+/// "When you have the entries of `vector`, send me the digests of your objects in this range of hashes." The receiver
+/// may ignore it.
+struct compare {
+    std::uint64_t ticket = 0;
+    bool wants_names = false; // the answer must list the objects
+    bool is_hurried = false;  // an operator waits, so the sender makes no pauses
+    std::uint64_t from = 0, last = 0;
+    std::uint64_t closings = 0; // the `mark` of the sender's closings; the receiver must have the same
+    id_vector vector;
+    bool operator==(compare const&) const = default;
+};
+/// `not_level`: the node lacks entries that the question names, or has other closings.
+enum class page_status : std::uint8_t { read, unreadable, not_level };
+/// The answer to `compare`. It covers the hashes up to `last`, which may be less than was asked for.
+struct compared {
+    std::uint64_t ticket = 0;
+    page_status status = page_status::read;
+    std::chrono::milliseconds pause{0}; // how long to wait before the next question
+    std::uint64_t last = 0;
+    std::uint64_t sum = 0; // of the digests, modulo 2^64
+    id_vector vector;      // the objects contain exactly these entries
+    std::vector<object_digest> objects;
+    bool operator==(compared const&) const = default;
+};
 
 } // namespace word
 
 using space_message = std::variant<word::digest, word::same, word::heads, word::pull, word::range, word::push,
                                    word::durable, word::behind, word::state_pull, word::state_chunk, word::busy,
-                                   word::ephemerals, word::closed, word::progress>;
+                                   word::ephemerals, word::closed, word::progress, word::compare, word::compared>;
 /// `space` is the name of the space. In a message that was read, it points into the session, and is valid until the
 /// next read.
 struct in_space {

@@ -18,18 +18,20 @@ enum : std::uint8_t {
     space_first = 16, // space_first to space_last: the alternatives of space_message, in their order
     space_last = 26,
     may_ignore = 0x80,
-    ephemerals = may_ignore | 27, // this kind and the next two are the last alternatives of space_message
+    ephemerals = may_ignore | 27, // this kind and the following ones are the last alternatives of space_message
     closed = may_ignore | 28,
-    progress = may_ignore | 29
+    progress = may_ignore | 29,
+    compare = may_ignore | 30,
+    compared = may_ignore | 31
 };
-static_assert((progress & ~may_ignore) - space_first + 1 == std::variant_size_v<space_message>);
+static_assert((compared & ~may_ignore) - space_first + 1 == std::variant_size_v<space_message>);
 
 inline std::uint8_t of(space_message const& content) {
     auto k = std::uint8_t(space_first + content.index());
     return k > space_last ? std::uint8_t(k | may_ignore) : k;
 }
 inline bool is_in_space(std::uint8_t k) {
-    return (k >= space_first && k <= space_last) || (k >= ephemerals && k <= progress);
+    return (k >= space_first && k <= space_last) || (k >= ephemerals && k <= compared);
 }
 /// The index of the alternative of space_message that has the kind `k`.
 inline std::size_t index_of(std::uint8_t k) { return std::size_t((k & ~may_ignore) - space_first); }

@@ -171,6 +171,39 @@ struct message_reader::fields {
         w.closing = in.u();
         w.saved = vector();
     }
+    void get(word::compare& w) {
+        w.ticket = in.u();
+        auto flags = in.u8();
+        w.wants_names = flags & 1;
+        w.is_hurried = flags & 2;
+        w.from = in.u();
+        w.last = in.u();
+        if (flags > 3 || w.from > w.last || w.last > wire_bounds::hash_max) in.fail();
+        w.closings = in.u64();
+        w.vector = vector();
+    }
+    void get(word::compared& w) {
+        w.ticket = in.u();
+        auto status = in.u8();
+        auto ms = in.u();
+        w.last = in.u();
+        if (status > std::uint8_t(word::page_status::not_level) || ms > std::uint64_t(wire_bounds::pause_max.count()) ||
+            w.last > wire_bounds::hash_max)
+            return in.fail();
+        w.status = word::page_status(status);
+        w.pause = std::chrono::milliseconds(ms);
+        w.sum = in.u64();
+        w.vector = vector();
+        auto n = in.count(12);
+        if (n > wire_bounds::digests_max) return in.fail();
+        for (; n-- && in.ok();) {
+            auto& o = w.objects.emplace_back();
+            o.type = text_of(in, wire_bounds::name_max);
+            o.key = text_of(in, wire_bounds::name_max);
+            o.digest = in.u64();
+            if (o.type.empty() || o.key.empty()) in.fail();
+        }
+    }
     void get(word::ping& w) { w.token = in.u(); }
     void get(word::pong& w) { w.token = in.u(); }
     void get(word::close& w) {

@@ -143,6 +143,28 @@ struct message_writer::fields {
         out.u(w.closing);
         vector(w.saved);
     }
+    void operator()(word::compare const& w) {
+        out.u(w.ticket);
+        out.u8(std::uint8_t(w.wants_names | w.is_hurried << 1));
+        out.u(w.from);
+        out.u(w.last);
+        out.u64(w.closings);
+        vector(w.vector);
+    }
+    void operator()(word::compared const& w) {
+        out.u(w.ticket);
+        out.u8(std::uint8_t(w.status));
+        out.u(std::uint64_t(w.pause.count()));
+        out.u(w.last);
+        out.u64(w.sum);
+        vector(w.vector);
+        out.u(w.objects.size());
+        for (auto& o : w.objects) {
+            out.bytes(o.type);
+            out.bytes(o.key);
+            out.u64(o.digest);
+        }
+    }
 
     void operator()(in_space const& w) { in(w.space, w.content); }
     void operator()(word::ping const& w) {

@@ -70,6 +70,8 @@ int acted_upon(bytes_view bytes) {
     auto& s = *space;
     auto heads = s.heads(), digest = s.digest();
     bool acted = false;
+    s.body->comparisons().hurry(); // so that the space waits for an answer
+    s.poll();
     auto ended = each_message(bytes, [&](message& said) {
         auto words = std::get_if<in_space>(&said);
         if (!words) return;
@@ -235,6 +237,9 @@ void add_vector_samples(std::vector<std::string>& out) {
               in_main(word::same{}));
     add_frame(out, in_main(heads), in_main(pull), in_main(durable), in_main(behind));
     add_frame(out, in_main(from_nothing));
+    word::compared compared{1, word::page_status::read, {}, wire_bounds::hash_max, 7, vector, {{"every", "k", 7}}};
+    add_frame(out, in_main(word::compare{1, true, false, 0, wire_bounds::hash_max, 0, {}}), in_main(compared));
+    add_frame(out, in_main(word::compare{2, false, true, 5, 9, 3, vector}));
 }
 
 word::ephemerals sample_ephemerals() {

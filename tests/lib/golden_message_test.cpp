@@ -38,6 +38,12 @@ series some_series(std::uint64_t first, std::uint32_t count) {
 
 id_vector some_vector() { return {{writer(1), 7}, {writer(2), 300}}; }
 
+word::compared some_compared() {
+    auto const digest = 0x99AABBCCDDEEFF00ull;
+    return {5,      word::page_status::read, std::chrono::milliseconds(1500), 1000,
+            digest, some_vector(),           {{"player", "ada", digest}}};
+}
+
 struct sample {
     std::string name, what;
     message said;
@@ -87,6 +93,9 @@ std::vector<sample> samples() {
         {"busy", "name_space, busy for 1.5 s", main(word::busy{5, std::chrono::milliseconds(1500)})},
         {"closed", "name_space, closed: three closings",
          main(word::closed{3, 0x1122334455667788ull, 0x99AABBCCDDEEFF00ull, false})},
+        {"compare", "name_space, two name_writer, compare: with names, up to the greatest hash",
+         main(word::compare{5, true, false, 300, wire_bounds::hash_max, 0x1122334455667788ull, some_vector()})},
+        {"compared", "name_space, two name_writer, compared: one object, pause for 1.5 s", main(some_compared())},
     };
 }
 

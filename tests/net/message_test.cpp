@@ -62,6 +62,17 @@ struct maker {
         for (auto& w : distinct(5)) h.list.push_back({w, number(), random()});
         return h;
     }
+    word::compared any_compared() {
+        word::compared c{any(),
+                         word::page_status(below(3)),
+                         std::chrono::milliseconds(below(3'600'001)),
+                         random() >> 23,
+                         random(),
+                         vector(),
+                         {}};
+        for (auto n = below(4); n--;) c.objects.push_back({"t" + text(5), "k" + text(20), random()});
+        return c;
+    }
     word::ephemerals any_ephemerals() {
         word::ephemerals c;
         c.has_links = below(2);
@@ -107,6 +118,10 @@ struct maker {
             return any_ephemerals();
         case 13:
             return word::progress{bool(below(2)), writer(), any(), any(), vector()};
+        case 14:
+            return word::compare{any(), bool(below(2)), bool(below(2)), below(9), 9 + below(99), random(), vector()};
+        case 15:
+            return any_compared();
         default:
             return word::closed{any(), random(), random(), bool(below(2))};
         }

@@ -19,6 +19,7 @@ history::history(std::uint64_t s, scenario const* only, std::size_t nodes)
           },
           false) {
     if (what.closings) c.close_runs(3, std::chrono::seconds(10));
+    c.compare_objects({milliseconds(500), 8, 10});
     name_all();
     for (std::size_t i = 0; i < c.size(); ++i) c.restart(i);
     for (std::size_t i = 0; i < c.size(); ++i)
@@ -77,6 +78,7 @@ void history::compare() {
         if (!c.running(i)) continue;
         if (lives_[i].record) promised.look(name_of(i), *lives_[i].record, c.node(i));
         check_bounds(i);
+        if (says(i, "but differ in")) fail(name_of(i) + " reports a difference");
         if (!c.held(i) && !c.disk(i).dead() && !says(i, "dunlin.node.outdated")) same[c.vector(i)].push_back(i);
     }
     for (auto& [vector, nodes] : same) {

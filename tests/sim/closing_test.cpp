@@ -280,6 +280,7 @@ TEST(closing, leaves_nothing_of_nodes_without_a_file) {
         if (i == 2) o.data("");
     });
     for (int k = 0; k < 20; ++k) {
+        if (k == 19) c.close(1); // so that the last run is left for a second closing
         change(c, 2, "alice", one_more);
         c.advance(2s);
         c.renew(2);

@@ -1,0 +1,76 @@
+#include "verify.hpp"
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+#include <boost/json/parse.hpp>
+#include <dunlin/net/explain.hpp>
+#include <iostream>
+#include <thread>
+
+namespace cli {
+
+namespace {
+
+/// A text of the report, made safe for a terminal.
+std::string field_text(boost::json::value const& of, char const* name) {
+    return dunlin::printable(of.at(name).as_string());
+}
+
+std::uint64_t field_number(boost::json::value const& of, char const* name) {
+    return of.at(name).to_number<std::uint64_t>();
+}
+
+std::string peer_text(boost::json::value const& peer) {
+    auto address = field_text(peer, "address");
+    return "node " + field_text(peer, "node").substr(0, 8) + (address.empty() ? "" : " at " + address);
+}
+
+void show_round(boost::json::value const& round) {
+    auto where = "space " + field_text(round, "space") + ", " + peer_text(round.at("peer")) + ": ";
+    auto& objects = round.at("objects").as_array();
+    auto const differing = field_number(round, "differing");
+    if (differing) std::cerr << where << differing << (differing == 1 ? " object differs\n" : " objects differ\n");
+    for (auto& o : objects)
+        std::cerr << "  " << field_text(o, "type") << " '" << field_text(o, "key") << "': " << field_text(o, "is")
+                  << "\n";
+    if (differing > objects.size()) std::cerr << "  and " << differing - objects.size() << " more\n";
+    if (round.as_object().contains("problem"))
+        std::cerr << where << "not compared to the end. " << field_text(round, "problem") << "\n";
+}
+
+/// Returns the exit status.
+int show_summary(boost::json::value const& report) {
+    for (auto& round : report.at("rounds").as_array()) show_round(round);
+    for (auto& peer : report.at("not_linked").as_array()) std::cerr << peer_text(peer) << ": not linked, left out\n";
+    auto const result = field_text(report, "result");
+    if (result == "equal") return std::cerr << "The linked nodes are equal.\n", 0;
+    if (result == "different") return std::cerr << "The nodes differ.\n", 3;
+    bool is_alone = report.at("rounds").as_array().empty();
+    std::cerr << (is_alone ? "This node is linked to no peer, so nothing was compared.\n"
+                           : "Not everything could be compared.\n");
+    return 1;
+}
+
+} // namespace
+
+int verify(std::string const& address, key_source const& key) {
+    using namespace std::chrono_literals;
+    int status = 1;
+    unsigned polls = 0;
+    ask_on(address, key, {"verify", "begin"}, [&](dunlin::tool_reply answer) -> std::vector<std::string> {
+        if (answer.failed && answer.text == dunlin::unknown_question)
+            answer.text = "this node is of an older release, which does not know `dunlin verify`";
+        if (answer.failed) return print(answer, address), std::vector<std::string>();
+        auto const report = boost::json::parse(answer.text);
+        bool const is_running = field_text(report, "result") == "running";
+        if (!is_running || ++polls % 10 == 0)
+            std::cerr << field_number(report, "percent") << " %, " << field_number(report, "compared")
+                      << " objects compared\n";
+        if (is_running) return std::this_thread::sleep_for(100ms), std::vector<std::string>{"verify", "report"};
+        status = show_summary(report);
+        if (print(answer, address) && status == 0) status = 1;
+        return {};
+    });
+    return status;
+}
+
+} // namespace cli
