@@ -36,6 +36,8 @@ void departures::apply(node_id const& n, std::shared_ptr<space_body> const& s) {
 
 /// Collects from all spaces which entries of a removed node they have, and whether these are on disk. If `limit` is
 /// set, each space then accepts no further entries of that node, except those that some node has reported.
+/// Otherwise the result also has the reported runs that are closed here: a space has all their entries, even if it has
+/// forgotten their names.
 void departures::gather(node_id const& n, bool limit, std::function<void(node_holdings const&, bool)> done) {
     struct sum {
         node_holdings all;
@@ -46,10 +48,11 @@ void departures::gather(node_id const& n, bool limit, std::function<void(node_ho
     auto finish = [to, done = std::move(done), alive = std::weak_ptr(alive_)] {
         if (--to->left == 0 && alive.lock()) done(to->all, to->on_disk);
     };
+    auto reported = limit ? node_holdings() : removals_.has_been_told(n);
     for (auto& [name, s] : node_.spaces()) {
         if (s == roster_) continue;
         ++to->left;
-        boost::asio::post(s->executor(), [s = s, n, limit, to, finish, back = node_.executor()] {
+        boost::asio::post(s->executor(), [s = s, n, limit, to, finish, told = reported[name], back = node_.executor()] {
             id_vector runs;
             bool on_disk = !s->stopped() && !s->rebuilding();
             s->table().each_run(n, [&](std::uint32_t slot) {
@@ -61,8 +64,11 @@ void departures::gather(node_id const& n, bool limit, std::function<void(node_ho
                 on_disk = on_disk && s->is_saved(dot(slot, number));
             });
             if (limit) s->removed().limit(n, runs);
-            boost::asio::post(back, [to, finish, name = s->name(), runs, on_disk] {
+            auto closed = told;
+            std::erase_if(closed, [&](auto& run) { return !s->known().closed().contains(run.writer); });
+            boost::asio::post(back, [to, finish, name = s->name(), runs, closed, on_disk] {
                 if (!runs.empty()) to->all[name] = runs;
+                if (!closed.empty()) join(to->all, {{name, closed}});
                 to->on_disk = to->on_disk && on_disk;
                 finish();
             });

@@ -59,6 +59,26 @@ void expect_ended(cluster& c, std::size_t i) {
     EXPECT_NE(c.node(i).status().find("\"being_removed\":[]"), std::string::npos) << c.node(i).status();
 }
 
+// After its restart, the heir has no name for the closed run of node 2. Node 1 still reports that run.
+TEST(removal, ends_although_only_a_peer_names_a_closed_run) {
+    cluster c(3, seed(1), {}, false);
+    c.close_runs(1, 1s);
+    for (std::size_t i = 0; i < 3; ++i) c.restart(i);
+    change(c, 1, "a", [](player& p) { p.score += 1; });
+    ASSERT_SETTLES(c);
+    change(c, 2, "a", [](player& p) { p.score += 1; });
+    c.stop(2), c.restart(2);
+    change(c, 2, "a", [](player& p) { p.score += 1; });
+    c.advance(30s);
+    ASSERT_EQ(c.node(0).space("main").body()->known().closed().closing(), 1u);
+    auto id = id_of(c, 2);
+    c.stop(2), c.stop(0), c.restart(0);
+    c.advance(5s);
+    ASSERT_EQ(remove(c, 0, id), error_code());
+    c.advance(30s);
+    expect_ended(c, 0);
+}
+
 TEST(removal, lets_who_is_left_spend_all) {
     cluster c(5, seed(900));
     std::vector<std::string> ids;
