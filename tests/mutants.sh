@@ -104,6 +104,8 @@ repair    refill_takes_entries                   sim_tests   repair.takes_other_
 repair    refill_takes_any_state                 sim_tests   repair.takes_nothing*
 rights    rights_need_no_witness                 sim_tests   rights.*
 rights    rights_inherit_the_pocket              sim_tests   rights.*
+log       shrunk_object_keeps_its_deltas         sim_tests   confirmed_changes.*
+log       open_trusts_the_cached_wal             sim_tests   confirmed_changes.*
 rights    rights_stay_stranded                   sim_tests   stranded.*
 rights    rights_are_released_by_a_read          sim_tests   stranded.*
 rights    rights_trust_a_restored_file           sim_tests   stranded.*

@@ -1,5 +1,6 @@
 #include "ended_pockets.hpp"
 #include "../../net/explain.hpp"
+#include "../../net/system/rare_path.hpp"
 #include "../call/while_alive.hpp"
 #include "../error.hpp"
 
@@ -108,8 +109,10 @@ void ended_pockets::note(object& o) {
     if (o.is_over()) return;
     auto& s = *scan_;
     auto pockets = host_.pockets_in(o);
+    rare_path<"rights: a scan finds the pocket of a closed run">(pockets.safe != 0);
     if (pockets.safe || (pockets.withheld && !s.asked.empty())) s.keys.push_back(o.key);
     if (!pockets.withheld || !s.asked.empty()) return;
+    rare_path<"rights: a pocket is withheld">();
     s.withheld.rights = saturated(s.withheld.rights + pockets.withheld);
     if (s.withheld.objects++ < named_max)
         s.withheld.first.push_back({o.type->name, o.key, saturated(pockets.withheld)});

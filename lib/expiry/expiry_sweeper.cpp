@@ -1,5 +1,6 @@
 #include "expiry_sweeper.hpp"
 #include "../../crdt/type/table.hpp"
+#include "../../net/system/rare_path.hpp"
 #include "../../net/wire/entry.hpp"
 
 namespace dunlin {
@@ -8,7 +9,7 @@ using namespace std::chrono_literals;
 
 namespace {
 constexpr std::size_t visits_max = 256, elements_max = 1024;
-constexpr std::int64_t patience_ms = 3'600'000, takeover_ms = 10'000, linked_ms = 600'000, contact_settles_ms = 5'000;
+constexpr std::int64_t takeover_ms = 10'000, contact_settles_ms = 5'000;
 constexpr std::size_t ranks_max = 1'000, ranks_a_second = 16;
 constexpr std::int64_t day_ms = 86'400'000;
 constexpr auto sleeps_at_most = 60s;
@@ -35,8 +36,8 @@ std::int64_t expiry_sweeper::next_end_ms(object const& o) {
 }
 
 expiry_sweeper::expiry_sweeper(expiry_host& host, member_contact const& contact, clock& time,
-                               any_io_executor const& executor, writers const& table)
-    : host_(host), contacts_(contact), time_(time), table_(table), timer_(time.make_timer(executor)),
+                               any_io_executor const& executor, writers const& table, thresholds const& t)
+    : host_(host), contacts_(contact), time_(time), table_(table), thresholds_(t), timer_(time.make_timer(executor)),
       clock_offset_ms_(clock_offset_ms()) {}
 expiry_sweeper::~expiry_sweeper() = default;
 
@@ -146,6 +147,7 @@ void expiry_sweeper::look_at_clock() {
     for (auto& [at, hash, o] : std::set(due_)) changed(*o);
     for (auto& [type, w] : watched_) w.since_ms = std::min(w.since_ms, now_ms());
     rows_changed();
+    rare_path<"expiry: the clock was set back">();
     host_.clock_went_back();
 }
 
@@ -211,6 +213,7 @@ bool expiry_sweeper::take_away(object& o) {
     if (!o.fields().may_erase(o.value()) || has_too_many_writers(o.fields(), o.value())) return false;
     // The erase throws if the object has texts or lists, and some node runs a release that cannot read them.
     try {
+        rare_path<"expiry: an object is erased">();
         host_.erase(o);
     } catch (boost::system::system_error const&) { return false; }
     return true;
@@ -222,7 +225,7 @@ void expiry_sweeper::scan(object& o, one& x, std::int64_t now) {
     };
     expiry_walk e{x.scanned_ms, now, goes, elements_max};
     o.fields().end(o.value(), e);
-    o.is_swept = e.erased != 0;
+    o.is_swept = rare_path<"expiry: elements are erased">(e.erased != 0);
     x.scanned_ms = now;
     x.pause_ms = std::max<std::int64_t>(1'000, std::int64_t(e.looked / 50));
     x.scan_ms = e.next_ms == never_ms     ? never_ms
@@ -254,7 +257,7 @@ std::int64_t expiry_sweeper::free_at(object const& o, std::int64_t deadline, boo
     auto wait = now + contact_settles_ms;
     if (contacts_.reaches_members()) return std::max<std::int64_t>(first, ago(contact_) + contact_settles_ms);
     if ((by_lease && contacts_.has_members()) || !contacts_.hears_somebody()) return std::max(first, wait);
-    auto at = std::max<std::int64_t>(ago(deaf_), first) + patience_ms;
+    auto at = std::max<std::int64_t>(ago(deaf_), first) + thresholds_.sweep_patience_ms;
     // If no other member has a file, a single link is enough for reaches_members(), and it may come before `at`. So
     // check again soon.
     return at > now && !contacts_.has_members() ? std::max(first, wait) : at;
@@ -274,7 +277,7 @@ std::int64_t expiry_sweeper::goes_at(object const& o, std::int64_t deadline, dea
     names.raw(view_of(who));
     auto ranks = std::clamp<std::size_t>(contacts_.members(), 1, ranks_max) * ranks_a_second;
     auto rank = std::int64_t(hash_bytes(names.view()) % ranks);
-    auto first = takeover_ms + (contacts_.is_linked(who) ? linked_ms : 0);
+    auto first = takeover_ms + (contacts_.is_linked(who) ? thresholds_.sweep_linked_ms : 0);
     return later(at, first + rank * 1'000 / std::int64_t(ranks_a_second));
 }
 

@@ -35,6 +35,7 @@
 #include "../../net/system/seams.hpp"
 #include "../object/object.hpp"
 #include "../store/store_rows.hpp"
+#include "../tuning/thresholds.hpp"
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <map>
 #include <set>
@@ -116,7 +117,7 @@ public:
     static bool has_writes_of(object const& o, std::set<std::uint32_t> const& runs);
 
     expiry_sweeper(expiry_host& host, member_contact const& contact, clock& time, any_io_executor const& executor,
-                   writers const& table);
+                   writers const& table, thresholds const& t = usual_thresholds);
     ~expiry_sweeper();
     /// Sets the writer slot of this run.
     void own(std::uint32_t self) { self_ = self; }
@@ -176,6 +177,7 @@ private:
     member_contact const& contacts_;
     clock& time_;
     writers const& table_;
+    thresholds const& thresholds_;
     std::uint32_t self_ = writers::none;
     boost::unordered_flat_map<object*, one> all_;
     std::set<place> due_;

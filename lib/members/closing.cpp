@@ -1,4 +1,5 @@
 #include "closing.hpp"
+#include "../../net/system/rare_path.hpp"
 #include "../object/object_state.hpp"
 #include <algorithm>
 
@@ -281,6 +282,7 @@ void closing::take(step what, closing_view const& v, closing_object& o, std::uin
         return;
     }
     case step::close:
+        rare_path<"closing: the fourth or a later one ends">(open->closing > 3);
         if (open->closing > 3) drop_closing(o, std::to_string(open->closing - 3));
         o.closings[std::to_string(open->closing)] = open->write();
         o.answers.clear();

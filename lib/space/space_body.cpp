@@ -1,6 +1,7 @@
 // How a space is constructed, linked to peers, and stopped.
 #include "space_body.hpp"
 #include "../../net/explain.hpp"
+#include "../../net/system/rare_path.hpp"
 #include "../schema/schema.hpp"
 #include "space_texts.hpp"
 #include <boost/asio/post.hpp>
@@ -21,7 +22,7 @@ space_body::space_body(space_setup setup)
       rereader_(*this,
                 [this](auto from, auto then) { store_->read_rows(from, 1 << 20, answers_.to(std::move(then))); }),
       rights_(*this, contact_, *setup_.clock, setup_.executor, heads_, removed_, *setup_.threads),
-      expiry_sweeper_(*this, contact_, *setup_.clock, setup_.executor, table_),
+      expiry_sweeper_(*this, contact_, *setup_.clock, setup_.executor, table_, setup_.thresholds),
       leases_(*this, *setup_.clock, setup_.executor, table_),
       indexes_(*this, *setup_.clock, setup_.executor, *setup_.threads, setup_.memory_bytes / 2) {
     codec_.set_settled(common_);
@@ -190,6 +191,7 @@ void space_body::receive(peer_number from, space_message&& content) {
     // later. The exception is `closed`: a peer of release 0.2 does not repeat it, and the link is useless without it.
     if (stopped_ || shut_out_ || !gossip_) return;
     if (rebuilding() && !std::holds_alternative<word::closed>(content)) return;
+    rare_path<"closing: a peer names its closings during a join">(rebuilding());
     if (auto w = std::get_if<word::progress>(&content)) return tombstones_.receive(from, *w);
     // All spaces of the file share one log, so another space may have caused old rows to be cut. Tell log_ of that.
     if (store_) log_.rows_were_cut(store_->first_row());

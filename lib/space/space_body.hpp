@@ -203,6 +203,7 @@ public:
     type_registry& types() { return types_; }
     std::string const& name() const { return setup_.name; }
     any_io_executor executor() const { return setup_.executor; }
+    dunlin::thresholds const& thresholds() const { return setup_.thresholds; }
     clock& time() { return *setup_.clock; }
     thread_check& threads() { return *setup_.threads; }
     std::uint32_t self() const { return self_; }

@@ -1,6 +1,7 @@
 // The space's part in closing runs that have ended. This file implements the calls that run_closer.hpp makes to the
 // space, and handles the case that the other nodes have closed our own run.
 #include "../../net/explain.hpp"
+#include "../../net/system/rare_path.hpp"
 #include "space_body.hpp"
 
 namespace dunlin {
@@ -89,6 +90,7 @@ void space_body::needs_restart(node_alarm why) {
 void space_body::outdated() {
     if (shut_out_ || rows_mislead()) return;
     auto why = explained(node_errc::outdated, "space " + setup_.name);
+    rare_path<"closing: a file is outdated">();
     needs_restart({alarm_kind::membership, why.message()});
     auto& self = table_.id(self_);
     if (setup_.run_has_ended) setup_.run_has_ended(std::max(self.run, heads_.closed().latest_run(self.node)), true);

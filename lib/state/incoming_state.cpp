@@ -170,7 +170,7 @@ incoming_state::range const* incoming_state::range_of(std::uint64_t hash) const 
 }
 
 void incoming_state::note_change(object_type const& type, std::string const& key, bool erased) {
-    changed[type.name].add({key, ~std::uint64_t(0) >> 1, erased, true, dot()});
+    changed[type.name].add({key, ~std::uint64_t(0) >> 1, erased, true, dot()}, codec_.thresholds());
 }
 
 } // namespace dunlin

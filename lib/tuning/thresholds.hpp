@@ -1,6 +1,6 @@
 // Thresholds: the sizes, counts and times at which a node takes another path through its code.
 //
-// They only affect speed: any values must give the same results. A service always runs with the defaults. The
+// dunlin must keep its promises with any values. A service always runs with the defaults. The
 // simulator draws them from its seed, often tiny, so that short histories cross them (tests/sim/menu.hpp). The pace of
 // closings is in closing_pace (lib/members/closing.hpp). Limits, beyond which there is an error, are not thresholds.
 //
@@ -20,11 +20,11 @@ struct thresholds {
     std::size_t log_tail_bytes = 256 << 10; // older entries are read from the file when a peer asks for them
 
     // ---- saving objects
-    std::size_t large_object_bytes = 64 << 10;     // from this size on, only the deltas of an object are saved
-    std::size_t packed_bytes = 4096;               // smaller states are not packed: a row needs a page anyway
-    std::size_t pending_bytes = ~std::size_t(0);   // more pending deltas are saved, even if there is memory for them
-    std::size_t checkpoint_step_objects = 64;      // a checkpoint lets other work run after so many objects
-    std::size_t checkpoint_at_stop_objects = 1000; // if more objects have changed, the next start replays the log
+    std::size_t large_object_bytes = 64 << 10;        // from this size on, only the deltas of an object are saved
+    std::size_t packed_bytes = 4096;                  // smaller states are not packed: a row needs a page anyway
+    std::size_t pending_bytes = ~std::size_t(0);      // more pending deltas are saved, even if there is memory for them
+    std::size_t checkpoint_step_objects = 64;         // a checkpoint lets other work run after so many objects
+    std::size_t checkpoint_at_stop_objects = 1000;    // if more objects have changed, the next start replays the log
     std::size_t checkpoint_at_start_objects = 10'000; // if the log has deltas for more objects, they go on waiting
 
     // ---- the file
@@ -38,6 +38,11 @@ struct thresholds {
     // ---- whole states
     std::size_t piece_objects = 512;  // objects in each piece of a state that is sent to a peer
     std::size_t join_page_rows = 256; // rows that a join reads at a time
+
+    // ---- watches and expiry
+    std::size_t watch_keys = 1024; // more changed objects are reported without a key; 16 times as many if erased
+    std::int64_t sweep_patience_ms = 3'600'000; // so long an expired object waits for a member that cannot be reached
+    std::int64_t sweep_linked_ms = 600'000;     // and so long for a linked node that has set its deadline
 
     // ---- collecting tombstones
     std::size_t collection_bytes = 256 << 10; // fewer bytes of new tombstones wait for the end of a pause

@@ -1,5 +1,6 @@
 #include "watches.hpp"
 #include "../../crdt/json/json_text.hpp"
+#include "../../net/system/rare_path.hpp"
 #include "../call/refusal.hpp"
 #include "../object/object.hpp"
 #include "../space/space_body.hpp"
@@ -78,11 +79,11 @@ void object_watch::join(change_record& to, change_record const& c) {
 /// Adds a change to the record of its key. If there are too many keys, the change goes into one record without a key.
 /// The user can then find changed objects by listing them, but not erased objects. So the limit is higher for the keys
 /// of erased objects.
-void changes_by_key::add(change_record const& c) {
-    auto most = object_watch::keys_max + (c.erased ? 1 + object_watch::erased_max : 0);
+void changes_by_key::add(change_record const& c, thresholds const& t) {
+    auto most = t.watch_keys + (c.erased ? 1 + 16 * t.watch_keys : 0);
     bool fits = records_.size() < most || records_.contains(c.key);
     auto [it, fresh] = records_.try_emplace(fits ? c.key : std::string(), c);
-    if (!fits) it->second.key.clear();
+    if (rare_path<"watch: a change is reported without its key">(!fits)) it->second.key.clear();
     if (!fresh) object_watch::join(it->second, c);
 }
 
@@ -91,11 +92,11 @@ void changes_by_key::add(change_record const& c) {
 void object_watch::note(change_record c, bool saved) {
     if (c.ephemeral && when_ == when::saved) return;
     bool needs_save = when_ == when::saved && !saved && c.last;
-    if (!needs_save && unsaved_.empty()) return ready_.add(c);
+    if (!needs_save && unsaved_.empty()) return ready_.add(c, space_->thresholds());
     bool is_new = needs_save && (unsaved_.empty() || !unsaved_.back().entries.covers(c.last));
     if (is_new && unsaved_.size() < unsaved_max) unsaved_.emplace_back();
     if (is_new) unsaved_.back().entries.add(c.last);
-    unsaved_.back().changes.add(c);
+    unsaved_.back().changes.add(c, space_->thresholds());
 }
 
 void object_watch::saved(version_vector const& durable) {
@@ -103,7 +104,7 @@ void object_watch::saved(version_vector const& durable) {
     for (; !unsaved_.empty(); unsaved_.pop_front()) {
         auto& [entries, changes] = unsaved_.front();
         if (!std::all_of(entries.begin(), entries.end(), [&](dot d) { return durable.covers(d); })) break;
-        for (auto& [key, c] : changes) ready_.add(c);
+        for (auto& [key, c] : changes) ready_.add(c, space_->thresholds());
     }
     if (waits.is_linked() && has_news()) group_->look_at(*this);
 }

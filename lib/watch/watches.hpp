@@ -14,6 +14,7 @@
 // type.
 #pragma once
 #include "../../crdt/causal/dots.hpp"
+#include "../tuning/thresholds.hpp"
 #include <boost/asio/any_completion_handler.hpp>
 #include <boost/intrusive/list_hook.hpp>
 #include <boost/smart_ptr/intrusive_ptr.hpp>
@@ -48,7 +49,7 @@ class changes_by_key {
     std::map<std::string, change_record> records_;
 
 public:
-    void add(change_record const& c);
+    void add(change_record const& c, thresholds const& t);
     /// Removes and returns the first record. There must be one.
     change_record take() { return std::move(records_.extract(records_.begin()).mapped()); }
     void erase(std::string const& key) { records_.erase(key); }
@@ -68,7 +69,7 @@ using watch_hook = boost::intrusive::list_member_hook<boost::intrusive::link_mod
 class object_watch {
 public:
     enum class when { applied, saved };
-    static constexpr std::size_t keys_max = 1024, erased_max = 16 * keys_max, unsaved_max = 64;
+    static constexpr std::size_t unsaved_max = 64;
 
     object_watch(std::shared_ptr<space_body> space, object* of, object_type* type, when w);
     ~object_watch();

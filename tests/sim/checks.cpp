@@ -1,4 +1,5 @@
 // The checks of a history: after each step, and at the end.
+// length: the checks share their helpers, and are read in this order.
 #include "history.hpp"
 #include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
@@ -18,8 +19,16 @@ history::history(std::uint64_t s, scenario const* only, std::size_t nodes)
               if (what.by_name) o.join(std::string(everybody) + ":1");
           },
           false) {
-    if (what.closings) c.close_runs(3, std::chrono::seconds(10));
     c.compare_objects({milliseconds(500), 8, 10});
+    if (what.closings) c.close_runs(what.closes_runs, what.closes_every);
+    c.set_thresholds(what.thresholds);
+    c.before_start([this](std::size_t, dunlin::node& n) {
+        auto& space = *n.body()->spaces().at("main");
+        space.on_entry = [this, &space](bool remote) {
+            if (!remote) read.note_last_entry(space);
+        };
+    });
+    if (what.guest) c.add([](std::size_t, dunlin::options& o) { o.data(":memory:"); });
     name_all();
     for (std::size_t i = 0; i < c.size(); ++i) c.restart(i);
     for (std::size_t i = 0; i < c.size(); ++i)
@@ -39,10 +48,9 @@ std::string history::run(int steps) {
             step();
             compare();
         }
-        if (promised.failure().empty()) heal();
-        if (promised.failure().empty()) check_end();
-        if (promised.failure().empty()) check_told();
-        if (promised.failure().empty()) check_silence();
+        for (auto phase : {&history::heal, &history::check_end, &history::check_told, &history::check_silence,
+                           &history::check_copies, &history::check_till, &history::check_newcomers})
+            if (promised.failure().empty()) (this->*phase)();
     } catch (boost::system::system_error const& e) {
         // A history may give its nodes so little memory that the open objects fill it. So memory_full is no failure.
         if (e.code() != dunlin::node_errc::memory_full)
@@ -68,7 +76,19 @@ std::string history::told_by(std::size_t i) {
 }
 
 void history::fail(std::string const& what_broke) { promised.fail(what_broke); }
-bool history::is_safe(std::size_t i) const { return !what.has_victim() || (i != menu::victim && i < what.nodes); }
+bool history::is_safe(std::size_t i) const { return i < what.nodes && (!what.has_victim() || i != menu::victim); }
+
+/// Begins to read the objects of node i, to compare them with earlier readings.
+void history::read_objects(std::size_t i) {
+    if (!c.running(i) || c.held(i)) return;
+    auto& space = *c.node(i).body()->spaces().at("main");
+    space.each_object(nullptr, -1, 100'000, [this, i, &space](auto ec, auto const& page, std::int64_t last, bool end) {
+        if (ec || (i < lives_.size() && is_shut_out(i))) return;
+        auto who = name_of(i) + " at " + std::to_string(c.time().now() / 1ms) + " ms";
+        auto differs = read.read(who, space, page, end ? std::int64_t(dunlin::hash_max) : last);
+        if (!differs.empty()) fail(differs);
+    });
+}
 
 /// Checks that nodes with the same heads have the same digest. A node counts only if its heads did not change while its
 /// digest was computed. An outdated copy is skipped, because it may have changes that no other node accepts.
@@ -77,10 +97,11 @@ void history::compare() {
     for (std::size_t i = 0; i < c.size(); ++i) {
         if (!c.running(i)) continue;
         if (lives_[i].record) promised.look(name_of(i), *lives_[i].record, c.node(i));
-        check_bounds(i);
         if (says(i, "but differ in")) fail(name_of(i) + " reports a difference");
-        if (!c.held(i) && !c.disk(i).dead() && !says(i, "dunlin.node.outdated")) same[c.vector(i)].push_back(i);
+        if (!is_guest(i)) check_bounds(i);
+        if (!c.held(i) && !c.disk(i).dead() && !is_shut_out(i)) same[c.vector(i)].push_back(i);
     }
+    read_objects(any());
     for (auto& [vector, nodes] : same) {
         std::string digest;
         for (std::size_t k = 0; nodes.size() > 1 && k < nodes.size(); ++k) {
@@ -259,8 +280,8 @@ void history::heal() {
     name_all();
     c.wire().set_faults(dunlin::sim::faults());
     end_twins();
-    bool all_anew = chance.happens(0.5);
-    for (std::size_t i = 0; i < what.nodes; ++i) {
+    bool all_anew = chance.happens(0.3);
+    for (std::size_t i = 0; i < hosts(); ++i) {
         c.disk(i).clear_faults();
         c.disk(i).set_room(~std::uint64_t(0));
         c.disk(i).timing = {};
@@ -289,6 +310,8 @@ void history::heal() {
     if (!one && !c.settle(settle_limit / 2))
         fail("no convergence in " + std::to_string(settle_limit.count()) + " s\n" + c.describe());
     healed_in = c.time().now() - healed;
+    tend(); // a node can have the state of the others and still be shut out
+    if (!c.settle(settle_limit)) fail("no convergence after the restarts that alarms ask for\n" + c.describe());
 }
 
 /// Checks that the index on stay::uses has exactly the existing objects, each with its present value.
@@ -337,9 +360,9 @@ void history::check_end() {
             for (auto [key, count] : b->made) sum += long(count);
             if (mine.watching && mine.told != sum)
                 promised.fail(name_of(i) + ": a watch was not told of the last change");
-            if (build_of(i) != 1) co_return;
             try {
-                co_await check_order(n, i);
+                co_await check_services(n, i);
+                if (build_of(i) == 1) co_await check_order(n, i);
             } catch (boost::system::system_error const& e) {
                 if (e.code() != dunlin::node_errc::memory_full) throw; // expected if the node has little memory
             }
@@ -358,13 +381,49 @@ void history::check_silence() {
     auto before = c.wire().carried_bytes();
     auto steps = c.time().steps();
     c.advance(seconds(20));
-    if (c.time().steps() - steps > 20'000 * what.nodes)
+    if (c.time().steps() - steps > 20'000 * hosts())
         fail("silent nodes wake without end: " + std::to_string(c.time().steps() - steps) + " steps");
     idle_bytes_per_s = (c.wire().carried_bytes() - before) / 20;
-    auto most = 1000 * what.nodes * (what.nodes - 1);
+    auto most = 1000 * hosts() * (hosts() - 1);
     if (idle_bytes_per_s > most)
         fail("silent nodes send " + std::to_string(idle_bytes_per_s) + " bytes a second, at most " +
              std::to_string(most));
+}
+
+/// Checks that each member hears every other one: only a direct link reports a copy.
+void history::check_copies() {
+    for (std::size_t i = 0; i < what.nodes; ++i)
+        c.run(i, [this, i](dunlin::node& n) -> awaitable<void> {
+            dunlin::ref<books> b = co_await n.open<books>("books");
+            b->clock += 1;
+            auto r = n.seal();
+            try {
+                co_await r.copies(what.nodes, seconds(30));
+            } catch (boost::system::system_error const& e) {
+                fail(name_of(i) + " does not hear all members: " + e.what());
+            }
+        });
+}
+
+/// Checks that new nodes become equal to the others, and that the files hold all that the nodes have shown.
+void history::check_newcomers() {
+    auto all_read = [this](char const* when) {
+        if (!c.settle(settle_limit)) return fail(std::string("no convergence ") + when + "\n" + c.describe());
+        for (std::size_t i = 0; i < c.size(); ++i) read_objects(i);
+        c.advance(milliseconds(100));
+    };
+    c.restart(c.add());
+    c.restart(c.add([](std::size_t, dunlin::options& o) { o.data(":memory:"); }));
+    all_read("with two new nodes");
+    std::vector<std::size_t> stopped;
+    stopping_ = true;
+    for (std::size_t i = 0; i < c.size(); ++i) {
+        if (!c.running(i) || (what.rot && i == menu::victim)) continue; // its file may have damage that nobody has read
+        chance.happens(0.5) ? c.stop(i) : c.crash(i);
+        if (!is_guest(i) && i + 1 < c.size()) stopped.push_back(i);
+    }
+    for (auto i : stopped) c.restart(i), read_objects(i);
+    all_read("after all nodes have restarted");
 }
 
 } // namespace clusters

@@ -3,15 +3,18 @@
 //
 //   menu.hpp      which faults, how often               things.hpp     the random changes
 //   promises.hpp  the promises that must hold           trouble.cpp    injects the faults
+//   readings.hpp  objects read as before               services.cpp   logins, a till, and views
 //
 // Phases   1. run(steps) takes that many steps with faults. Each lasts from some hundred milliseconds to some seconds.
 //          2. All faults end, stopped nodes start (or all restart), and nobody writes. Within settle_limit, all nodes
 //          must have the same vector, the same digest and every confirmed change. Then they must be idle.
+//          3. Two new nodes join, one with a file and one without. All nodes restart, and must still be equal.
 // Threads  Everything runs on one thread.
 // Errors   run() returns the first broken promise, with seed and step.
 #pragma once
 #include "menu.hpp"
 #include "promises.hpp"
+#include "readings.hpp"
 
 namespace clusters {
 
@@ -24,6 +27,7 @@ struct history {
     dunlin::sim::generator chance;
     cluster c;
     promises promised;
+    readings read;
     int steps_done = 0;
     nanoseconds healed_in{};
     long lost = 0, refused = 0;        // counts of changes lost in crashes, and of tolerated errors
@@ -46,10 +50,13 @@ private:
     std::vector<std::size_t> twins_;
     std::optional<dunlin::sim::image> copy_;
     bool writing_ = true, stopping_ = false;
-    std::uint64_t serial_ = 0;
+    std::uint64_t serial_ = 0, pauses_ = 0;
 
     void fail(std::string const& what_broke);
     bool is_safe(std::size_t i) const;
+    /// The members, and then the guest if there is one: a node without a file.
+    std::size_t hosts() const { return what.nodes + what.guest; }
+    bool is_guest(std::size_t i) const { return what.guest && i == what.nodes; }
     std::size_t build_of(std::size_t i) const { return what.builds && i % 2 ? 2 : 1; }
     std::size_t any() { return std::size_t(chance.below(c.size())); }
     std::string name_of(std::size_t i) const { return "n" + std::to_string(i); }
@@ -72,10 +79,27 @@ private:
         long made = 0;
     };
     std::optional<dunlin::receipt> write(dunlin::node& n, run_record& mine, books& b, written& w);
+    std::chrono::milliseconds pause_of(double mean_ms);
     void tolerate(boost::system::error_code ec);
+
+    // services.cpp
+    void start_services(std::size_t i, run_record& mine);
+    awaitable<void> confirm(dunlin::receipt r, std::size_t i);
+    awaitable<void> serves(dunlin::node& n, std::size_t i, run_record& mine);
+    awaitable<void> log_in_or_out(dunlin::node& n, std::size_t i, run_record& mine);
+    awaitable<void> use_till(dunlin::node& n, std::size_t i);
+    awaitable<void> use_room(dunlin::node& n);
+    template <class T> awaitable<void> keeps_view(dunlin::node& n, key_view& keys);
+    template <class T> awaitable<void> check_view(dunlin::node& n, std::size_t i, key_view const* watched);
+    awaitable<void> check_services(dunlin::node& n, std::size_t i);
+    void check_till();
 
     // trouble.cpp: the faults
     void step();
+    void pass(nanoseconds length);
+    void hit_join(std::size_t i);
+    void stay_away(std::size_t i);
+    void lull();
     void partition();
     void name_all();
     void name_some();
@@ -96,6 +120,10 @@ private:
     void end_twins();
 
     // checks.cpp: the checks
+    bool is_shut_out(std::size_t i);
+    void read_objects(std::size_t i);
+    void check_copies();
+    void check_newcomers();
     void compare();
     std::string digest_soon(std::size_t i);
     std::string told_by(std::size_t i);

@@ -18,6 +18,13 @@ void history::live(std::size_t i) {
     l.alarms_before = c.alarms(i).size();
     c.spawn(i, [this, i, &mine](dunlin::node& n) { return unless_dead(i, writes(n, i, mine)); });
     c.spawn(i, [this, i, &mine](dunlin::node& n) { return unless_dead(i, watches(n, mine)); });
+    start_services(i, mine);
+    read_objects(i);
+}
+
+/// The pauses between writes grow with the number of writes, so that a long history does not take much longer to run.
+milliseconds history::pause_of(double mean_ms) {
+    return milliseconds(std::int64_t(chance.exponential(mean_ms * (1 + double(++pauses_) / 300))));
 }
 
 /// Accepts the errors that the faults of this history can explain. Any other error is a broken promise.
@@ -28,7 +35,7 @@ void history::tolerate(boost::system::error_code ec) {
                      node_errc::unsaved, node_errc::rights_elsewhere})
         if (ec == make_error_code(may)) return;
     if (stopping_ && ec == make_error_code(node_errc::stopped)) return;
-    if (what.has_victim() && what.closings && ec == make_error_code(node_errc::outdated)) return;
+    if ((what.has_victim() || what.guest) && what.closings && ec == make_error_code(node_errc::outdated)) return;
     for (auto may : {store_errc::disk_full, store_errc::unknown_outcome, store_errc::reopen_needed, store_errc::busy,
                      store_errc::object_damaged})
         if (ec == make_error_code(may) && (what.disks || what.rot || what.deaths)) return;
@@ -90,8 +97,7 @@ awaitable<void> history::writes(dunlin::node& n, std::size_t i, run_record& mine
             co_await play(n, i);
         }
         if (!pinned) b = {};
-        auto pause = milliseconds(std::int64_t(chance.exponential(what.writes_ms)));
-        co_await c.time().sleep(pause);
+        co_await c.time().sleep(pause_of(what.writes_ms));
     }
 }
 

@@ -27,6 +27,8 @@ DUNLIN_OBJECT(papers, note, notes, stops, chapters)
 /// Edits like a person: types a few letters at a time, half of the time at the end, and erases most of them again.
 inline void change_text(dunlin::text& t, dunlin::sim::generator& c) {
     auto size = t.size();
+    if (size > 1000) return t.erase(c.below(10), size - 10);
+    if (c.happens(0.005)) return t.insert(c.below(size + 1), std::string(6000, 'p')); // a paste, for several entries
     if (size > 30 || (size && c.happens(0.4))) {
         auto at = c.below(size);
         t.erase(at, std::min(size - at, 1 + c.below(12)));

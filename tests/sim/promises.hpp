@@ -17,6 +17,11 @@
 
 namespace clusters {
 
+struct key_view {
+    std::set<std::string> shown;
+    bool is_busy = true; // a change or a listing is not in `shown` yet
+};
+
 struct run_record {
     std::string key; // node and run, such as "n0/2"
     long attempted = 0, accepted = 0, confirmed = 0;
@@ -29,6 +34,10 @@ struct run_record {
     // Whether the run watches the `books` object, and the sum of books::made when the watch last reported a change.
     bool watching = false;
     long told = 0;
+    // For services.cpp.
+    std::deque<std::string> logins; // those that the run has not ended yet
+    bool has_views = false;
+    key_view stays, rooms;
 };
 
 struct line_record {
@@ -41,7 +50,8 @@ class promises {
 
 public:
     std::map<std::string, run_record> runs;
-    std::map<std::string, line_record, std::less<>> lines;
+    std::map<std::string, line_record, std::less<>> lines, logins;
+    std::int64_t deposited = 0, spent = 0; // at the till: all deposits, and the confirmed spends
 
     std::string const& failure() const { return failure_; }
     void fail(std::string const& what) {

@@ -1,5 +1,6 @@
-// Five hundred random histories. To repeat one, set DUNLIN_SEED=17 and use --gtest_filter='heavy_seeds.*'.
+// Three hundred random histories. To repeat one, set DUNLIN_SEED=17 and use --gtest_filter='heavy_seeds.*'.
 #include "history.hpp"
+#include <dunlin/net/system/rare_path.hpp>
 
 using namespace clusters;
 
@@ -30,10 +31,20 @@ TEST(heavy_seeds, keep_every_promise_101_to_150) { histories(101, 50); }
 TEST(heavy_seeds, keep_every_promise_151_to_200) { histories(151, 50); }
 TEST(heavy_seeds, keep_every_promise_201_to_250) { histories(201, 50); }
 TEST(heavy_seeds, keep_every_promise_251_to_300) { histories(251, 50); }
-TEST(heavy_seeds, keep_every_promise_301_to_350) { histories(301, 50); }
-TEST(heavy_seeds, keep_every_promise_351_to_400) { histories(351, 50); }
-TEST(heavy_seeds, keep_every_promise_401_to_450) { histories(401, 50); }
-TEST(heavy_seeds, keep_every_promise_451_to_500) { histories(451, 50); }
+
+TEST(heavy_seeds, reach_every_rare_path) {
+    using dunlin::path_mark;
+    for (auto m = path_mark::first; m; m = m->next) m->count = 0;
+    auto missed = [] {
+        std::string names;
+        for (auto m = path_mark::first; m; m = m->next)
+            if (!m->count) names += std::string(m->name) + "\n";
+        return names;
+    };
+    ASSERT_NE(missed(), "");
+    for (std::uint64_t s = 501; s <= 1500 && !missed().empty(); ++s) ASSERT_EQ(history(s).run(steps), "");
+    EXPECT_EQ(missed(), "");
+}
 
 TEST(heavy_seeds, run_equally_when_they_are_equal) {
     auto run = [](std::uint64_t s) {

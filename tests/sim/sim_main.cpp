@@ -1,20 +1,25 @@
 // The simulator as a program: random histories of whole clusters on virtual time, by seed. `./run sim --help`.
 #include "history.hpp"
 #include <chrono>
+#include <csignal>
 #include <cstdio>
 #include <cstring>
+#include <dunlin/net/system/rare_path.hpp>
+#include <unistd.h>
 
 namespace {
 
-constexpr char const* usage = R"(./run sim [--seeds A..B] [--scenario NAME] [--nodes N] [--steps N]
-                             histories of these seeds (1..20), each of N steps (60), with 3 to 7 nodes
+constexpr char const* usage = R"(./run sim [--seeds A..B] [--scenario NAME] [--nodes N] [--steps N] [--minutes N]
+                             histories of these seeds (1..20), each of N steps (60), with 3 to 7 nodes;
+                             with --minutes, no further seed begins after that time
 ./run sim --replay SEED ...  one history again, exactly, with the last events of its world; the other arguments as
                              they were
 
-A history: the shipped codec, Noise, protocol and SQLite on virtual time; each seed draws what goes wrong, or a
-scenario names it. Fails if a change that was confirmed as saved is gone, an atomic is seen half, an effect without its
-cause, something that was removed again, a dot with two contents, equal vectors with unequal digests, or if the cluster
-does not converge and fall silent after healing. Scenarios:
+A history: the shipped codec, Noise, protocol and SQLite on virtual time; each seed draws its thresholds and
+what goes wrong, or a scenario names it. Fails if a change that was confirmed as saved is gone, an atomic is seen half,
+an effect without its cause, something that was removed again, a dot with two contents, an object that differs after the
+same entries, a query or a watch that differs from a scan, or if the cluster does not converge and fall silent after
+healing. At the end it prints how often each rare path was reached. Scenarios:
 )";
 
 constexpr std::uint64_t failures_max = 20; // the program stops after this many failed seeds
@@ -23,6 +28,7 @@ struct request {
     std::uint64_t first = 1, last = 20;
     int steps = 60;
     std::size_t nodes = 0;
+    std::chrono::minutes time = std::chrono::minutes(100'000);
     clusters::scenario const* only = nullptr;
     bool replay = false;
 };
@@ -48,6 +54,8 @@ bool parse(int argc, char** argv, request& r) {
             r.first = r.last = n, r.replay = what == "--replay";
         else if (what == "--steps" && n > 0 && n < 100'000)
             r.steps = int(n);
+        else if (what == "--minutes" && n > 0 && n < 100'000)
+            r.time = std::chrono::minutes(n);
         else if (what == "--nodes" && n >= 2 && n <= 25)
             r.nodes = std::size_t(n);
         else
@@ -68,8 +76,24 @@ struct totals {
     std::vector<double> healed_s;
 };
 
+std::string last_words; // names the seed if it ends the process
+
+void name_the_seed(int signal) {
+    [[maybe_unused]] auto ignored = ::write(STDERR_FILENO, last_words.data(), last_words.size());
+    std::signal(signal, SIG_DFL);
+    std::raise(signal);
+}
+
+void print_rare_paths() {
+    std::map<std::string, unsigned long long> counts;
+    for (auto m = dunlin::path_mark::first; m; m = m->next) counts[m->name] = m->count;
+    for (auto& [name, count] : counts) std::printf("%12llu  %s\n", count, name.c_str());
+}
+
 bool run(request const& r, std::uint64_t seed, totals& sum) {
+    last_words = "FAILED seed " + std::to_string(seed) + ": the process ends\n";
     clusters::history h(seed, r.only, r.nodes);
+    h.read.keeps_json = r.replay;
     auto failure = h.run(r.steps);
     if (r.replay)
         std::printf("%sfingerprint %016llx, %llu steps, converged in %.1f s\n", h.c.time().trace().c_str(),
@@ -98,8 +122,13 @@ int main(int argc, char** argv) {
     auto started = std::chrono::steady_clock::now();
     totals sum;
     std::uint64_t failed = 0;
-    for (auto seed = r.first; seed <= r.last && failed < failures_max; ++seed)
+    for (int signal : {SIGABRT, SIGSEGV}) std::signal(signal, name_the_seed);
+    for (auto seed = r.first; seed <= r.last && failed < failures_max; ++seed) {
         if (!run(r, seed, sum)) ++failed;
+        std::fflush(stdout);
+        if (std::chrono::steady_clock::now() - started > r.time) break;
+    }
+    if (!r.replay) print_rare_paths();
     std::chrono::duration<double> took = std::chrono::steady_clock::now() - started;
     std::sort(sum.healed_s.begin(), sum.healed_s.end());
     std::printf("%llu seeds, %llu failed: %.0f a minute, %.0f virtual seconds a second; converged after healing in "

@@ -30,6 +30,23 @@ struct stay {
 };
 DUNLIN_OBJECT(stay, label, uses, tags, expires, seat)
 
+/// The objects of services.cpp.
+struct login {
+    dunlin::latest<std::string> user;
+    dunlin::map<std::string, dunlin::expiry> nonces;
+    dunlin::expiry expires;
+};
+DUNLIN_OBJECT(login, user, nonces, expires)
+struct coin_box {
+    dunlin::bounded_counter coins;
+};
+DUNLIN_OBJECT(coin_box, coins)
+struct lounge {
+    dunlin::indexed<dunlin::counter> uses;
+    dunlin::presence<std::string> who;
+};
+DUNLIN_OBJECT(lounge, uses, who)
+
 /// The field types whose conflict rule differs from the usual one.
 struct policies {
     dunlin::disable_wins_flag off;

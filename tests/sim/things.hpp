@@ -177,9 +177,9 @@ inline void change_policies(policies& x, chance_source& c) {
     if (what < 14)
         change_conflict_rules(x, c, what, k, e);
     else if (what == 14)
-        x.purse.deposit(std::int64_t(c.below(50)));
+        x.purse.deposit(1 + std::int64_t(c.below(50)));
     else if (what < 18)
-        (void)x.purse.try_spend(std::int64_t(c.below(20)));
+        (void)x.purse.try_spend(1 + std::int64_t(c.below(20)));
     else if (what == 18)
         (void)x.done.accept(e);
     else if (what < 25)
@@ -191,7 +191,7 @@ inline void change_policies(policies& x, chance_source& c) {
 template <class Thing> void change_plain_fields(Thing& t, chance_source& c, std::uint64_t what, std::string const& e) {
     switch (what) {
     case 0:
-        t.name = c.happens(0.1) ? std::string(3000, 'x') : std::string(e);
+        t.name = c.happens(0.5) ? std::string(16u << c.below(11), 'x') : std::string(e); // the object grows and shrinks
         break;
     case 1:
         t.name.reset();
@@ -207,6 +207,8 @@ template <class Thing> void change_plain_fields(Thing& t, chance_source& c, std:
         break;
     case 5:
         t.tags.insert(e);
+        if (c.happens(0.05)) // a delta for several entries
+            for (int k = 0; k < 60; ++k) t.tags.insert(std::to_string(k) + std::string(100, 't'));
         break;
     case 6:
         t.tags.erase(e);
@@ -305,9 +307,9 @@ inline void change_thing(one::thing& t, chance_source& c) {
     if (what < 9)
         change_own_maps(t, c, what, k, n);
     else if (what == 9)
-        t.tickets.deposit(std::int64_t(c.below(50)));
+        t.tickets.deposit(1 + std::int64_t(c.below(50)));
     else if (what < 12)
-        (void)t.tickets.try_spend(std::int64_t(c.below(20)));
+        (void)t.tickets.try_spend(1 + std::int64_t(c.below(20)));
     else if (what == 12)
         t.marked.join({std::uint64_t(1) << c.below(10)});
     else if (what == 13)

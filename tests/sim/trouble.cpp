@@ -22,7 +22,7 @@ void history::step() {
     } const menu[] = {
         {what.weight_partition, &history::partition}, {what.weight_faults, &history::wire_faults},
         {what.weight_mass, &history::die_all},        {what.weight_rot, &history::rot},
-        {what.weight_copy, &history::copy_trouble},
+        {what.weight_copy, &history::copy_trouble},   {what.weight_lull, &history::lull},
     };
     release_due();
     tend();
@@ -40,8 +40,59 @@ void history::step() {
     if (takes(what.weight_pause)) pause(i);
     if (takes(what.weight_disk)) disk_trouble(i);
     if (takes(what.weight_clock)) clock_trouble(i);
-    if (roll >= 0) c.advance(milliseconds(chance.below(1500)));
-    c.advance(milliseconds(chance.below(200)));
+    if (takes(what.weight_away)) stay_away(i);
+    if (roll >= 0) pass(milliseconds(chance.below(1500)));
+    pass(milliseconds(chance.below(200)));
+}
+
+/// Lets time pass. A join is so short that random faults would miss it, so it may get a fault of its own.
+void history::pass(nanoseconds length) {
+    std::size_t joining = 0;
+    auto somebody_joins = [&] {
+        for (joining = 0; joining < what.nodes; ++joining)
+            if (c.running(joining) && !c.held(joining) && c.node(joining).space("main").body()->rebuilding())
+                return true;
+        return false;
+    };
+    if (!chance.happens(what.hits_joins)) return c.advance(length);
+    if (c.time().run_until(somebody_joins, length)) hit_join(joining);
+}
+
+/// Slows the join of node i down. Meanwhile the node dies, or one of its links is made anew.
+void history::hit_join(std::size_t i) {
+    auto usual = std::exchange(c.disk(i).timing.sync, milliseconds(chance.below(1000)));
+    note(i, "joins slowly");
+    if (what.deaths && chance.happens(0.4)) {
+        c.advance(milliseconds(chance.below(1500)));
+        die(i);
+    } else if (auto peer = any(); what.network && peer != i) {
+        note(i, "is cut off from", peer);
+        c.wire().reset(name_of(i), name_of(peer));
+    }
+    c.advance(seconds(2));
+    c.disk(i).timing.sync = usual;
+    start(i);
+}
+
+/// Node i is down while the others write, perhaps more than their logs keep.
+void history::stay_away(std::size_t i) {
+    die(i);
+    c.advance(milliseconds(chance.below(12'000)));
+    start(i);
+}
+
+/// Lets up to three minutes pass without writes, in which runs are closed and expired objects are erased. Half of the
+/// time all nodes run and are linked, because a closing needs them all.
+void history::lull() {
+    if (chance.happens(0.5)) {
+        c.heal();
+        for (std::size_t i = 0; i < hosts(); ++i) start(i);
+    }
+    auto length = seconds(chance.below(chance.happens(0.3) ? 180 : 40));
+    c.time().note("world", "has no writes for s", std::uint64_t(length.count()));
+    writing_ = false;
+    c.advance(length);
+    writing_ = true;
 }
 
 void history::partition() {
@@ -113,6 +164,8 @@ void history::stop(std::size_t i) {
 
 void history::die(std::size_t i) {
     if (!c.running(i)) return;
+    read_objects(i);
+    c.advance(milliseconds(chance.below(3)));
     if (!c.held(i) && !c.disk(i).dead() && chance.happens(what.stops)) return stop(i);
     auto midst = chance.happens(0.3) && !c.held(i);
     if (midst) {
@@ -173,13 +226,15 @@ bool history::says(std::size_t i, char const* text) {
                        [&](auto& a) { return a.find(text) != a.npos; });
 }
 
+/// Whether node i refuses all work until it is restarted. It may have changes that no other node accepts.
+bool history::is_shut_out(std::size_t i) { return says(i, "restart this node") || says(i, "dunlin.node.outdated"); }
+
 /// Does what the alarms ask for, as an operator would.
 void history::tend() {
     for (std::size_t i = 0; i < lives_.size(); ++i) {
         if (!c.running(i) || c.held(i)) continue;
         bool damaged = says(i, "dunlin.store.damaged_file");
-        bool restart = says(i, "restart this node") || says(i, "dunlin.node.outdated");
-        if (!damaged && !restart) continue;
+        if (!damaged && !is_shut_out(i)) continue;
         if (is_safe(i)) return fail(name_of(i) + " has lost what was on its disk");
         c.kill(i);
         lives_[i].record = nullptr;
@@ -305,8 +360,9 @@ void history::copy_trouble() {
             c.kill(v);
             lives_[v].record = nullptr;
         }
-        note(v, "has its old file put back");
-        c.disk(v).load(*copy_);
+        bool is_lost = chance.happens(0.2);
+        note(v, is_lost ? "loses its file" : "has its old file put back");
+        c.disk(v).load(is_lost ? dunlin::sim::image() : *copy_);
         start(v);
     } else if (twins_.empty()) {
         auto t = c.twin(v, chance.happens(0.5) ? *copy_ : c.disk(v).contents());

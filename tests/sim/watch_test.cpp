@@ -131,7 +131,8 @@ TEST(watches, of_a_type_tell_of_objects_that_are_not_in_memory) {
 
 TEST(watches, of_what_is_saved_tell_nothing_before_it_is_on_disk_the_present_state_included) {
     cluster c(1, seed(53));
-    change(c, 0, "p", [](player& p) { p.score += 1; }, true);
+    change(
+        c, 0, "p", [](player& p) { p.score += 1; }, true);
     c.advance(2s);
     c.disk(0).timing.sync = 10s;
     c.run(0, [&](node& n) -> awaitable<void> {
@@ -208,7 +209,7 @@ TEST(watches, are_bounded_and_say_so_when_more_changed_than_they_tell_apart) {
             std::vector<news> heard;
             co_await drain(c, *w, heard);
             EXPECT_GE(heard.size(), 60u);
-            EXPECT_LE(heard.size(), object_watch::keys_max + 1);
+            EXPECT_LE(heard.size(), dunlin::usual_thresholds.watch_keys + 1);
             bool many = false;
             for (auto& t : heard) {
                 many = many || (t.key.empty() && t.score && t.name);
