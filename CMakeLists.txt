@@ -126,9 +126,10 @@ function(dunlin_layer name folder)
     OPTIMIZE_DEPENDENCIES ${is_part} # with make, no layer waits until the one below is compiled
     VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR} # before 1.0 a minor version may break
     SYSTEM ${is_part}) # the parent project's warnings do not apply to these headers
-  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU) # g++ treats the files of a unity batch as headers
+  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU) # g++ treats the files of a unity batch as headers, and they see each other's names
     set_target_properties(dunlin_${name} PROPERTIES
-      UNITY_BUILD_CODE_BEFORE_INCLUDE "#pragma GCC diagnostic ignored \"-Wsubobject-linkage\"")
+      UNITY_BUILD_CODE_BEFORE_INCLUDE
+        "#pragma GCC diagnostic ignored \"-Wsubobject-linkage\"\n#pragma GCC diagnostic ignored \"-Wshadow\"")
   endif()
   if(BUILD_SHARED_LIBS) # templates in headers use internal symbols, so export all symbols, whatever the parent project sets
     set_target_properties(dunlin_${name} PROPERTIES CXX_VISIBILITY_PRESET default VISIBILITY_INLINES_HIDDEN OFF)

@@ -266,6 +266,7 @@ void closing::take(step what, closing_view const& v, closing_object& o, std::uin
         return;
     case step::go_on:
         // Only the dependencies of this entry matter. No node reads the value, and the next proposal erases it.
+        rare_path<"closing: a run with a low number says that it goes on">();
         o.answers[name_of(v.own.node) + " goes on"] = std::to_string(id);
         return;
     case step::withdraw:

@@ -19,7 +19,7 @@ history::history(std::uint64_t s, scenario const* only, std::size_t nodes)
               if (what.by_name) o.join(std::string(everybody) + ":1");
           },
           false) {
-    c.compare_objects({milliseconds(500), 8, 10});
+    c.compare_objects(what.comparing);
     if (what.closings) c.close_runs(what.closes_runs, what.closes_every);
     c.set_thresholds(what.thresholds);
     c.before_start([this](std::size_t, dunlin::node& n) {

@@ -14,6 +14,7 @@
 #pragma once
 #include <dunlin/lib/sim/network.hpp>
 #include <dunlin/lib/tuning/thresholds.hpp>
+#include <dunlin/lib/verify/comparison_pace.hpp>
 
 namespace clusters {
 
@@ -34,6 +35,7 @@ struct menu {
     double sync_ms = 0, failing = 0;
     std::size_t keys = 40;
     dunlin::thresholds thresholds;
+    dunlin::comparison_pace comparing;
     std::size_t closes_runs = 3;
     std::chrono::milliseconds closes_every{10'000};
     /// The node that suffers bit rot and whose file is replaced by old copies. Data that only this node has may be
@@ -148,6 +150,7 @@ inline menu draw_menu(std::uint64_t seed, scenario const* only, std::size_t node
     m.weight_away = some(m.deaths, 5);
     m.hits_joins = c.happens(0.7) ? c.unit() : 0;
     m.thresholds = draw_thresholds(c);
+    m.comparing = {std::chrono::milliseconds(500 << c.below(7)), std::size_t(4) << c.below(7), 10};
     m.closes_runs = 1 + std::size_t(c.below(4));
     m.closes_every = std::chrono::milliseconds(std::int64_t(c.between(2'000, 15'000)));
     return m;
