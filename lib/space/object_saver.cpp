@@ -34,6 +34,8 @@ void object_saver::save_cold(object const& o, std::string state) {
 store_write object_saver::write_of(object& o) {
     auto records = std::move(o.records);
     if (o.fields().vacant(o.value())) return write_of(o, {});
+    // A watch finds a cold object by the deadline in its row, and appended deltas can only lower that deadline.
+    if (o.type->may_end && o.type->watches) records.reset();
     // An earlier write that has no answer yet may still fail. Deltas that are appended after it would leave a gap.
     if (rare_path<"save: deltas are appended to a large object">(records && !o.writing))
         return delta_write{codec_.name_of(o), std::move(*records), 0, first_deadline(o)};

@@ -145,6 +145,8 @@ void space_body::loaded(object_type& type, object_name const& name, boost::syste
     }
     objects_.measure(o);
     if (since) mark_dirty(o, *since);
+    // The deadline in a row with deltas may be too early. A watch needs the right one when the object is cold again.
+    if (type.may_end && type.watches && !row.deltas.empty()) mark_unsaved(o, log_.next_position());
     if (type.may_end) expiry_sweeper_.loaded(o);
     finish_open(type, key, {}, &o);
 }

@@ -105,6 +105,22 @@ TEST(views, get_the_deadlines_of_objects_that_are_not_in_memory) {
     }
 }
 
+TEST(views, get_the_second_deadline_of_a_large_object_that_is_not_in_memory) {
+    cluster c(
+        1, seed(3340), [](std::size_t, dunlin::options& o) { o.memory(16 << 10); }, false);
+    c.set_thresholds({.large_object_bytes = 0});
+    c.restart(0);
+    view<ticket> tickets;
+    tickets.follow_cold(c, 0);
+    for (int round = 0; round < 2; ++round) {
+        edit<ticket>(c, 0, 0, 1, [](auto& t) { t->likes += 1, t->expires(10s); });
+        for (int k = 0; k < 100; ++k) edit<note>(c, 0, k, k + 1, like); // they push the ticket out of memory
+        EXPECT_EQ(tickets.objects.size(), 1u);
+        c.advance(20s);
+        EXPECT_EQ(tickets.objects.size(), 0u) << "round " << round;
+    }
+}
+
 struct hall {
     dunlin::map<std::string, ticket> by_name;
     dunlin::list<ticket> queue;
