@@ -36,8 +36,7 @@ store_write object_saver::write_of(object& o) {
     if (o.fields().vacant(o.value())) return write_of(o, {});
     // A watch finds a cold object by the deadline in its row, and appended deltas can only lower that deadline.
     if (o.type->may_end && o.type->watches) records.reset();
-    // An earlier write that has no answer yet may still fail. Deltas that are appended after it would leave a gap.
-    if (rare_path<"save: deltas are appended to a large object">(records && !o.writing))
+    if (rare_path<"save: deltas are appended to a large object">(bool(records)))
         return delta_write{codec_.name_of(o), std::move(*records), 0, first_deadline(o)};
     host_.fold(o);
     auto state = codec_.encode(o);

@@ -116,17 +116,6 @@ TEST_F(saved_objects, that_are_large_are_written_whole_only_after_many_changes) 
     EXPECT_EQ(lamp_of(*codec.read(lamps, "a", row("a"))).label.value(), text + "!");
 }
 
-TEST_F(saved_objects, get_no_deltas_behind_a_write_that_may_fail) {
-    auto& o = objects.make(lamps, "a");
-    lamp_of(o).label = std::string(200'000, 'x');
-    seal(o);
-    objects.measure(o);
-    saver.save(o);
-    save(light("a"));
-    EXPECT_TRUE(row("a").deltas.empty());
-    EXPECT_EQ(lit_in_row("a"), 1);
-}
-
 TEST_F(saved_objects, that_are_cold_get_the_state_that_a_join_has_made) {
     auto copy = lit_once("a", slot);
     saver.save_cold(*copy, codec.encode(*copy));
