@@ -61,7 +61,7 @@ TEST(gateway_feed, tells_which_objects_were_erased_among_more_changes_than_it_ca
 TEST(gateway_feed, ends_with_an_error_if_it_cannot_name_all_that_were_erased) {
     dunlin::sim::cluster c(1, 1);
     auto watches = [](dunlin::node& n) -> dunlin::awaitable<void> {
-        constexpr int count = 17'000; // a watch remembers the keys of at most 16,384 erased objects
+        constexpr int count = 18'000; // a watch remembers at most 1,024 keys, and 16,384 more of erased objects
         leaves all;
         co_await grow(n, all, count);
         auto from = dunlin::web::feed_of(dunlin::any_objects(n.space("main")), "leaf");
