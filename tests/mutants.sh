@@ -98,6 +98,7 @@ closing   closing_asks_only_whom_the_caller_knows lib_tests  closing_steps.*
 closing   nodes_are_forgotten_in_a_crash         sim_tests   closing.asks_a_new_node_that_only_one_member_has_met
 closing   closing_answers_before_the_disk        lib_tests   closing_steps.*
 closing   closing_takes_late_entries             lib_tests   closing_steps.*
+closing   link_stays_deaf                        sim_tests   heavy_seeds.*_in_joins
 closing   join_drops_closed                      sim_tests   stalls.a_link*
 closing   closed_is_sent_once                    sim_tests   stalls.a_peer_is_told*
 repair    refill_takes_entries                   sim_tests   repair.takes_other_spaces*

@@ -97,6 +97,7 @@ void history::compare() {
     for (std::size_t i = 0; i < c.size(); ++i) {
         if (!c.running(i)) continue;
         if (lives_[i].record) promised.look(name_of(i), *lives_[i].record, c.node(i));
+        if (says(i, "release that is too old")) fail(name_of(i) + " takes a peer for an old release");
         if (says(i, "but differ in")) fail(name_of(i) + " reports a difference");
         if (!is_guest(i)) check_bounds(i);
         if (!c.held(i) && !c.disk(i).dead() && !is_shut_out(i)) same[c.vector(i)].push_back(i);

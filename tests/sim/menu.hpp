@@ -67,6 +67,8 @@ inline constexpr scenario scenarios[] = {
      [](menu& m) { m.closings = m.deaths = m.network = true; }},
     {"guest", "a node without a file comes, goes and is cut off, while runs are closed",
      [](menu& m) { m.guest = m.closings = m.deaths = m.network = true; }},
+    {"joins", "short logs, closings, and a fault in every join of a whole state",
+     [](menu& m) { m.small = m.closings = m.deaths = m.network = true, m.hits_joins = 1; }},
     {"small", "memory and log far too small", [](menu& m) { m.small = m.deaths = true; }},
 };
 
@@ -148,7 +150,7 @@ inline menu draw_menu(std::uint64_t seed, scenario const* only, std::size_t node
     m.guest = m.guest || (!only && c.happens(0.3));
     m.weight_lull = some(true, 6);
     m.weight_away = some(m.deaths, 5);
-    m.hits_joins = c.happens(0.7) ? c.unit() : 0;
+    m.hits_joins = std::max(m.hits_joins, c.happens(0.7) ? c.unit() : 0);
     m.thresholds = draw_thresholds(c);
     m.comparing = {std::chrono::milliseconds(500 << c.below(7)), std::size_t(4) << c.below(7), 10};
     m.closes_runs = 1 + std::size_t(c.below(4));

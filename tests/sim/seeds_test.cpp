@@ -1,4 +1,4 @@
-// Three hundred random histories. To repeat one, set DUNLIN_SEED=17 and use --gtest_filter='heavy_seeds.*'.
+// Random histories. To repeat one, set DUNLIN_SEED=17 and use --gtest_filter='heavy_seeds.*'.
 #include "history.hpp"
 #include <dunlin/net/system/rare_path.hpp>
 
@@ -7,14 +7,14 @@ using namespace clusters;
 namespace {
 constexpr int steps = 60;
 
-void histories(std::uint64_t from, std::uint64_t count) {
+void histories(std::uint64_t from, std::uint64_t count, char const* scenario = "") {
     if (std::getenv("DUNLIN_SEED")) {
         from = seed(0);
         count = 1;
     }
     long lost = 0;
     for (auto s = from; s < from + count; ++s) {
-        history h(s);
+        history h(s, find_scenario(scenario));
         EXPECT_EQ(h.run(steps), "");
         if (testing::Test::HasFailure()) return;
         lost += h.lost;
@@ -31,6 +31,7 @@ TEST(heavy_seeds, keep_every_promise_101_to_150) { histories(101, 50); }
 TEST(heavy_seeds, keep_every_promise_151_to_200) { histories(151, 50); }
 TEST(heavy_seeds, keep_every_promise_201_to_250) { histories(201, 50); }
 TEST(heavy_seeds, keep_every_promise_251_to_300) { histories(251, 50); }
+TEST(heavy_seeds, keep_every_promise_in_joins) { histories(1, 50, "joins"); }
 
 TEST(heavy_seeds, reach_every_rare_path) {
     using dunlin::path_mark;
