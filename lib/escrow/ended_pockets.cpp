@@ -63,7 +63,7 @@ void ended_pockets::release(release_handler done) {
 }
 
 void ended_pockets::begin() {
-    auto& s = scan_.emplace();
+    auto& s = scan_.emplace(scan());
     s.up_to = known_.closed().latest_run(self_->node);
     s.asked = std::exchange(asked_, {});
     if (s.up_to) s.types.assign(types_.with_rights().begin(), types_.with_rights().end());

@@ -114,7 +114,7 @@ public:
 
     explicit history(std::uint64_t of)
         : chance_(of), c_(nodes, of, [&](std::size_t, dunlin::options& o) {
-              o.memory(std::size_t(64 << 10 << below(2))).log_budget(std::size_t(16 << 10 << below(3)));
+              o.memory(std::size_t(64) << 10 << below(2)).log_budget(std::size_t(16) << 10 << below(3));
           }) {}
     void play(int pauses) {
         for (; pauses && !testing::Test::HasFailure(); --pauses) {
