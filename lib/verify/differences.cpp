@@ -36,7 +36,7 @@ char const* text_of(differences::kind k) {
 char const* text_of(comparison_result::obstacle o) {
     constexpr char const* texts[] = {
         "",
-        "The peer does not answer. Nodes of dunlin 0.1 and 0.2 cannot compare: update it.",
+        "The peer does not answer. Look at its alarms. If it runs dunlin 0.1 or 0.2, it cannot compare: update it.",
         "This node cannot read all its objects at the moment. Read its alarms, and try again.",
         "The peer cannot read all its objects at the moment. Read its alarms, and try again.",
         "One of the two nodes lacks changes that the other has. Try again when it has caught up.",
