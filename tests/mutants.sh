@@ -98,6 +98,12 @@ closing   closing_asks_only_whom_the_caller_knows lib_tests  closing_steps.*
 closing   nodes_are_forgotten_in_a_crash         sim_tests   closing.asks_a_new_node_that_only_one_member_has_met
 closing   closing_answers_before_the_disk        lib_tests   closing_steps.*
 closing   closing_takes_late_entries             lib_tests   closing_steps.*
+log       shrunk_object_keeps_its_deltas         sim_tests   heavy_seeds.*_in_joins
+markers   markers_go_when_a_state_is_read        sim_tests   heavy_seeds.*_in_closings
+rights    rights_stay_stranded                   sim_tests   heavy_seeds.*_in_closings
+ending    sweep_repeats_the_deadline             sim_tests   heavy_seeds.*_in_closings
+watch     cold_object_expires_in_silence         sim_tests   heavy_seeds.*_in_joins
+watch     state_notes_too_few_erases             sim_tests   heavy_seeds.*_in_joins
 closing   link_stays_deaf                        sim_tests   heavy_seeds.*_in_joins
 closing   join_drops_closed                      sim_tests   stalls.a_link*
 closing   closed_is_sent_once                    sim_tests   stalls.a_peer_is_told*

@@ -89,6 +89,8 @@ private:
     awaitable<void> log_in_or_out(dunlin::node& n, std::size_t i, run_record& mine);
     awaitable<void> use_till(dunlin::node& n, std::size_t i);
     awaitable<void> use_room(dunlin::node& n);
+    awaitable<void> erase_all_stays(dunlin::node& n);
+    awaitable<void> edit_minutes(dunlin::node& n);
     template <class T> awaitable<void> keeps_view(dunlin::node& n, key_view& keys);
     template <class T> awaitable<void> check_view(dunlin::node& n, std::size_t i, key_view const* watched);
     awaitable<void> check_services(dunlin::node& n, std::size_t i);

@@ -31,6 +31,7 @@ TEST(heavy_seeds, keep_every_promise_101_to_150) { histories(101, 50); }
 TEST(heavy_seeds, keep_every_promise_151_to_200) { histories(151, 50); }
 TEST(heavy_seeds, keep_every_promise_201_to_250) { histories(201, 50); }
 TEST(heavy_seeds, keep_every_promise_251_to_300) { histories(251, 50); }
+TEST(heavy_seeds, keep_every_promise_in_closings) { histories(1, 50, "closings"); }
 TEST(heavy_seeds, keep_every_promise_in_joins) { histories(1, 50, "joins"); }
 
 TEST(heavy_seeds, reach_every_rare_path) {

@@ -1,7 +1,8 @@
-// Three small services that each node runs in a history, each with an exact promise.
+// Four small services that each node runs in a history, each with an exact promise.
 //
 //   logins   A login that its run has ended stays ended, and any other stays. Nodes erase its expired nonces meanwhile.
 //   till     No more is spent than was deposited. After some closings, one node can spend all that is left.
+//   minutes  All nodes edit one text and one list, so that they often insert at one place. Readings compare them.
 //   views    A view that is built from a watch of a type, and a query, show what a plain scan shows.
 #include "history.hpp"
 
@@ -43,10 +44,12 @@ awaitable<void> history::serves(dunlin::node& n, std::size_t i, run_record& mine
         co_await c.time().sleep(pause_of(3 * what.writes_ms));
         while (!writing_) co_await c.time().sleep(seconds(1));
         try {
-            auto which = chance.below(3);
+            auto which = chance.below(5);
             if (which == 0) co_await log_in_or_out(n, i, mine);
             if (which == 1 && !is_guest(i)) co_await use_till(n, i);
             if (which == 2) co_await use_room(n);
+            if (which > 2) co_await edit_minutes(n);
+            if (build_of(i) == 1 && chance.happens(0.02)) co_await erase_all_stays(n);
         } catch (boost::system::system_error const& e) { tolerate(e.code()); }
     }
 }
@@ -94,6 +97,28 @@ awaitable<void> history::use_room(dunlin::node& n) {
         r->uses += 1;
     else
         r.erase();
+}
+
+awaitable<void> history::edit_minutes(dunlin::node& n) {
+    ref<meeting_minutes> m = co_await n.open<meeting_minutes>("m");
+    auto word = std::string(1, char('a' + chance.below(26)));
+    if (m->text.size() > chance.below(6))
+        m->text.erase(chance.below(m->text.size()), 1);
+    else
+        m->text.insert(chance.below(m->text.size() + 1), word);
+    if (m->items.size() > chance.below(6))
+        change_order(m->items, chance);
+    else
+        m->items.insert(chance.below(m->items.size() + 1), word);
+}
+
+/// A node that is away then misses more erases than a watch has keys.
+awaitable<void> history::erase_all_stays(dunlin::node& n) {
+    auto keys = co_await scan_keys<stay>(n);
+    for (auto& key : keys) {
+        ref<stay> one = co_await n.open<stay>(key);
+        if (writing_) one.erase();
+    }
 }
 
 /// Keeps `keys` equal to the keys of the existing objects, as a user's cache would. It opens only what has changed.

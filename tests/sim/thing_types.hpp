@@ -41,6 +41,11 @@ struct coin_box {
     dunlin::bounded_counter coins;
 };
 DUNLIN_OBJECT(coin_box, coins)
+struct meeting_minutes {
+    dunlin::text text;
+    dunlin::list<std::string> items;
+};
+DUNLIN_OBJECT(meeting_minutes, text, items)
 struct lounge {
     dunlin::indexed<dunlin::counter> uses;
     dunlin::presence<std::string> who;

@@ -82,13 +82,19 @@ void history::stay_away(std::size_t i) {
 }
 
 /// Lets up to three minutes pass without writes, in which runs are closed and expired objects are erased. Half of the
-/// time all nodes run and are linked, because a closing needs them all.
+/// time all nodes run and are linked, because a closing needs them all. Or one node has just written
+/// something that the others cannot know.
 void history::lull() {
     if (chance.happens(0.5)) {
         c.heal();
         for (std::size_t i = 0; i < hosts(); ++i) start(i);
     }
     auto length = seconds(chance.below(chance.happens(0.3) ? 180 : 40));
+    if (what.network && chance.happens(0.25)) {
+        c.partition({any()}, {});
+        c.advance(seconds(5));
+        length = seconds(90 + chance.below(60));
+    }
     c.time().note("world", "has no writes for s", std::uint64_t(length.count()));
     writing_ = false;
     c.advance(length);
