@@ -229,7 +229,7 @@ call_start<listed_keys> any_objects::ranking(std::string type, std::string field
                 std::vector<std::string> keys;
                 for (auto& row : page.rows) keys.push_back(std::move(row.key));
                 auto next = range.skip + keys.size();
-                std::move (*h)(failed, listed_keys(std::move(keys), {std::int64_t(next) - 1, next >= page.total}));
+                std::move (*h)(failed, listed_keys(std::move(keys), {std::int64_t(next - 1), next >= page.total}));
             });
         });
     };
