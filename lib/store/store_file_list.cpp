@@ -145,8 +145,9 @@ list_page store_file::list_table(list_query const& query, std::vector<object_cop
         }
         page.end = rc == SQLITE_DONE;
     }
+    if (broken_) return {}; // the page may have no item then
     if (!page.end) last = window_of(query.space, page.items.back().hash) | 3;
-    if (broken_ || !count_index(first, last, types, of_index)) return {};
+    if (!count_index(first, last, types, of_index)) return {};
     alike = rows == of_index;
     return page;
 }

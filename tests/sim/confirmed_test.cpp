@@ -72,4 +72,25 @@ TEST(confirmed_changes, stay_after_a_failed_sync_a_full_disk_and_a_power_cut) {
     }
 }
 
+// A large object has parts, and the read of a part can fail before the listing has its first object.
+TEST(confirmed_changes, stay_if_a_read_fails_in_a_listing) {
+    cluster c(1, seed(1));
+    for (int k = 0; k < 8; ++k)
+        change(
+            c, 0, key_of(k), [](player& p) { p.name = std::string(20'000, 'x'); }, true);
+    auto const before = c.digest(0);
+    int failed = 0;
+    for (std::uint64_t n = 1; n < 12; ++n) {
+        restart_all(c);
+        c.disk(0).add(disk_fault(dunlin::sim::on_read, n));
+        try {
+            c.digest(0);
+        } catch (boost::system::system_error const&) { ++failed; }
+        c.disk(0).clear_faults();
+        c.advance(5s);
+        EXPECT_EQ(c.digest(0), before) << n;
+    }
+    EXPECT_GT(failed, 0);
+}
+
 } // namespace confirmed_changes
