@@ -46,7 +46,7 @@ inline boost::system::error_code make_error_code(node_errc e) { return {int(e), 
 template <class Pointer> Pointer const& not_empty(Pointer const& p, char const* handle) {
     if (!p) [[unlikely]]
         throw_empty(handle);
-    return p;
+    return p; // NOLINT(bugprone-return-const-ref-from-parameter)
 }
 
 } // namespace dunlin
