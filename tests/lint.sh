@@ -1,6 +1,7 @@
 # What `./run lint` does; sourced by ./run. The linters check the files that are new since release 0.2, committed or not.
 # Older files are exempt, also after a move. The versions are fixed, so that every machine finds the same.
 . tests/count.sh
+. tests/web/tools.sh
 release=f4e347cb
 python_linters=(ruff==0.17.8 mypy==2.5.0)
 
@@ -55,10 +56,16 @@ lint_python() {
     check mypy build/lint/bin/mypy --cache-dir build/lint/cache --disallow-untyped-defs --follow-imports=silent $typed
 }
 
+# The configuration is copied next to the packages that it imports.
 lint_javascript() {
     local files
-    files=$(new_files '\.[cm]?[jt]sx?$' | xargs)
-    if [ -n "$files" ]; then fail "No linter checks the new files $files. Add ESLint and tsc to tests/lint.sh."; fi
+    files=$(new_files '\.[cm]?js$')
+    [ -n "$files" ] || return 0
+    has_node || die "Please install Node.js 20 or newer, with npm."
+    install_npm_packages
+    cp js/eslint.config.js build/js/eslint.config.js
+    check eslint build/js/node_modules/.bin/eslint --config build/js/eslint.config.js --max-warnings 0 $files
+    check tsc build/js/node_modules/.bin/tsc --project js --outDir build/js/types
 }
 
 if git cat-file -e "$release^{commit}" 2>/dev/null; then
