@@ -165,6 +165,7 @@ export class SharedText {
             this.#isWaiting = false
         }
         this.#isSending = false
+        if (!this.#text) this.#missed = "" // empty texts have the same version, so a late report could seem to apply
         this.#proceed()
     }
 

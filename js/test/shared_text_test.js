@@ -123,6 +123,17 @@ test("the page is told if others erase the text, but not if its user does", asyn
     assert.deepEqual(errors.map(({code, text: lost}) => [code, lost]), [["dunlin.client.erased", "b"]])
 })
 
+test("a late report does not bring back a letter that the user has typed and erased", async (t) => {
+    const {text, requests, socket} = opened(t, "")
+    socket.report({state: {since: "v1", edits: [], version: "v1", erased: true}})
+    text.edit({insert: "a"})
+    text.edit({erase: 1})
+    await requests[0].answer(200, {version: "v2"})
+    await requests[1].answer(200, {version: "v1"})
+    socket.say({watch: socket.watched, state: {since: "v1", edits: [{at: 0, erase: 0, insert: "a"}], version: "v2"}})
+    assert.equal(text.text, "")
+})
+
 test("at most 10,000 edits wait", (t) => {
     const {text} = opened(t, "")
     for (let n = 0; n < 10_000; ++n) text.edit({insert: "a"})
