@@ -69,7 +69,9 @@ leases::news leases::changed() {
     for (std::uint32_t s = 0; s < std::max(before.size(), until_ms_.size()); ++s) {
         auto was = s < before.size() ? before[s] : 0, is = line(s);
         if (was > now && is < was) changes.ended_ms = std::min(changes.ended_ms, is);
-        if (was && was <= now && is > now) changes.came_back = true;
+        if (!was || was > now || is <= now) continue;
+        changes.came_back = true;
+        present_.erase(s); // a busy space may not have noticed that the lease had ended
     }
     return changes;
 }
