@@ -194,6 +194,7 @@ private:
     std::int64_t pass_ms_ = 0;
     std::int64_t clock_offset_ms_ = 0; // the wall clock minus the steady clock, at the last step
     std::size_t loads_ = 0;            // the loads for which the pass waits
+    std::int64_t pass_reads_ = 0;      // the loads and pages of the last pass
     bool sweeping_ = false, pass_has_loaded_ = false, pass_has_failed_ = false, pass_is_at_end_ = false;
     bool has_notes_ = false; // watches have to be notified
     bool started_ = false, stopped_ = false;

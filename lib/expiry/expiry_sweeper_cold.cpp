@@ -7,6 +7,7 @@ namespace dunlin {
 namespace {
 constexpr std::size_t due_page_max = 64;
 constexpr std::int64_t sweep_pause_ms = 10'000, pass_pause_ms = 60'000, pass_rest_ms = 1'000;
+constexpr std::int64_t read_ms_max = 1; // a read that takes longer has waited, for example for room on the disk
 } // namespace
 
 // ---- when the next pass begins
@@ -93,6 +94,7 @@ void expiry_sweeper::begin_pass() {
     pass_ms_ = now_ms();
     pass_has_loaded_ = pass_has_failed_ = pass_is_at_end_ = false;
     swept_ = {};
+    pass_reads_ = 0;
     for (auto& [type, w] : watched_) {
         w.looks_ahead = type->may_end && std::exchange(w.is_blind, false);
         if (w.looks_ahead) cold_ms_ = pass_ms_;
@@ -125,6 +127,7 @@ void expiry_sweeper::sweep() {
 /// Returns the function to call after a load. When no load is left, the pass continues.
 std::function<void(bool)> expiry_sweeper::count_load() {
     ++loads_;
+    ++pass_reads_;
     return [this](bool ok) {
         pass_has_failed_ = pass_has_failed_ || !ok;
         if (!--loads_ && !stopped_) sweep();
@@ -157,7 +160,7 @@ bool expiry_sweeper::is_wanted_by_watch(due_item const& item) {
     return w.looks_ahead || (item.at.ends_ms <= pass_ms_ && (type->may_end_below || item.at.ends_ms > w.since_ms));
 }
 
-/// The sweeper rests ten times as long as the pass took, so that passes leave the disk to the program.
+/// The sweeper rests ten times as long as the pass has worked, so that passes leave the disk to the program.
 void expiry_sweeper::end_pass() {
     for (auto& [type, w] : watched_) {
         if (std::exchange(w.looks_ahead, false) && pass_has_failed_) w.is_blind = true;
@@ -167,6 +170,7 @@ void expiry_sweeper::end_pass() {
     }
     sweeping_ = false;
     auto took = std::chrono::duration_cast<std::chrono::milliseconds>(time_.steady_now() - pass_began_).count();
+    took = std::min<decltype(took)>(took, pass_reads_ * read_ms_max);
     rested_ =
         time_.steady_now() + std::chrono::milliseconds(std::min<std::int64_t>(pass_rest_ms + 10 * took, pass_pause_ms));
     auto next = std::exchange(sweep_ms_, never_ms);
