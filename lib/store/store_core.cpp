@@ -46,8 +46,9 @@ bool store::core::run_reads() {
     }
     std::size_t n = 0;
     for (; n < jobs.size() && (n == 0 || clock_.steady_now() < end); ++n) {
-        bool open = file_.is_open();
-        done.push_back(jobs[n](open ? &file_ : nullptr, open ? error_code() : why_closed()));
+        bool open = file_.is_open() && !gives_up_; // the rows lack the writes that were given up
+        auto why = open ? error_code() : file_.is_open() ? make_error_code(store_errc::disk_full) : why_closed();
+        done.push_back(jobs[n](open ? &file_ : nullptr, why));
         if (file_.is_open() && file_.broken()) give_up(file_.broken_reason());
     }
     if (n < jobs.size()) {

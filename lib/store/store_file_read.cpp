@@ -172,6 +172,7 @@ std::vector<log_row> store_file::read_log(std::uint64_t id, std::size_t bytes_ma
 /// Moves rows to quarantine, in the open batch or in a transaction of its own. If that fails (disk full), the rows stay
 /// where they are and are found again.
 bool store_file::quarantine(std::vector<object_copy> const& rows) {
+    if (broken_) return false; // the read that found these rows has also failed
     bool own = !in_batch_;
     if (own) begin(now_ms_);
     for (auto& row : rows) {
