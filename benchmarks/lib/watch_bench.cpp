@@ -8,6 +8,24 @@ void fails_all(std::exception_ptr e) {
     if (e) std::rethrow_exception(e);
 }
 
+/// The watches of a type that nobody reads. Each iteration changes one of 1,000 objects.
+void change_with_idle_type_watches(benchmark::State& state) {
+    asio::io_context io{1};
+    dunlin::node node{io.get_executor(), dunlin::options()};
+    run(io, [&]() -> asio::awaitable<void> {
+        co_await node.start();
+        std::vector<dunlin::watch<player>> watches;
+        for (auto n = state.range(0); n; --n) watches.push_back(node.watch<player>());
+        std::size_t changes = 0;
+        for (auto _ : state) {
+            node.local<player>("p" + std::to_string(changes++ % 1000))->score += 1;
+            node.seal();
+        }
+        co_await node.stop();
+    });
+}
+BENCHMARK(change_with_idle_type_watches)->Arg(1)->Arg(10'000)->Arg(100'000)->Unit(benchmark::kMicrosecond);
+
 void change_with_watches(benchmark::State& state) {
     auto const count = std::size_t(state.range(0));
     asio::io_context io{1};

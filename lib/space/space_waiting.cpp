@@ -37,9 +37,9 @@ boost::intrusive_ptr<watch_group> space_body::add_watch(object_watch& w, object*
     if (o) pin(*o);
     auto& group = o ? o->watches : t->watches;
     if (!group && !o) expiry_sweeper_.watch_begins(*t);
-    if (!group) group = new watch_group(setup_.executor, o);
+    if (!group) group = new watch_group(setup_.executor, setup_.thresholds);
     group->add(w);
-    watches_.add(w);
+    if (w.reports_when() == object_watch::when::saved) watches_.add(*group);
     return group;
 }
 
@@ -47,7 +47,10 @@ void space_body::remove_watch(object_watch& w, object* o, object_type* t) {
     thread_check::scope inside(threads());
     auto& group = o ? o->watches : t->watches;
     group->remove(w);
-    if (group->empty()) group.reset();
+    if (group->empty()) {
+        group->with_saved.unlink(); // a posted function may free the group later, on another thread
+        group.reset();
+    }
     if (!group && !o) expiry_sweeper_.watch_ends(*t);
     if (o) unpin(*o);
 }

@@ -21,7 +21,7 @@ void watch_notifier::notify() {
 }
 
 void watch_notifier::saved(version_vector const& durable) {
-    for (auto& w : until_saved_) w.saved(durable);
+    for (auto& group : until_saved_) group.saved(durable);
 }
 
 } // namespace dunlin

@@ -6,14 +6,15 @@
 // Threads  Used only on the executor of the space.
 #pragma once
 #include "../object/object.hpp"
-#include "../watch/watches.hpp"
+#include "../watch/watch_group.hpp"
 
 namespace dunlin {
 
 class watch_notifier {
 public:
-    void add(object_watch& w) {
-        if (w.reports_when() == object_watch::when::saved) until_saved_.push_back(w);
+    /// The group has a watch that reports only saved changes.
+    void add(watch_group& g) {
+        if (!g.with_saved.is_linked()) until_saved_.push_back(g);
     }
     /// Notes a change for the watches of the object and for those of its type.
     void note(object const& o, change_record const& c, bool is_saved);
@@ -30,8 +31,8 @@ public:
 
 private:
     std::vector<boost::intrusive_ptr<watch_group>> noted_;
-    boost::intrusive::list<object_watch,
-                           boost::intrusive::member_hook<object_watch, watch_hook, &object_watch::of_saved>,
+    boost::intrusive::list<watch_group,
+                           boost::intrusive::member_hook<watch_group, watch_hook, &watch_group::with_saved>,
                            boost::intrusive::constant_time_size<false>>
         until_saved_;
 

@@ -1,72 +1,85 @@
 #include "watch_group.hpp"
+#include "../object/object.hpp"
+#include "../pinned.hpp"
 #include <boost/asio/post.hpp>
 
 namespace dunlin {
 
 void watch_group::add(object_watch& w) {
-    if (w.reports_when() == object_watch::when::saved) return with_saved_.push_back(w);
-    lazy_.push_back(w);
-    w.seen = end();
-    ++size_;
-    ++up_to_date_;
+    all_.push_back(w);
+    log_of(w).add(w);
+    if (w.is_held()) held_.push_back(w);
 }
 
 void watch_group::remove(object_watch& w) {
-    if (w.reports_when() == object_watch::when::applied) {
-        catch_up(w);
-        --size_;
-        --up_to_date_;
-    }
+    log_of(w).remove(w);
     w.in_group.unlink();
-    if (w.waits.is_linked()) w.waits.unlink();
+    w.waits.unlink();
+    w.held.unlink();
+    if (!saved_.readers()) unsaved_.clear();
 }
 
 void watch_group::moved(object& to) {
-    for (auto all : {&lazy_, &with_saved_})
-        for (auto& w : *all) w.moved(to);
+    texts_.clear();
+    for (auto& w : all_) w.moved(to);
 }
 
 /// Stopping a watch posts its handler. An executor that no longer runs destroys the handler at once, together with the
 /// coroutine that owns the watch. That removes watches from the lists, so this loop keeps no iterator into them.
 void watch_group::stop() {
     boost::intrusive_ptr<watch_group> self(this);
-    for (auto all : {&lazy_, &with_saved_}) {
-        std::remove_pointer_t<decltype(all)> left;
-        left.swap(*all);
-        while (!left.empty()) {
-            auto& w = left.front();
-            left.pop_front();
-            all->push_back(w);
-            catch_up(w);
-            w.stop();
-        }
+    decltype(all_) left;
+    left.swap(all_);
+    while (!left.empty()) {
+        auto& w = left.front();
+        left.pop_front();
+        all_.push_back(w);
+        w.stop();
     }
 }
 
-bool watch_group::note(change_record const& c, bool on_disk) {
-    for (auto& w : with_saved_) w.note(c, on_disk);
-    if (of_one_object_)
-        for (auto& n : news_) object_watch::join(n, c);
-    if (up_to_date_ || (size_ && !of_one_object_)) {
-        news_.push_back(c);
-        up_to_date_ = 0;
-    }
-    if (news_.size() > news_max)
-        for (auto& w : lazy_) catch_up(w);
+bool watch_group::note(change_record const& c, bool is_saved) {
+    texts_.clear();
+    applied_.append(c, thresholds_);
+    if (saved_.readers() && !c.ephemeral) note_for_saved(c, is_saved);
     return !std::exchange(touched_, true);
 }
 
-void watch_group::catch_up(object_watch& w) {
-    if (w.reports_when() == object_watch::when::saved || w.seen == end()) return;
-    for (auto n = w.seen - first_; n < news_.size(); ++n) {
-        w.note(news_[n], true);
-        if (of_one_object_) break;
+/// A change that needs no save still waits behind the unsaved ones, because the last change of an object decides
+/// whether it is reported as erased.
+void watch_group::note_for_saved(change_record const& c, bool is_saved) {
+    bool needs_save = !is_saved && c.last;
+    if (!needs_save && unsaved_.empty()) return saved_.append(c, thresholds_);
+    bool is_new = needs_save && (unsaved_.empty() || !unsaved_.back().entries.covers(c.last));
+    if (is_new && unsaved_.size() < unsaved_max) unsaved_.emplace_back();
+    if (is_new) unsaved_.back().entries.add(c.last);
+    unsaved_.back().changes.add(c, thresholds_);
+}
+
+void watch_group::saved(version_vector const& durable) {
+    auto done = unsaved_.begin();
+    for (; done != unsaved_.end(); ++done) {
+        if (!std::all_of(done->entries.begin(), done->entries.end(), [&](dot d) { return durable.covers(d); })) break;
+        for (auto& [key, c] : done->changes) saved_.append(c, thresholds_);
     }
-    w.seen = end();
-    if (++up_to_date_ == size_) {
-        first_ = end();
-        news_.clear();
+    bool has_news = done != unsaved_.begin();
+    unsaved_.erase(unsaved_.begin(), done);
+    for (; !held_.empty() && held_.front().release(durable); held_.pop_front()) has_news = true;
+    if (!has_news) return;
+    ready_.splice(ready_.end(), waiting_);
+    post();
+}
+
+/// An object can expire before the change is noted, so shows() comes first.
+void watch_group::append_json(object const& o, std::string& out) {
+    if (!o.shows()) return void(out += "null");
+    if (o.in_turn || applied_.readers() < 2) return void(out += object_json(o));
+    auto made = texts_.find(o.key);
+    if (made == texts_.end()) {
+        if (texts_.size() == texts_max) texts_.clear();
+        made = texts_.emplace(o.key, object_json(o)).first;
     }
+    out += made->second;
 }
 
 void watch_group::notify() {
@@ -76,7 +89,6 @@ void watch_group::notify() {
 }
 
 void watch_group::look_at(object_watch& w) {
-    catch_up(w);
     if (w.waits.is_linked()) w.waits.unlink();
     if (!w.is_asked()) return;
     w.has_answer() ? ready_.push_back(w) : waiting_.push_back(w);
@@ -99,7 +111,6 @@ void watch_group::notify_some() {
     for (int n = 0; n < notified_at_once && !ready_.empty(); ++n) {
         auto& w = ready_.front();
         ready_.pop_front();
-        catch_up(w);
         if (w.has_answer())
             w.deliver();
         else

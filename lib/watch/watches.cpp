@@ -1,6 +1,5 @@
 #include "watches.hpp"
 #include "../../crdt/json/json_text.hpp"
-#include "../../net/system/rare_path.hpp"
 #include "../call/refusal.hpp"
 #include "../object/object.hpp"
 #include "../space/space_body.hpp"
@@ -66,57 +65,23 @@ void object_watch::cancel() {
     });
 }
 
-void object_watch::join(change_record& to, change_record const& c) {
-    to.members |= c.members;
-    // For one object, the later change decides whether it is erased. A record without a key covers several objects, and
-    // stays marked if any of them was erased. An ephemeral creates no object.
-    to.erased = c.erased || (to.erased && (to.key.empty() || c.ephemeral));
-    to.ephemeral = to.ephemeral && c.ephemeral;
-    to.remote |= c.remote;
-    if (c.last) to.last = c.last;
-}
+void object_watch::append_json(object const& o, std::string& out) const { group_->append_json(o, out); }
 
-/// Adds a change to the record of its key. If there are too many keys, the change goes into one record without a key.
-/// The user can then find changed objects by listing them, but not erased objects. So the limit is higher for the keys
-/// of erased objects.
-void changes_by_key::add(change_record const& c, thresholds const& t) {
-    auto most = t.watch_keys + (c.erased ? 1 + 16 * t.watch_keys : 0);
-    bool fits = records_.size() < most || records_.contains(c.key);
-    auto [it, fresh] = records_.try_emplace(fits ? c.key : std::string(), c);
-    if (rare_path<"watch: a change is reported without its key">(!fits)) it->second.key.clear();
-    if (!fresh) object_watch::join(it->second, c);
-}
-
-/// A change that needs no save still waits behind the unsaved ones, because the last change of an object decides
-/// whether it is reported as erased.
-void object_watch::note(change_record c, bool saved) {
-    if (c.ephemeral && when_ == when::saved) return;
-    bool needs_save = when_ == when::saved && !saved && c.last;
-    if (!needs_save && unsaved_.empty()) return ready_.add(c, space_->thresholds());
-    bool is_new = needs_save && (unsaved_.empty() || !unsaved_.back().entries.covers(c.last));
-    if (is_new && unsaved_.size() < unsaved_max) unsaved_.emplace_back();
-    if (is_new) unsaved_.back().entries.add(c.last);
-    unsaved_.back().changes.add(c, space_->thresholds());
-}
-
-void object_watch::saved(version_vector const& durable) {
+bool object_watch::release(version_vector const& durable) {
     if (held_ && durable.covers(*held_)) held_.reset();
-    for (; !unsaved_.empty(); unsaved_.pop_front()) {
-        auto& [entries, changes] = unsaved_.front();
-        if (!std::all_of(entries.begin(), entries.end(), [&](dot d) { return durable.covers(d); })) break;
-        for (auto& [key, c] : changes) ready_.add(c, space_->thresholds());
-    }
-    if (waits.is_linked() && has_news()) group_->look_at(*this);
+    return !held_;
 }
+
+bool object_watch::has_news() const { return first_ ? !held_ : group_->has_news(*this); }
 
 std::optional<change_record> object_watch::take() {
     if (!has_news()) return std::nullopt;
     if (first_) {
         first_ = false;
-        bool erased = !ready_.empty() && ready_.take().erased;
+        bool erased = group_->has_news(*this) && group_->take(*this).erased;
         return change_record{object_->key, ~std::uint64_t(0) >> 1, erased, false, dot()};
     }
-    return ready_.take();
+    return group_->take(*this);
 }
 
 void object_watch::deliver() {

@@ -9,7 +9,7 @@ namespace {
 TEST(watch_notifier, notifies_each_group_once) {
     sim::world world{1};
     object_type type;
-    type.watches = new watch_group(world.make_process("one").get_executor(), false);
+    type.watches = new watch_group(world.make_process("one").get_executor(), usual_thresholds);
     change_record change;
     watch_notifier watches;
     watches.note(type, change, true);
