@@ -112,6 +112,7 @@ class list_ops final : public type_ops {
     using elements = list_body::elements;
     char kind_;
     type_ops const* child_;
+    value_type_test type_;
     struct made : list_body {};
 
     static list_body& at(void* v) { return *static_cast<list_body*>(v); }
@@ -126,11 +127,11 @@ class list_ops final : public type_ops {
     }
 
 public:
-    list_ops(char kind, type_ops const* child)
+    list_ops(char kind, type_ops const* child, value_type_test type)
         : type_ops("L" + (child ? child->kind() : std::string(1, kind)), sizeof(list_body),
                    child && child->ephemerals() != ephemerals_in::nothing ? ephemerals_in::some
                                                                           : ephemerals_in::nothing),
-          kind_(kind), child_(child) {}
+          kind_(kind), child_(child), type_(type) {}
 
     struct_ops const* nested() const override { return child_ ? child_->nested() : nullptr; }
     void make(void* v) const override { new (v) made; }
@@ -264,7 +265,9 @@ private:
         return all;
     }
     void apply_below(applying& a) const;
-    std::string value_of(applying const& a, boost::json::value const& from) const { return a.value(kind_, from, {}); }
+    std::string value_of(applying const& a, boost::json::value const& from) const {
+        return a.value(kind_, from, hint_of(type_));
+    }
     void insert(list_body& list, std::size_t position, std::string const& value) const {
         auto content = kind_ ? sequence::cell(bytes_view(value)) : sequence::cell();
         list.insert_cells(position, {&content, 1}, kind_, child_);
@@ -332,8 +335,8 @@ void list_ops::apply(applying& a) const {
     }
 }
 
-std::unique_ptr<type_ops const> make_list_ops(char kind, type_ops const* child) {
-    return std::make_unique<list_ops>(kind, child);
+std::unique_ptr<type_ops const> make_list_ops(char kind, type_ops const* child, value_type_test element) {
+    return std::make_unique<list_ops>(kind, child, element);
 }
 
 } // namespace dunlin

@@ -67,6 +67,13 @@ class list_cursor {
     dot author() const { return next_entry_ ? *next_entry_ : author_; }
 
 public:
+    list_cursor() = default;
+    /// The name of the element on all nodes: the first entry of its author in the list, and its number. The entry is
+    /// known when the turn that inserted the element has ended.
+    using name = std::pair<dot, std::uint32_t>;
+    explicit list_cursor(name of) : author_(of.first), n_(of.second), at_end_(false) {}
+    name element() const { return {author(), n_}; }
+
     bool operator==(list_cursor const& other) const {
         bool is_same_author = author() ? author() == other.author() : next_entry_ == other.next_entry_;
         return at_end_ == other.at_end_ && n_ == other.n_ && is_same_author;
@@ -125,7 +132,7 @@ private:
 static_assert(sizeof(list_body) == 16);
 
 /// For a list of values, `kind` is their kind and `child` is null.
-std::unique_ptr<type_ops const> make_list_ops(char kind, type_ops const* child);
+std::unique_ptr<type_ops const> make_list_ops(char kind, type_ops const* child, value_type_test element = {});
 
 /// Elements of a list by their positions. Valid until the next change of the list.
 template <class List> class list_range {
@@ -264,7 +271,7 @@ public:
     }
 
     static type_ops const& of() {
-        static auto const one = make_list_ops(kind, nullptr);
+        static auto const one = make_list_ops(kind, nullptr, value_type_test::of<T>());
         return *one;
     }
 

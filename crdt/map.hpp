@@ -79,7 +79,7 @@ public:
 };
 static_assert(sizeof(map_body) == 16);
 
-std::unique_ptr<type_ops const> make_map_ops(char key_kind, type_ops const& child);
+std::unique_ptr<type_ops const> make_map_ops(char key_kind, type_ops const& child, value_type_test key = {});
 
 template <class K, class V> class map;
 
@@ -342,7 +342,7 @@ public:
             if (ops_of<V>().is_ephemeral_alone())
                 throw_bad_struct("a struct of ephemerals alone, below a map, would never be there: "
                                  "use dunlin::ephemeral of a described struct");
-            return make_map_ops(value_codec<K>::kind, ops_of<V>());
+            return make_map_ops(value_codec<K>::kind, ops_of<V>(), value_type_test::of<K>());
         }();
         return *one;
     }

@@ -119,7 +119,7 @@ void map_ops::to_json(void const* v, boost::json::value& out) const {
 void map_ops::apply(applying& a) const {
     if (!a.at_end()) {
         encoder path;
-        path.bytes(a.key(key_, a.next()));
+        path.bytes(a.key(key_, a.next(), key_type_));
         a.go_on([this, path = path.take()](void* v) { return reach(at(v), child_, path); });
         return child_.apply(a);
     }
@@ -128,7 +128,10 @@ void map_ops::apply(applying& a) const {
         return at(a.reach()).clear();
     }
     auto text = a.argument().if_string();
-    auto key = text ? a.key(key_, *text) : a.element(key_, a.argument(), {});
+    // The map may have a key that the program's type cannot hold.
+    auto written = text ? a.key(key_, *text) : a.element_as_written(key_, a.argument(), {});
+    if (written && at(a.reach()).erase_key(*written)) return;
+    auto key = text ? a.key(key_, *text, key_type_) : a.element(key_, a.argument(), hint_of(key_type_));
     at(a.reach()).erase_key(key);
 }
 
@@ -149,8 +152,8 @@ std::size_t map_ops::heap_bytes(void const* v) const {
     return measured ? n + below * size / measured : n;
 }
 
-std::unique_ptr<type_ops const> make_map_ops(char key_kind, type_ops const& child) {
-    return std::make_unique<map_ops>(key_kind, child);
+std::unique_ptr<type_ops const> make_map_ops(char key_kind, type_ops const& child, value_type_test key) {
+    return std::make_unique<map_ops>(key_kind, child, key);
 }
 
 } // namespace dunlin

@@ -14,6 +14,7 @@ class map_ops final : public type_ops {
     using rows = body::rows;
     char key_;
     type_ops const& child_;
+    value_type_test key_type_;
 
     static body& at(void* v) { return *static_cast<body*>(v); }
     static body const& at(void const* v) { return *static_cast<body const*>(v); }
@@ -35,9 +36,9 @@ class map_ops final : public type_ops {
     struct made : map_body {};
 
 public:
-    map_ops(char key, type_ops const& child)
+    map_ops(char key, type_ops const& child, value_type_test key_type)
         : type_ops(std::string("M") + key + child.kind(), sizeof(map_body), child.ephemerals()), key_(key),
-          child_(child) {}
+          child_(child), key_type_(key_type) {}
 
     type_ops const& child() const { return child_; }
     struct_ops const* nested() const override { return child_.nested(); }

@@ -59,6 +59,7 @@ class remove_wins_ops final : public type_ops {
     using rows = body::rows;
     using dots = body::dots;
     char element_;
+    value_type_test type_;
     struct made : body {};
     static constexpr auto row_none = table<dots>::none;
 
@@ -94,7 +95,8 @@ class remove_wins_ops final : public type_ops {
     }
 
 public:
-    explicit remove_wins_ops(char element) : type_ops(std::string("W") + element, sizeof(body)), element_(element) {}
+    remove_wins_ops(char element, value_type_test type)
+        : type_ops(std::string("W") + element, sizeof(body)), element_(element), type_(type) {}
 
     void make(void* v) const override { new (v) made(); }
     void destroy(void* v) const override { static_cast<made*>(v)->~made(); }
@@ -273,7 +275,7 @@ public:
         for (auto p : x.rows_->elements.sorted())
             if (x.shown(p)) value_to_json(element_, x.bytes(p), list.emplace_back(nullptr));
     }
-    void apply(applying& a) const override { set_operations::apply<body>(a, element_, false); }
+    void apply(applying& a) const override { set_operations::apply<body>(a, element_, type_, false); }
     std::size_t heap_bytes(void const* v) const override {
         auto r = at(v).rows_.get();
         return r ? sizeof(rows) + r->elements.heap_bytes() + r->changed.capacity() * 4 : 0;
@@ -297,8 +299,8 @@ private:
     }
 };
 
-std::unique_ptr<type_ops const> make_remove_wins_ops(char element_kind) {
-    return std::make_unique<remove_wins_ops>(element_kind);
+std::unique_ptr<type_ops const> make_remove_wins_ops(char element_kind, value_type_test element) {
+    return std::make_unique<remove_wins_ops>(element_kind, element);
 }
 
 } // namespace dunlin

@@ -63,6 +63,7 @@ class set_ops final : public type_ops {
     using body = set_body;
     using rows = body::rows;
     char element_;
+    value_type_test type_;
     bool grows_only_;
 
     static body& at(void* v) { return *static_cast<body*>(v); }
@@ -83,8 +84,9 @@ class set_ops final : public type_ops {
     }
 
 public:
-    set_ops(char letter, char element)
-        : type_ops(std::string{letter, element}, sizeof(set_body)), element_(element), grows_only_(letter == 'G') {}
+    set_ops(char letter, char element, value_type_test type)
+        : type_ops(std::string{letter, element}, sizeof(set_body)), element_(element), type_(type),
+          grows_only_(letter == 'G') {}
 
     void make(void* v) const override { new (v) made(); }
     void destroy(void* v) const override { static_cast<made*>(v)->~made(); }
@@ -285,7 +287,7 @@ public:
             if (r->elements[p].key.mark() != body::removed)
                 value_to_json(element_, r->elements[p].key.view(), list.emplace_back(nullptr));
     }
-    void apply(applying& a) const override { set_operations::apply<body>(a, element_, grows_only_); }
+    void apply(applying& a) const override { set_operations::apply<body>(a, element_, type_, grows_only_); }
     std::size_t heap_bytes(void const* v) const override {
         auto r = at(v).rows_.get();
         return r ? sizeof(rows) + r->elements.heap_bytes() + r->changed.capacity() * 4 : 0;
@@ -319,8 +321,8 @@ private:
     }
 };
 
-std::unique_ptr<type_ops const> make_set_ops(char letter, char element_kind) {
-    return std::make_unique<set_ops>(letter, element_kind);
+std::unique_ptr<type_ops const> make_set_ops(char letter, char element_kind, value_type_test element) {
+    return std::make_unique<set_ops>(letter, element_kind, element);
 }
 
 } // namespace dunlin

@@ -62,8 +62,8 @@ public:
 static_assert(sizeof(set_body) == 16);
 
 /// `letter` is the kind of the set: S for add_wins, G for grow_only.
-std::unique_ptr<type_ops const> make_set_ops(char letter, char element_kind);
-std::unique_ptr<type_ops const> make_remove_wins_ops(char element_kind);
+std::unique_ptr<type_ops const> make_set_ops(char letter, char element_kind, value_type_test element = {});
+std::unique_ptr<type_ops const> make_remove_wins_ops(char element_kind, value_type_test element = {});
 
 /// Policies of a set: its base class, and the letter of its kind.
 struct add_wins {
@@ -185,8 +185,9 @@ public:
     iterator end() const { return {*this, body::row_count()}; }
 
     static type_ops const& of() {
-        static auto const one = std::same_as<Policy, remove_wins> ? make_remove_wins_ops(value_codec<T>::kind)
-                                                                  : make_set_ops(Policy::letter, value_codec<T>::kind);
+        static auto const one = std::same_as<Policy, remove_wins>
+                                    ? make_remove_wins_ops(value_codec<T>::kind, value_type_test::of<T>())
+                                    : make_set_ops(Policy::letter, value_codec<T>::kind, value_type_test::of<T>());
         return *one;
     }
 };

@@ -120,6 +120,7 @@ public:
 
 private:
     friend class text_ops;
+    friend class text_summary;
     using body = sequence::body<sequence::code_points>;
     std::unique_ptr<body> body_; // null if the text holds nothing, not even markers of erased characters
 

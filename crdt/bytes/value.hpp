@@ -279,6 +279,25 @@ private:
     }
 };
 
+/// What the untyped code of sets, maps and lists knows of the C++ type of their values. Null: the type is not known.
+struct value_type_test {
+    std::string (*sample)() = nullptr;   // the bytes of some value
+    bool (*holds)(bytes_view) = nullptr; // true if the type can hold these bytes
+
+    template <class T> static value_type_test of() {
+        auto sample = [] {
+            encoder out;
+            value_codec<T>::put(out, T());
+            return out.take();
+        };
+        auto holds = [](bytes_view bytes) {
+            T x{};
+            return value_codec<T>::get(bytes, x) <= fit::whole;
+        };
+        return {sample, holds};
+    }
+};
+
 /// True if a value with these bytes has at most 1 MiB and is nested at most 32 levels deep.
 bool value_fits(char kind, bytes_view bytes);
 /// The same check for a C++ value. It has to encode structs, alternatives, lists and types with their own bytes.

@@ -3,11 +3,16 @@
 #pragma once
 #include <boost/json/value.hpp>
 #include <boost/system/error_code.hpp>
+#include <string>
 #include <string_view>
 
 namespace dunlin {
 
 /// On an error, sets `ec` and returns null. Values may be nested up to 32 levels deep.
 boost::json::value parse_json(std::string_view text, boost::system::error_code& ec);
+
+/// Parses JSON that a person or another program has written. Skips a byte order mark, and refuses an object that has a
+/// name twice. On an error, returns null and says in `problem` where it is, and its likely cause.
+boost::json::value read_json(std::string_view text, std::string& problem);
 
 } // namespace dunlin

@@ -1,6 +1,8 @@
+// length: one reader, whose functions call each other for the kinds of values
 #include "value_from_json.hpp"
 #include "../type/ops_context.hpp"
 #include "json_text.hpp"
+#include "time_text.hpp"
 #include <boost/json/object.hpp>
 #include <boost/json/value.hpp>
 #include <charconv>
@@ -93,12 +95,31 @@ std::string_view kinds_like(boost::json::value const& from) {
     return plain_bytes(from) ? "ysa" : "va";
 }
 
+/// Returns the kinds that take `from` only after a conversion. They come last, so "5" stays a string if it can.
+std::string_view converted_kinds(boost::json::value const& from) {
+    return from.is_string() ? "iu" : from.is_number() ? "d" : "";
+}
+
 /// Infers the kind from the JSON value alone. Returns 0 if the value is ambiguous.
 char only_kind(boost::json::value const& from) {
     auto whole = from.if_int64();
     if (whole) return *whole < 0 ? 'i' : char(0);
     if (from.is_uint64() || plain_bytes(from)) return 0;
     return kinds_like(from)[0];
+}
+
+/// The whole number that a string means, as digits or as a time. Null if there is none.
+boost::json::value whole_number_in(char kind, std::string_view text) {
+    std::int64_t whole = 0;
+    std::uint64_t large = 0;
+    auto reads = [&](auto& to) {
+        auto [stop, error] = std::from_chars(text.data(), text.data() + text.size(), to);
+        return error == std::errc() && stop == text.data() + text.size();
+    };
+    if (reads(whole)) return whole;
+    if (reads(large)) return large;
+    auto time = kind == 'i' ? time_from_text(text) : std::nullopt;
+    return time ? boost::json::value(*time) : boost::json::value();
 }
 
 using holds_value = std::function<bool(char kind, bytes_view value)>;
@@ -124,23 +145,38 @@ class reader {
         return holds(value);
     }
     result whole_number(char kind, boost::json::value const& from) {
+        auto const number = from.is_string() ? whole_number_in(kind, from.get_string()) : from;
+        // The numbers just below the least whole number are rounded to it when they are parsed.
+        bool is_number = number.is_number() && !(number.is_double() && number.get_double() <= -0x1p63);
         boost::system::error_code no;
         encoder out;
         if (kind == 'i') {
-            auto n = from.is_number() ? from.to_number<std::int64_t>(no) : 0;
-            if (no || !from.is_number()) return wrong(from, "a whole number of 64 bits with a sign");
+            auto n = is_number ? number.to_number<std::int64_t>(no) : 0;
+            if (from.is_string() && (no || !is_number))
+                return wrong(from, "a whole number, or a time from 1678 to 2261 such as 2026-12-24T18:00:00Z");
+            if (no || !is_number) return wrong(from, "a whole number of 64 bits with a sign");
             out.i(n);
         } else {
-            auto n = from.is_number() ? from.to_number<std::uint64_t>(no) : 0;
-            if (no || !from.is_number()) return wrong(from, "a whole number from 0 to 18446744073709551615");
+            auto n = is_number ? number.to_number<std::uint64_t>(no) : 0;
+            if (no || !is_number) return wrong(from, "a whole number from 0 to 18446744073709551615");
             out.u(n);
         }
         return out.take();
+    }
+    /// For a type that cannot hold a number exactly: the nearest float, unless the number is beyond all floats.
+    result nearest_float(bytes_view number, test const& holds) {
+        auto exact = bits_double(decoder(number).u64());
+        if (!(std::abs(exact) < 0x1.ffffffp127)) return std::nullopt;
+        encoder out;
+        value_codec<float>::put(out, narrowed(exact));
+        return passes(holds, out.view()) ? result(out.take()) : std::nullopt;
     }
     result real_number(boost::json::value const& from) {
         encoder out;
         boost::system::error_code no;
         double d = 0;
+        if (from.is_double() && !std::isfinite(from.get_double()))
+            return wrong(R"(a number is too large: the limit is 1.8e308, and infinity is written as "Infinity")");
         if (from.is_number())
             d = from.to_number<double>(no);
         else if (auto text = from.if_string(); text && *text == "NaN")
@@ -157,7 +193,14 @@ class reader {
     /// JSON and that the program's type can hold, or 0 if it finds none.
     char kind_of(boost::json::value const& from, test const& holds, holds_value const& as) {
         if (!holds) return only_kind(from);
-        for (char kind : kinds_like(from)) {
+        char kind = first_kind(kinds_like(from), from, as);
+        return kind ? kind : first_kind(converted_kinds(from), from, as, true);
+    }
+    /// `rounds`: a float may take the nearest value.
+    char first_kind(std::string_view kinds, boost::json::value const& from, holds_value const& as,
+                    bool rounds = false) {
+        for (char kind : kinds) {
+            test const fits = [&](bytes_view value) { return as(kind, value); };
             // For a struct, an alternative or a list, test whether the type can hold an empty one. This tests only the
             // kind; the caller checks the content later.
             if (kind == 'v' || kind == 'a') {
@@ -165,7 +208,7 @@ class reader {
             } else if (kind == 'y' && from.is_array()) {
                 for (char element : all_kinds)
                     if (as(kind, list_of(element))) return kind;
-            } else if (auto value = read(kind, from, {}, nullptr, 0); value && as(kind, *value))
+            } else if (auto value = read(kind, from, {}, rounds ? fits : nullptr, 0); value && fits(*value))
                 return kind;
         }
         return 0;
@@ -234,8 +277,8 @@ class reader {
         if (!kind && !holds && !all->empty()) kind = only_kind(all->front());
         if (!kind && holds) kind = only_element(holds);
         if (!kind) return unclear(from, holds, "the elements");
-        // For numbers, bools and strings, `holds` tests only the finished list. Testing each element would be slow.
-        bool simple = bytes_view("iubds").find(kind) != bytes_view::npos;
+        // For whole numbers, bools and strings, `holds` tests only the finished list, which is faster.
+        bool simple = bytes_view("iubs").find(kind) != bytes_view::npos;
         test fits;
         if (holds && !simple) fits = [&](bytes_view value) { return passes(holds, list_of(kind, value)); };
         encoder out;
@@ -256,13 +299,15 @@ class reader {
             auto value = read(kind, from, cut_value(in, kind), nullptr, depth + 1);
             return value ? result(alternative(number, kind, *value)) : value;
         }
-        for (std::uint64_t number = 1; holds && number <= alternatives_max; ++number) {
-            auto as = [&](char kind, bytes_view value) { return passes(holds, alternative(number, kind, value)); };
-            char kind = kind_of(from, holds, as);
-            if (!kind) continue;
-            auto value = read(kind, from, {}, [&](bytes_view b) { return as(kind, b); }, depth + 1);
-            if (value) return alternative(number, kind, *value);
-        }
+        for (bool converts : {false, true})
+            for (std::uint64_t number = 1; holds && number <= alternatives_max; ++number) {
+                auto as = [&](char kind, bytes_view value) { return passes(holds, alternative(number, kind, value)); };
+                char kind = first_kind(converts ? converted_kinds(from) : kinds_like(from), from, as, converts);
+                if (!kind) continue;
+                auto value = read(
+                    kind, from, {}, [&](bytes_view b) { return as(kind, b); }, depth + 1);
+                if (value) return alternative(number, kind, *value);
+            }
         return unclear(from, holds, "the value");
     }
 
@@ -297,25 +342,18 @@ public:
         if (depth >= depth_max) return wrong("a value has at most 32 levels");
         auto value = any(kind, from, like, holds, depth);
         if (!value || passes(holds, *value)) return value;
+        if (auto near = kind == 'd' ? nearest_float(*value, holds) : std::nullopt) return near;
         return wrong(short_json(from) + " is outside of what the program's type can hold");
     }
 };
 
 /// Parses a map key as a number. Returns null if the key is not a number.
-boost::json::value number_in(std::string_view name) {
-    std::int64_t whole = 0;
-    std::uint64_t large = 0;
-    auto end = name.data() + name.size();
-    auto reads = [&](auto& to) {
-        auto [stop, error] = std::from_chars(name.data(), end, to);
-        return error == std::errc() && stop == end;
-    };
+boost::json::value number_in(char kind, std::string_view name) {
     if (name == "-0" || name.empty()) return nullptr;
-    if (reads(whole)) return whole;
-    if (reads(large)) return large;
+    if (auto whole = whole_number_in(kind, name); !whole.is_null()) return whole;
     if (name == "NaN" || name == "Infinity" || name == "-Infinity") return boost::json::string_view(name);
     auto plain = name.find_first_not_of("+-.0123456789e") == name.npos;
-    auto d = plain ? number_of(name.data(), end) : 0;
+    auto d = plain ? number_of(name.data(), name.data() + name.size()) : 0;
     return number_text(d) == name ? boost::json::value(d) : nullptr;
 }
 
@@ -359,17 +397,24 @@ std::optional<std::string> value_from_json(char kind, boost::json::value const& 
     return value;
 }
 
-std::optional<std::string> value_from_key(char kind, std::string_view name, std::string& problem) {
+std::optional<std::string> value_from_key(char kind, std::string_view name, std::string& problem,
+                                          value_type_test type) {
     std::optional<std::string> found;
     if (kind == 's')
         found = bytes_of_name(name);
     else if (kind == 'b')
         found = name == "true" || name == "false" ? std::optional(std::string(1, char(name == "true"))) : std::nullopt;
     else if (kind == 'i' || kind == 'u' || kind == 'd')
-        found = value_from_json(kind, number_in(name), {}, problem);
+        found = value_from_json(kind, number_in(kind, name), {}, problem);
     else if (name.starts_with(bytes_prefix))
         found = bytes_of_name(name);
-    if (found && check_value(kind, *found)) return found;
+    if (found && check_value(kind, *found)) {
+        if (!type.holds || type.holds(*found)) return found;
+        if (kind == 'd') return value_from_json(kind, number_in(kind, name), {{}, type.holds}, problem);
+        problem =
+            "the key " + short_json(boost::json::string_view(name)) + " is outside of what the program's type can hold";
+        return std::nullopt;
+    }
     problem = short_json(boost::json::string_view(name)) + " is no key of this map: " + keys_of(kind);
     return std::nullopt;
 }

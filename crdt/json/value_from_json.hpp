@@ -1,9 +1,9 @@
 // Value from JSON: reads the JSON that value_to_json writes, and returns the bytes of the value (value.hpp).
 //
 // Each kind of value has this form in JSON:
-//   i, u   a whole number
+//   i, u   a whole number, also as a string of digits. For i also a time (RFC 3339), which means nanoseconds since 1970
 //   b      true or false
-//   d      a number, "NaN", "Infinity" or "-Infinity"
+//   d      a number, "NaN", "Infinity" or "-Infinity". A float takes the nearest value that it can hold
 //   s      a string, or {"$bytes":"base64"} if the string is not UTF-8
 //   v      an object
 //   a      null, or the value of one alternative
@@ -32,7 +32,8 @@ struct value_hint {
 std::optional<std::string> value_from_json(char kind, boost::json::value const& from, value_hint const& of,
                                            std::string& problem);
 /// The reverse of value_to_key.
-std::optional<std::string> value_from_key(char kind, std::string_view name, std::string& problem);
+std::optional<std::string> value_from_key(char kind, std::string_view name, std::string& problem,
+                                          value_type_test type = {});
 /// The reverse of json_name. Returns nullopt if "$bytes:" is not followed by valid base64.
 std::optional<std::string> bytes_of_name(std::string_view name);
 

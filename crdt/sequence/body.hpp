@@ -97,6 +97,9 @@ public:
     dot own_first_entry() const { return me_ == none ? dot() : authors_[me_].first; }
     std::optional<unit_id> find(dot author, std::uint32_t n) const;
     version seen() const;
+    /// Who has inserted and erased which units, and in which entries.
+    std::vector<author> const& authors() const { return authors_; }
+    std::vector<eraser> const& erasers() const { return erasers_; }
     std::uint32_t author_count() const { return std::uint32_t(authors_.size()); }
 
     // The following functions are for lists, which decide themselves which units are shown (crdt/list.hpp). Changes

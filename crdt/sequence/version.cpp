@@ -108,6 +108,12 @@ void version::append_part(std::vector<run> const& runs, std::size_t begin, std::
     }
 }
 
+std::vector<version::run> version::part(std::size_t position, std::size_t count) const {
+    version cut;
+    cut.append_part(runs_, position, position + count);
+    return std::move(cut.runs_);
+}
+
 version version::after(edit e, version const& later, std::size_t from) const {
     version v(later.authors_);
     auto const then = runs_among(v.authors_);

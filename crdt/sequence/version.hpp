@@ -34,6 +34,8 @@ public:
     std::size_t heap_bytes() const { return authors_.size() * sizeof(dot) + runs_.size() * sizeof(run); }
     /// The units from this position to the end of its run. The position must be less than size().
     run from(std::size_t position) const;
+    /// The runs of `count` units from this position on.
+    std::vector<run> part(std::size_t position, std::size_t count) const;
     dot first_entry_of(std::uint32_t author) const { return authors_[author]; }
 
     /// The edits that lead to a later version of the same sequence, from left to right.

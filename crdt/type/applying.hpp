@@ -32,6 +32,10 @@ template <class Access> value_hint hint_of(Access const& access) {
             [scratch, get = access.get](bytes_view value) { return get(scratch.get(), value) <= fit::whole; }};
 }
 
+inline value_hint hint_of(value_type_test type) {
+    return type.holds ? value_hint{type.sample(), type.holds} : value_hint();
+}
+
 class applying {
     operation const& what_;
     std::size_t done_ = 0; // how many names of the path were taken
@@ -66,9 +70,11 @@ public:
     std::string value(char kind, value_hint const& of = {}) const { return value(kind, what_.argument, of); }
     std::string value(char kind, boost::json::value const& from, value_hint const& of) const;
     /// Converts `from` to the bytes that a set stores for an element, or a map for a key.
-    std::string element(char kind, boost::json::value const& from, bytes_view like) const;
+    std::string element(char kind, boost::json::value const& from, value_hint const& of) const;
+    /// The same without regard to what the program's type can hold. Returns nothing instead of failing.
+    std::optional<std::string> element_as_written(char kind, boost::json::value const& from, bytes_view like) const;
     /// Converts a map key from the name that JSON shows for it to the bytes that the map stores.
-    std::string key(char kind, std::string_view name) const;
+    std::string key(char kind, std::string_view name, value_type_test type = {}) const;
 
     [[noreturn]] void fail(std::string const& problem) const;
 };

@@ -2,6 +2,7 @@
 #include "../error.hpp"
 #include "../json/json_text.hpp"
 #include "../json/parse_json.hpp"
+#include "../json/time_text.hpp"
 #include "../set.hpp"
 #include "applying.hpp"
 #include "type_ops.hpp"
@@ -54,9 +55,9 @@ std::vector<operation> operations_in(boost::json::value const& from) {
 }
 
 std::vector<operation> read_operations(std::string_view json) {
-    boost::system::error_code no_json;
-    auto from = parse_json(json, no_json);
-    if (no_json) refuse("the operations are not JSON: " + no_json.message() + ": " + shown(json));
+    std::string problem;
+    auto from = read_json(json, problem);
+    if (!problem.empty()) refuse("the operations are not JSON: " + problem);
     return operations_in(from);
 }
 
@@ -125,7 +126,11 @@ void applying::no_argument() const {
     if (!argument().is_null()) fail(shown(what_.name) + " takes no value, and got " + short_json(argument()));
 }
 
-std::int64_t applying::integer() const { return decoder(value('i')).i(); }
+std::int64_t applying::integer() const {
+    auto text = argument().if_string();
+    if (text && time_from_text(*text)) fail(shown(what_.name) + " takes a whole number, not the time " + shown(*text));
+    return decoder(value('i')).i();
+}
 
 bool applying::yes_or_no() const { return value('b')[0] != 0; }
 
@@ -136,14 +141,20 @@ std::string applying::value(char kind, boost::json::value const& from, value_hin
     return std::move(*bytes);
 }
 
-std::string applying::element(char kind, boost::json::value const& from, bytes_view like) const {
-    auto bytes = value(kind, from, {std::string(like), {}});
+std::string applying::element(char kind, boost::json::value const& from, value_hint const& of) const {
+    auto bytes = value(kind, from, of);
     return minus_zeros::may_be_in(bytes) ? with_plain_zeros(kind, bytes) : bytes;
 }
 
-std::string applying::key(char kind, std::string_view name) const {
+std::optional<std::string> applying::element_as_written(char kind, boost::json::value const& from,
+                                                        bytes_view like) const {
     std::string problem;
-    auto bytes = value_from_key(kind, name, problem);
+    return value_from_json(kind, from, {std::string(like), {}}, problem);
+}
+
+std::string applying::key(char kind, std::string_view name, value_type_test type) const {
+    std::string problem;
+    auto bytes = value_from_key(kind, name, problem, type);
     if (!bytes) fail(problem);
     return minus_zeros::may_be_in(*bytes) ? with_plain_zeros(kind, *bytes) : std::move(*bytes);
 }

@@ -1,5 +1,6 @@
 // Writes a register as JSON, and applies the operations that come as JSON (operation.hpp).
 #include "../expiry.hpp"
+#include "../json/time_text.hpp"
 #include "applying.hpp"
 #include "register_ops.hpp"
 #include <boost/json/value.hpp>
@@ -92,13 +93,15 @@ void register_ops::apply_to_expiry(applying& a) const {
     auto what = a.choose("an expiry", {"set", "after", "keep", "never"});
     if (what == 3) a.no_argument();
     bool ends = what != 3 && !(what == 0 && a.argument().is_null());
-    auto ms = ends ? a.integer() : 0;
+    auto text = what == 0 ? a.argument().if_string() : nullptr;
+    auto at = text ? time_from_text(*text) : std::nullopt;
+    auto ms = at ? *at / 1'000'000 : ends ? a.integer() : 0;
     if (ms < 0) a.fail(std::to_string(ms) + " is negative: give milliseconds" + (what ? "" : " since 1970"));
     auto& x = *static_cast<expiry*>(a.reach());
     if (!ends)
         x.never();
     else if (what == 0)
-        write(&x, a.value('i'));
+        write(&x, a.value('i', boost::json::value(ms), {}));
     else if (what == 1)
         x(std::chrono::milliseconds(ms));
     else

@@ -8,7 +8,7 @@ namespace dunlin {
 
 struct set_operations {
     /// Performs a named operation on a set whose elements have this kind. `Body` is set_body or remove_wins_body.
-    template <class Body> static void apply(applying& a, char kind, bool grows_only) {
+    template <class Body> static void apply(applying& a, char kind, value_type_test type, bool grows_only) {
         constexpr bool resets = requires(Body& x) { x.reset(); };
         auto what = grows_only ? a.choose("a set that only grows", {"insert"})
                     : resets   ? a.choose("a set", {"insert", "erase", "clear", "set", "reset"})
@@ -18,10 +18,15 @@ struct set_operations {
         if (what == 2) return set().clear_all();
         if constexpr (resets)
             if (what == 4) return set().reset();
+        auto of = hint_of(type);
         bool simple = bytes_view("iubds").find(kind) != bytes_view::npos;
-        auto like = simple ? std::string() : any_of(set()); // a sample element, which shows the kinds of the members
-        if (what == 3) return become(set, elements(a, kind, like));
-        auto element = a.element(kind, a.argument(), like);
+        if (!simple && !type.holds) of.like = any_of(set()); // a sample element shows the kinds of the members
+        if (what == 3) return become(set, elements(a, kind, of));
+        if (what == 1) { // the set may have an element that the program's type cannot hold
+            auto written = a.element_as_written(kind, a.argument(), of.like);
+            if (written && set().contains_bytes(*written)) return void(set().erase_bytes(*written));
+        }
+        auto element = a.element(kind, a.argument(), of);
         auto& x = set();
         if (what == 1)
             x.erase_bytes(element);
@@ -37,11 +42,11 @@ private:
             if (x.shown(at)) return std::string(x.bytes(at));
         return {};
     }
-    static bytes elements(applying const& a, char kind, std::string const& like) {
+    static bytes elements(applying const& a, char kind, value_hint const& of) {
         auto list = a.argument().if_array();
         if (!list) a.fail("set takes a list of elements, and got " + short_json(a.argument()));
         bytes all;
-        for (auto& one : *list) all.insert(a.element(kind, one, like));
+        for (auto& one : *list) all.insert(a.element(kind, one, of));
         return all;
     }
     /// Erases the elements that are not in `wanted`, and inserts the missing ones. The other elements are not changed.

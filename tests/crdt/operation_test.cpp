@@ -157,7 +157,7 @@ struct wrong {
 /// Each error names the value and the path, or lists what is possible.
 std::vector<wrong> const mistakes = {
     {R"({"op":"set","path":"/hits","value":5})", "it has: add, reset"},
-    {R"({"op":"add","path":"/hits","value":"5"})", R"("5" is not a whole number)"},
+    {R"({"op":"add","path":"/hits","value":"5.5"})", R"("5.5" is not a whole number)"},
     {R"({"op":"add","path":"/hits","value":5.5})", "5.5"},
     {R"({"op":"add","path":"/hits","value":9223372036854775808})", "9223372036854775808"},
     {R"({"op":"add","path":"/hits"})", "null"},
