@@ -62,6 +62,8 @@ constexpr std::pair<node_errc, char const*> messages[] = {
     {node_errc::bad_option, "dunlin.node.bad_option: this value is not valid; correct it, or leave it out"},
     {node_errc::bad_call,
      "dunlin.node.bad_call: this call is not allowed here; it has changed nothing; correct the program"},
+    {node_errc::bad_token, "dunlin.node.bad_token: this is no token of a change in this space; pass it on unchanged"},
+    {node_errc::forbidden, "dunlin.node.forbidden: you may not do this; sign in as a user who may"},
 };
 
 class category final : public explainable_category {

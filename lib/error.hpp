@@ -31,6 +31,8 @@ enum class node_errc {
     read_only,        // the type or space belongs to dunlin itself: programs can only read it
     older_member,     // a node of the cluster has an older release, and cannot read this kind of field
     bad_call,         // the call is not allowed on this handle or at this moment
+    bad_token,        // a token of a change, or a version of a text, cannot be understood
+    forbidden,        // the program does not let this client of the gateway do that
 };
 
 /// The category of node errors. Errors of values have crdt_category().

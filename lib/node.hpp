@@ -96,6 +96,7 @@ public:
     template <class T> objects_of<T> all() const;
     template <class F> receipt atomic(F&& f) const { return main_.atomic(std::forward<F>(f)); }
     receipt seal() const { return main_.seal(); }
+    template <class... A> auto reach(A&&... a) const { return main_.reach(std::forward<A>(a)...); }
     template <class T> dunlin::watch<T> watch(object_watch::when w = object_watch::when::applied) const {
         return main_.watch<T>(w);
     }

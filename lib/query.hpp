@@ -60,7 +60,7 @@ public:
     ///@}
     /// How many rows of the query come before the first one here.
     std::size_t first() const { return first_; }
-    /// How many rows there would be without skip and limit.
+    /// How many rows there would be without after, skip and limit.
     std::size_t total() const { return total_; }
     /// False if this node's file is damaged. Then objects may be missing, or be sorted by an old value, until the node
     /// has fetched them from peers.
@@ -135,6 +135,11 @@ public:
     query skip(std::size_t n) const {
         return with([&](index_range& r) { r.skip = n; });
     }
+    /// Begins behind this row, also if it has moved or was erased since. For the next page, pass the last row of a
+    /// page. Then each row that does not move is returned exactly once, whatever happens to the others.
+    query after(ranked<value_type> const& row) const {
+        return with([&](index_range& r) { r.after = index_row{row.key, bytes_of(row.value)}; });
+    }
     /// Only rows whose value is `v` or greater, in ascending and in descending order.
     query at_least(value_type const& v) const {
         return with([&](index_range& r) { r.from = bytes_of(v); });
@@ -151,7 +156,7 @@ public:
         auto p = what_.local();
         return p ? std::optional<rows>(*p) : std::nullopt;
     }
-    /// Returns the position of an object among the rows, counted from 0 and ignoring skip and limit. Returns nothing if
+    /// Returns the position of an object among the rows, counted from 0 and ignoring the page. Returns nothing if
     /// the object is not among them, or if the answer would not be exact: see local() and ranking::is_exact().
     std::optional<std::size_t> rank(std::string_view key) const { return what_.rank(key); }
     /// Returns the rows, with every change that this node has seen before the call. Starts the node if it was not

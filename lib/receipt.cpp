@@ -1,4 +1,5 @@
 #include "receipt.hpp"
+#include "call/change_token.hpp"
 #include "call/refusal.hpp"
 #include "space/space_body.hpp"
 
@@ -15,6 +16,14 @@ boost::system::error_code nothing_to_wait_for() {
 
 bool receipt::is_saved() const { return !at_ || not_empty(space_, "receipt")->is_saved(at_); }
 bool receipt::durable() const { return made_ && space_ && space_->has_file(); }
+
+/// A receipt has no entry if an earlier receipt has taken its changes. The last entry of this run covers them too.
+std::string receipt::token() const {
+    auto& space = *not_empty(space_, "receipt");
+    auto at = at_;
+    if (!at && made_ && space.self() != writers::none) at = dot(space.self(), space.known()[space.self()].number);
+    return at.number() ? change_token{space.table().id(at.slot()), at.number()}.text(space.name()) : std::string();
+}
 
 call_start<nothing> receipt::wait_saved() const {
     auto& space = not_empty(space_, "receipt");

@@ -43,6 +43,9 @@ public:
     bool is_saved() const;
     /// True if this node has a file. Without a file saved() returns at once and guarantees nothing.
     bool durable() const;
+    /// A short text that stands for the changes. Pass it to space::reach() at any node, to wait there until they have
+    /// arrived. It needs no escaping in a URL, a header or a cookie. Empty if this run has not changed anything.
+    std::string token() const;
 
     /// Waits until the changes are on the disk of this node.
     template <class Token = default_token> auto saved(Token&& token = Token()) const {

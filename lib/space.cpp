@@ -1,5 +1,7 @@
 #include "space.hpp"
 #include "call/any_waiter.hpp"
+#include "call/change_token.hpp"
+#include "call/refusal.hpp"
 #include "node/node_body.hpp"
 #include "space/listing.hpp"
 #include <algorithm>
@@ -81,6 +83,19 @@ call_start<listed_keys> space::listing(struct_ops const& type, page_cursor curso
 
 call_start<nothing> space::wait_ready() const {
     return [body = body()](auto who) { body->waits().for_room(handler_of(std::move(who))); };
+}
+
+call_start<nothing> space::reaching(std::string token, std::chrono::nanoseconds deadline) const {
+    auto change = token.empty() ? change_token() : change_token::read(token, name());
+    return [s = *this, to = executor(), change, deadline](auto who) {
+        if (!change) return refuse_call(to, handler_of(std::move(who)), node_errc::bad_token);
+        auto h = std::make_shared<done_handler>(handler_of(std::move(who)));
+        s.when_started([body = s.body_, to, change = *change, deadline, h](boost::system::error_code failed) {
+            if (failed) return refuse_call(to, std::move(*h), failed);
+            auto has_it = [&known = body->known(), change] { return known.covers(change.writer, change.number); };
+            body->waits().for_entries(has_it, deadline, std::move(*h));
+        });
+    };
 }
 
 call_start<std::string> space::digesting() const {

@@ -76,6 +76,14 @@ public:
     /// Ends the running turn. Returns a receipt for all changes of this node since the space's last receipt. Call it
     /// before you wait for anything: meanwhile, another coroutine may get the receipt for your changes.
     receipt seal() const;
+    /// Waits until this node has the changes for which some node has made `token` (receipt::token). An empty token
+    /// stands for no change. Fails with timed_out after `deadline` (at most a day), and at once with bad_token if the
+    /// token is damaged or belongs to another space. Starts the node if it has not started.
+    template <class Token = default_token>
+    auto reach(std::string token, time_span<std::chrono::nanoseconds> deadline, Token&& completion = Token()) const {
+        return wait_for<void(boost::system::error_code)>(std::forward<Token>(completion),
+                                                         reaching(std::move(token), deadline));
+    }
     /// Watches all objects of a type, from now on.
     template <class T> dunlin::watch<T> watch(object_watch::when w = object_watch::when::applied) const {
         return dunlin::watch<T>(body_, watching(struct_of<T>(), w));
@@ -112,6 +120,7 @@ private:
     call_start<pinned> opening(struct_ops const& type, std::string key, std::chrono::nanoseconds deadline) const;
     call_start<listed_keys> listing(struct_ops const& type, page_cursor cursor, std::size_t limit) const;
     call_start<nothing> wait_ready() const;
+    call_start<nothing> reaching(std::string token, std::chrono::nanoseconds deadline) const;
     call_start<std::string> digesting() const;
     pinned find(struct_ops const& type, std::string_view key) const;
     std::unique_ptr<object_watch> watching(struct_ops const& type, object_watch::when w) const;

@@ -68,6 +68,16 @@ struct object_index::rows {
         auto high = r.to ? order.lower_bound_rank(place_in_order{*r.to, true}) : order.size();
         return {low, std::max(low, high)};
     }
+    /// How many rows of the range come before its page. `low` and `high` are from between().
+    std::size_t before_page(index_range const& r, std::size_t low, std::size_t high) const {
+        std::size_t passed = 0;
+        if (r.after) {
+            placed_row const last{r.after->value, r.after->key, never_ms, false, false};
+            passed = r.descending ? high - std::clamp(ranked().lower_bound_rank(last), low, high)
+                                  : std::clamp(ranked().upper_bound_rank(last), low, high) - low;
+        }
+        return passed + std::min(r.skip, high - low - passed);
+    }
 };
 
 object_index::object_index() : rows_(std::make_unique<rows>()) {}
@@ -134,7 +144,7 @@ std::optional<std::size_t> object_index::place(bytes_view key) const {
 
 std::pair<std::size_t, std::size_t> object_index::window(index_range const& range) const {
     auto [low, high] = rows_->between(range);
-    auto first = std::min(range.skip, high - low), n = std::min(range.limit, high - low - first);
+    auto first = rows_->before_page(range, low, high), n = std::min(range.limit, high - low - first);
     return range.descending ? std::pair(high - first - n, high - first) : std::pair(low + first, low + first + n);
 }
 
@@ -148,7 +158,7 @@ index_page object_index::page(index_range const& range) const {
     auto [low, high] = rows_->between(range);
     index_page p;
     p.total = high - low;
-    p.first = std::min(range.skip, p.total);
+    p.first = rows_->before_page(range, low, high);
     auto n = std::min(range.limit, p.total - p.first);
     p.rows.reserve(n);
     auto& order = rows_->ranked();

@@ -23,16 +23,17 @@ struct indexed_field {
     void (*put)(void const* field, encoder& out);
 };
 
+struct index_row {
+    std::string key, value;
+    friend bool operator==(index_row const&, index_row const&) = default;
+};
+
 /// Selects rows of an index, and their order.
 struct index_range {
     std::optional<std::string> from, to; // the least and the greatest value, both included
     bool descending = false;
     std::size_t skip = 0, limit = 100;
-};
-
-struct index_row {
-    std::string key, value;
-    friend bool operator==(index_row const&, index_row const&) = default;
+    std::optional<index_row> after{}; // `skip` counts from the place behind this row, which need not exist
 };
 
 struct index_page {

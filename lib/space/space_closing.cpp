@@ -56,6 +56,7 @@ void space_body::close_runs(closed_runs const& then) {
     has_more = has_more && !rows_mislead();
     if (has_more || heads_.is_closed(self_)) run_has_ended(has_more || has_spoken);
     gossip_->closed(gossip_.out());
+    waits_.check_entries();
     if (loaded_) pockets_.look();
 }
 

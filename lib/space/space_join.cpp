@@ -100,6 +100,7 @@ void space_body::switch_to(incoming_state const& s) {
     for (auto o : residents)
         if (o->type->holds_rights) rights_.changed_by_peer(*o, true);
     notify_watches();
+    waits_.check_entries();
     closer_.apply();
     if (on_entry) on_entry(true);
 }

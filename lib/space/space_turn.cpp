@@ -169,6 +169,7 @@ std::uint64_t space_body::publish(entry const& e, std::uint64_t prior, bool hold
         gossip_.act();
     }
     comparisons_.applied(e);
+    if (slot != self_) waits_.check_entries();
     if (on_entry) on_entry(slot != self_);
     return position;
 }

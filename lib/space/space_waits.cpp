@@ -59,6 +59,16 @@ void space_waits::for_room(done_handler handler) {
     host_.ask_for_room();
 }
 
+void space_waits::for_entries(std::function<bool()> has_them, nanoseconds deadline, done_handler handler) {
+    thread_check::scope inside(threads_);
+    if (auto why = host_.ended()) return answer(std::move(handler), why);
+    if (has_them()) return answer(std::move(handler), {});
+    auto late = reworded(node_errc::timed_out, "this node has not received the change that was asked for; try again, "
+                                               "or ask another node");
+    auto most = std::clamp<nanoseconds>(deadline, {}, std::chrono::hours(24));
+    add_with_deadline(for_entries_, most, late, std::move(handler)).is_over = std::move(has_them);
+}
+
 space_waits::kept space_waits::keep(done_handler handler) {
     auto one = std::make_shared<done_handler>(std::move(handler));
     auto slot = boost::asio::get_associated_cancellation_slot(*one);
@@ -73,7 +83,7 @@ space_waits::kept space_waits::keep(done_handler handler) {
 void space_waits::cancel(kept const& handler) {
     auto is = [&](wait const& w) { return w.handler == handler; };
     if (std::erase_if(saved_, is) + std::erase_if(copied_, is) + std::erase_if(synced_, is) +
-        std::erase_if(for_room_, is))
+        std::erase_if(for_room_, is) + std::erase_if(for_entries_, is))
         post(handler, boost::asio::error::operation_aborted);
 }
 
@@ -103,13 +113,19 @@ void space_waits::until_copied(dot change, std::size_t copies, nanoseconds deadl
     });
 }
 
-void space_waits::until_synced(nanoseconds deadline, error_code late, done_handler handler) {
-    auto& w = synced_.emplace_back(wait{keep(std::move(handler)), dot(), 0, clock_.make_timer(executor_)});
-    w.deadline->expires_after(deadline, [this, late, weak = std::weak_ptr(w.handler)] {
+space_waits::wait& space_waits::add_with_deadline(std::vector<wait>& to, nanoseconds deadline, error_code late,
+                                                  done_handler handler) {
+    auto& w = to.emplace_back(wait{keep(std::move(handler)), dot(), 0, clock_.make_timer(executor_)});
+    w.deadline->expires_after(deadline, [&to, late, weak = std::weak_ptr(w.handler)] {
         auto one = weak.lock();
         auto ec = late;
-        if (take(synced_, weak)) std::move (*one)(ec);
+        if (take(to, weak)) std::move (*one)(ec);
     });
+    return w;
+}
+
+void space_waits::until_synced(nanoseconds deadline, error_code late, done_handler handler) {
+    add_with_deadline(synced_, deadline, late, std::move(handler));
 }
 
 void space_waits::until_room(done_handler handler) {
@@ -127,6 +143,14 @@ void space_waits::check_copies() {
     std::erase_if(copied_, [&](wait& w) {
         bool is = w.copies ? host_.copies_of(w.change) >= w.copies : host_.is_saved(w.change);
         if (!is) return false;
+        post(w.handler, {});
+        return true;
+    });
+}
+
+void space_waits::check_entries() {
+    std::erase_if(for_entries_, [&](wait& w) {
+        if (!w.is_over()) return false;
         post(w.handler, {});
         return true;
     });
@@ -152,6 +176,7 @@ void space_waits::fail_saving(error_code ec) {
 void space_waits::fail_all(error_code ec) {
     fail_saving(ec);
     fail(synced_, ec);
+    fail(for_entries_, ec);
     fail(for_room_, ec);
 }
 

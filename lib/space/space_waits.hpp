@@ -1,5 +1,5 @@
 // Space waits: keeps the handlers of callers that wait for a space. A caller can wait until a change is saved, until a
-// change has enough copies, until the space has caught up with the cluster, or until it has room for changes.
+// change has enough copies, until the space has caught up with the cluster or has some entry, or until it has room.
 //
 // Each handler is called once: with the answer, or with operation_aborted as soon as its caller cancels it. The handler
 // is posted, because it may change objects, seal, stop or destroy the space. The exception is next_saved(): it returns
@@ -65,6 +65,8 @@ public:
     void for_copies(dot change, std::size_t copies, nanoseconds deadline, done_handler handler);
     void for_sync(nanoseconds deadline, done_handler handler);
     void for_room(done_handler handler);
+    /// Waits until the space has applied enough entries that `has_them` returns true.
+    void for_entries(std::function<bool()> has_them, nanoseconds deadline, done_handler handler);
 
     // ---- these add a wait without checking first whether it is needed
     /// Set `in_order` if this run made `change`. Such changes reach the disk in the order of their numbers.
@@ -81,10 +83,14 @@ public:
     /// Completes the waits whose changes are now saved, or have enough copies.
     void check_copies();
     void synced();
+    /// Completes the waits whose entries are applied now.
+    void check_entries();
     /// Completes the waits for room, if the space is no longer overloaded.
     void check_room();
 
-    std::size_t size() const { return saved_.size() + copied_.size() + synced_.size() + for_room_.size(); }
+    std::size_t size() const {
+        return saved_.size() + copied_.size() + synced_.size() + for_room_.size() + for_entries_.size();
+    }
 
     /// Called when the file has failed. Fails the calls that wait for a save or for copies.
     void fail_saving(error_code ec);
@@ -100,6 +106,7 @@ private:
         dot change;
         std::size_t copies = 0;
         std::unique_ptr<timer> deadline;
+        std::function<bool()> is_over{};
     };
     any_io_executor executor_;
     clock& clock_;
@@ -108,11 +115,12 @@ private:
     std::uint64_t last_receipt_ = 0; // the last entry of this run for which the program has got a receipt
     error_code no_more_changes_;     // if set, every wait for room fails with this error
     std::deque<wait> saved_;         // waits for this run's entries to be saved, ordered by entry number
-    std::vector<wait> copied_, synced_, for_room_;
+    std::vector<wait> copied_, synced_, for_room_, for_entries_;
     std::shared_ptr<char> alive_ = std::make_shared<char>();
 
     void answer(done_handler handler, error_code ec) const;
     kept keep(done_handler handler);
+    wait& add_with_deadline(std::vector<wait>& to, nanoseconds deadline, error_code late, done_handler handler);
     void cancel(kept const& handler);
     void post(kept const& handler, error_code ec) const;
     template <class Waits> void fail(Waits& waits, error_code ec);
