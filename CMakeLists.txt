@@ -155,9 +155,10 @@ if(NOT simulator STREQUAL dunlin_lib)
 endif()
 dunlin_layer(gateway lib/gateway PUBLIC dunlin_lib PRIVATE $<TARGET_NAME_IF_EXISTS:OpenSSL::SSL>)
 set(pages ${layers}/lib/gateway/inspector)
-file(GLOB files CONFIGURE_DEPENDS ${pages}/*)
+file(GLOB files CONFIGURE_DEPENDS ${pages}/* ${PROJECT_SOURCE_DIR}/js/src/*.js)
 add_custom_command(OUTPUT ${PROJECT_BINARY_DIR}/inspector_files.cpp
-  COMMAND ${CMAKE_COMMAND} -DFOLDER=${pages} -DOUT=${PROJECT_BINARY_DIR}/inspector_files.cpp -P ${PROJECT_SOURCE_DIR}/cmake/embed.cmake
+  COMMAND ${CMAKE_COMMAND} -DFOLDER=${pages} -DCLIENT=${PROJECT_SOURCE_DIR}/js/src -DOUT=${PROJECT_BINARY_DIR}/inspector_files.cpp
+    -P ${PROJECT_SOURCE_DIR}/cmake/embed.cmake
   DEPENDS ${files} ${PROJECT_SOURCE_DIR}/cmake/embed.cmake VERBATIM)
 target_sources(dunlin_gateway PRIVATE ${PROJECT_BINARY_DIR}/inspector_files.cpp)
 add_custom_target(inspector_files DEPENDS ${PROJECT_BINARY_DIR}/inspector_files.cpp)

@@ -1,10 +1,21 @@
-# Writes C++ that holds the files of the inspector: cmake -DOUT=FILE.cpp -DFOLDER=... -P embed.cmake
+# Writes C++ that holds the files of the inspector: cmake -DOUT=FILE.cpp -DFOLDER=... -DCLIENT=js/src -P embed.cmake
 file(GLOB files RELATIVE ${FOLDER} ${FOLDER}/*)
+list(REMOVE_ITEM files gateway.js)
 set(text "// Made by cmake/embed.cmake.\n#include \"${FOLDER}/../inspector.hpp\"\n\nnamespace dunlin::web {\n\n")
+string(PREPEND text "#pragma GCC diagnostic ignored \"-Woverlength-strings\"\n")
 string(APPEND text "std::vector<inspector_file> const inspector_files{\n")
 foreach(name IN LISTS files)
   file(READ ${FOLDER}/${name} content)
   string(APPEND text "    {\"${name}\", R\"~~~~(${content})~~~~\"},\n")
 endforeach()
+# dunlin.js is served as one module, so that a page can copy or proxy one file.
+file(GLOB modules ${CLIENT}/*.js)
+set(client "")
+foreach(module IN LISTS modules)
+  file(READ ${module} content)
+  string(REGEX REPLACE "\n(import|export) [^\n]* from \"\\./[^\n]*\"" "" content "\n${content}")
+  string(APPEND client " R\"~~~~(${content})~~~~\"")
+endforeach()
+string(APPEND text "    {\"gateway.js\",${client}},\n")
 string(APPEND text "};\n\n} // namespace dunlin::web\n")
 file(WRITE ${OUT} "${text}")

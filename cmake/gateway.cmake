@@ -7,6 +7,8 @@ endforeach()
 target_link_libraries(gateway_tests PRIVATE OpenSSL::SSL) # for a client, and for certificates
 dunlin_test(quick gateway_page bash ${PROJECT_SOURCE_DIR}/tests/gateway/page.sh $<TARGET_FILE:gateway>
   ${PROJECT_SOURCE_DIR}/docs/gateway.md)
+dunlin_test(long gateway_schemathesis bash ${PROJECT_SOURCE_DIR}/tests/gateway/schemathesis.sh $<TARGET_FILE:gateway>)
+set_tests_properties(gateway_schemathesis PROPERTIES SKIP_RETURN_CODE 77)
 
 # A second build of the gateway, with a point at every co_await. The program has all gateway sources, so it does not link
 # dunlin_gateway.

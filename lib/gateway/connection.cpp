@@ -12,6 +12,7 @@ constexpr std::size_t header_max = 16 << 10;
 constexpr std::size_t arriving_max = 256 << 20; // limit for bytes of incomplete requests, over all connections
 constexpr std::size_t output_max = 64 << 10;    // more output than this is sent before the next request is read
 constexpr std::uint64_t drain_max = 5;          // seconds in which a client may read the last answer
+constexpr std::uint64_t brief = 1; // seconds for the request of a spare connection, and for closing a WebSocket
 constexpr std::uint64_t beat = 15;              // seconds between heartbeats to a client that watches
 } // namespace
 
@@ -19,7 +20,9 @@ connection::connection(std::shared_ptr<server> s, stream::socket from, certifica
                        std::shared_ptr<request_counter> requests)
     : server_(std::move(s)), stream_(std::move(from), with), requests_(std::move(requests)), is_local_(is_local),
       reader_(header_max, server_->options().body_max()), since_(server_->second()), arriving_(server_->arriving_bytes),
-      unsent_(server_->unsent_bytes) {}
+      unsent_(server_->unsent_bytes) {
+    response_.parts = this;
+}
 connection::~connection() = default;
 
 void connection::add(std::string_view bytes) {
@@ -40,7 +43,15 @@ void connection::close() { stream_.close(); }
 void connection::look(std::uint64_t second) {
     auto const patience = std::uint64_t(server_->options().patience().count());
     auto const passed = second - since_;
+    if (is_spare_ && passed > brief && (phase_ == phase::idle || phase_ == phase::receiving)) {
+        if (stream_.is_ready()) refuse(server::too_many_connections());
+        send_now();
+        return close();
+    }
     switch (phase_) {
+    case phase::closing:
+        if (passed > brief) close();
+        break;
     case phase::answering:
     case phase::upgraded: // Beast handles the timeouts of a WebSocket
         break;
@@ -66,7 +77,12 @@ void connection::look(std::uint64_t second) {
 
 void connection::finish() {
     last_ = true;
-    if (phase_ != phase::answering && phase_ != phase::sending) close();
+    if (auto goodbye = std::exchange(say_goodbye_, nullptr)) {
+        enter(phase::closing);
+        goodbye();
+    } else if (phase_ != phase::answering && phase_ != phase::sending) {
+        close();
+    }
 }
 
 /// Catches exceptions and closes the socket. So a failure of one connection, such as a lack of memory, does not affect
@@ -74,7 +90,12 @@ void connection::finish() {
 awaitable<void> connection::run() {
     try {
         co_await answer_all();
-    } catch (std::exception const&) { close(); }
+    } catch (std::exception const&) {
+        // A reset tells the client that the answer is not complete, also if it has no chunks.
+        error_code gone;
+        if (sends_parts_) stream_.next_layer().set_option(asio::socket_base::linger(true, 0), gone);
+        close();
+    }
 }
 
 awaitable<void> connection::answer_all() {
@@ -109,6 +130,8 @@ awaitable<void> connection::answer_all() {
 connection::step connection::answer_arrived() {
     while (!last_) {
         if (output_.size() > output_max) return step::go_on;
+        // Some clients send an empty line after a body (RFC 9112, section 2.2).
+        if (input_.bytes().starts_with("\r\n")) input_.drop(2), reader_.reset();
         auto found = reader_.read(input_.bytes());
         if (found == request_reader::state::refused) return refuse(reader_.why());
         if (found == request_reader::state::incomplete) {
@@ -126,9 +149,16 @@ connection::step connection::answer_arrived() {
 
 /// Answers a request that cannot be read to its end.
 connection::step connection::refuse(refusal const& why) {
+    request begun;
+    begun.header = input_.bytes().substr(0, header_max);
+    auto const origin = begun.field("Origin").value_or("");
+    begun.origin = origin;
+    if (begun.header.starts_with("HEAD ")) begun.method = verb::head;
     response_.clear();
+    server_->router().add_cors(begun, response_);
     response_.problem(why);
-    server_->writer().write(response_, request(), false, server_->now(), output_);
+    if (why.status == 503) response_.add_header("Retry-After", "1");
+    server_->writer().write(response_, begun, false, server_->now(), output_);
     return step::close;
 }
 
@@ -140,12 +170,16 @@ bool connection::count_memory() {
 }
 
 connection::step connection::begin_one() {
+    auto& q = reader_.found();
+    last_ |= is_spare_;
+    if (is_spare_ && !router::is_probe(q) && q.method != verb::options) return refuse(server::too_many_connections());
     if (!server_->admit(*requests_)) {
+        server_->router().add_cors(q, response_);
         response_.problem(server::too_many_requests());
         response_.add_header("Retry-After", "1");
         return step::go_on;
     }
-    switch (server_->router().begin(reader_.found(), is_local_, response_)) {
+    switch (server_->router().begin(q, is_local_, response_)) {
     case outcome::answered:
         return step::go_on;
     case outcome::waits:
@@ -174,10 +208,14 @@ void connection::limit_answer() {
 }
 
 void connection::write_answer() {
-    limit_answer();
     auto& q = reader_.found();
     last_ |= !q.keep_alive;
-    server_->writer().write(response_, q, !last_, server_->now(), output_);
+    if (sends_parts_) {
+        end_parts();
+    } else {
+        limit_answer();
+        server_->writer().write(response_, q, !last_, server_->now(), output_);
+    }
     input_.drop(reader_.size());
     reader_.reset();
     phase_ = phase::idle;

@@ -24,8 +24,10 @@ inline constexpr auto as_result = boost::asio::as_tuple(boost::asio::use_awaitab
 class server;
 struct request_counter;
 
-class connection : public std::enable_shared_from_this<connection>,
-                   public boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
+class connection final
+    : public std::enable_shared_from_this<connection>,
+      private part_sender,
+      public boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
 public:
     /// `with` is the TLS certificate, or null for no TLS. `is_local` is true if the client is on this machine.
     /// `requests` counts the requests from the client's IP address.
@@ -33,6 +35,9 @@ public:
                std::shared_ptr<request_counter> requests);
     ~connection();
 
+    /// Marks a connection beyond the limit. It gets one answer, which is 503 unless it asks for a probe.
+    void be_spare() { is_spare_ = true; }
+    void close();
     /// Adds bytes that another server has already read from the socket. Call it before run().
     void add(std::string_view bytes);
     awaitable<void> run();
@@ -42,7 +47,7 @@ public:
     void finish();
 
 private:
-    enum class phase { idle, receiving, answering, sending, watching, upgraded, leaving };
+    enum class phase { idle, receiving, answering, sending, watching, upgraded, closing, leaving };
     enum class step { read, go_on, wait, watch, upgrade, close };
 
     std::shared_ptr<server> server_;
@@ -57,11 +62,12 @@ private:
     std::uint64_t since_ = 0;        // the second in which the phase began, or the client last took bytes
     memory_share arriving_, unsent_; // the memory used by input_ and by output_
     bool last_ = false;              // the current request is the last one on this connection
+    bool is_spare_ = false, sends_parts_ = false;
+    std::function<void()> say_goodbye_; // of a WebSocket: sends its close frame
 
     awaitable<void> answer_all();
     void enter(phase p);
     void enter_reading();
-    void close();
     step answer_arrived();
     step refuse(refusal const& why);
     bool count_memory();
@@ -72,6 +78,11 @@ private:
     awaitable<bool> send();
     awaitable<void> drain();
     void keep_unsent_small();
+    // answer_parts.cpp
+    awaitable<void> send_part() override;
+    bool has_begun() const override { return sends_parts_; }
+    void append_part();
+    void end_parts();
     // event_stream.cpp
     awaitable<std::unique_ptr<feed>> begin_feed();
     awaitable<void> send_events(feed& from);

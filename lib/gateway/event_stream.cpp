@@ -24,7 +24,9 @@ awaitable<void> until_closed(stream& s) {
 /// Returns null if there is nothing to watch. Then the response contains the reason.
 awaitable<std::unique_ptr<feed>> connection::begin_feed() {
     enter(phase::answering);
-    auto from = server_->router().watch(reader_.found().target, response_);
+    auto& q = reader_.found();
+    auto& router = server_->router();
+    auto from = router.watch(q.target, q.field(token_field).value_or(""), router.applicant_of(q), response_);
     if (!from) co_return nullptr;
     try {
         co_await from->begin();
@@ -38,9 +40,12 @@ awaitable<std::unique_ptr<feed>> connection::begin_feed() {
 
 awaitable<void> connection::send_events(feed& from) {
     response_.type = "text/event-stream";
-    server_->writer().begin_stream(response_, server_->now(), output_);
+    server_->writer().begin_stream(response_, false, false, server_->now(), output_);
     keep_unsent_small();
-    co_await (write_events(from) || until_closed(stream_));
+    if (auto asks = from.permitted_by())
+        co_await (write_events(from) || until_closed(stream_) || asks->until_refused());
+    else
+        co_await (write_events(from) || until_closed(stream_));
 }
 
 /// An error ends the stream. The client then asks again, and the answer to that says what is wrong. No exception may

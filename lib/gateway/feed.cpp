@@ -1,9 +1,11 @@
 #include "feed.hpp"
 #include "../../net/explain.hpp"
+#include "../../net/system/crypto.hpp"
 #include "../space/space_body.hpp"
 #include "response.hpp"
 #include "run_on.hpp"
 #include <boost/asio/use_awaitable.hpp>
+#include <boost/unordered/unordered_flat_set.hpp>
 #include <deque>
 
 namespace dunlin::web {
@@ -24,6 +26,20 @@ class type_feed final : public feed {
     std::optional<object_watch> watch_;
     page_cursor listed_;
     std::deque<std::string> keys_; // keys of the objects that are still to be reported
+    bool tells_listed_;
+    std::shared_ptr<permit> const only_;
+    boost::unordered_flat_set<std::uint64_t> shown_; // with `only_`: hashes of the keys that the client has
+    bool is_hidden_ = false; // the first of keys_ is reported as erased, because the client may not see it any more
+
+    /// Drops keys until the first one may be reported. The program may be unable to allow an object that was erased,
+    /// so a client learns that each object that it has seen is gone.
+    awaitable<void> drop_forbidden() {
+        for (; !keys_.empty(); keys_.pop_front()) {
+            bool is_allowed = co_await only_->allows_key(keys_.front());
+            is_hidden_ = !is_allowed;
+            if (is_allowed || shown_.contains(hash64(keys_.front()))) break;
+        }
+    }
 
     awaitable<void> list_more() {
         auto [keys, next] = co_await in_.list(type_, listed_, page, asio::use_awaitable);
@@ -41,7 +57,8 @@ class type_feed final : public feed {
     }
 
 public:
-    type_feed(any_objects in, std::string type) : in_(std::move(in)), type_(std::move(type)) {}
+    type_feed(any_objects in, std::string type, bool tells_listed, std::shared_ptr<permit> only)
+        : in_(std::move(in)), type_(std::move(type)), tells_listed_(tells_listed), only_(std::move(only)) {}
 
     /// The listing here only checks that the type exists, and its result is discarded. changed() lists the objects
     /// again after the watch has begun, so no change is missed.
@@ -53,8 +70,9 @@ public:
         keys_.clear();
     }
     awaitable<bool> changed() override {
-        if (!watch_) co_await begin();
-        while (keys_.empty()) {
+        for (;;) {
+            if (only_) co_await drop_forbidden();
+            if (!keys_.empty() || (listed_.end && tells_listed_)) co_return true;
             if (!listed_.end) {
                 co_await list_more();
                 continue;
@@ -66,17 +84,23 @@ public:
             else
                 keys_.push_back(std::move(change->key));
         }
-        co_return true;
     }
     awaitable<void> read(std::string& out) override {
+        if (keys_.empty()) {
+            tells_listed_ = false;
+            out += R"({"listed":true})";
+            co_return;
+        }
         auto key = std::move(keys_.front());
         keys_.pop_front();
         auto object = co_await in_.open(type_, key, asio::use_awaitable);
         out += "{\"key\":";
         append_json(key, out);
         out += ",\"value\":";
-        out += object.exists() ? object.json() : "null";
+        auto& body = *in_.space().body();
+        is_hidden_ ? void(out += "null") : watch_->append_json(*body.find(*body.find_type(type_), key), out);
         out += '}';
+        if (only_) object.exists() && !is_hidden_ ? void(shown_.insert(hash64(key))) : void(shown_.erase(hash64(key)));
     }
 };
 
@@ -94,6 +118,30 @@ public:
     awaitable<bool> changed() override { return run_on(executor_, from_->changed()); }
     awaitable<void> read(std::string& out) override { return run_on(executor_, from_->read(out)); }
 };
+
+class admitted_feed final : public feed {
+    std::unique_ptr<feed> const from_;
+    std::shared_ptr<permit> const asks_;
+    space const in_;
+    earlier_changes const earlier_;
+
+public:
+    admitted_feed(std::unique_ptr<feed> from, std::shared_ptr<permit> asks, space in, earlier_changes earlier)
+        : from_(std::move(from)), asks_(std::move(asks)), in_(std::move(in)), earlier_(std::move(earlier)) {}
+
+    awaitable<void> begin() override {
+        if (asks_) co_await asks_->require();
+        if (!earlier_.empty()) co_await run_on(in_.executor(), earlier_.wait(in_));
+        co_await from_->begin();
+    }
+    awaitable<bool> changed() override { return from_->changed(); }
+    /// A permit gets old only if the program is slow to answer until_refused().
+    awaitable<void> read(std::string& out) override {
+        if (asks_ && asks_->is_old()) throw permit::refusal();
+        return from_->read(out);
+    }
+    permit* permitted_by() override { return asks_.get(); }
+};
 } // namespace
 
 awaitable<void> object_feed::begin() {
@@ -110,18 +158,23 @@ object const& object_feed::watched() const {
 }
 
 awaitable<bool> object_feed::changed() {
-    if (!watch_) co_await begin();
     auto change = co_await next_of(*watch_);
     co_return change.has_value();
 }
 
 awaitable<void> object_feed::read(std::string& out) {
-    out += object_.exists() ? object_.json() : "null";
+    auto& body = *in_.space().body();
+    watch_->append_json(*body.find(*body.find_type(type_), key_), out);
     co_return;
 }
 
-std::unique_ptr<feed> feed_of(any_objects const& in, std::string type) {
-    return std::make_unique<type_feed>(in, std::move(type));
+std::unique_ptr<feed> feed_of(any_objects const& in, std::string type, bool tells_listed,
+                              std::shared_ptr<permit> only) {
+    return std::make_unique<type_feed>(in, std::move(type), tells_listed, std::move(only));
+}
+std::unique_ptr<feed> feed_when_admitted(std::unique_ptr<feed> from, std::shared_ptr<permit> asks, space in,
+                                         earlier_changes earlier) {
+    return std::make_unique<admitted_feed>(std::move(from), std::move(asks), std::move(in), std::move(earlier));
 }
 std::unique_ptr<feed> feed_elsewhere(any_io_executor executor, std::unique_ptr<feed> from) {
     return std::make_unique<feed_of_other_executor>(std::move(executor), std::move(from));

@@ -2,6 +2,8 @@
 // client gets only the latest state.
 #pragma once
 #include "../any_objects.hpp"
+#include "earlier_changes.hpp"
+#include "permit.hpp"
 #include <boost/asio/awaitable.hpp>
 
 namespace dunlin::web {
@@ -9,13 +11,14 @@ namespace dunlin::web {
 class feed {
 public:
     virtual ~feed() = default;
-    /// Starts the watch. Throws if there is nothing to watch, for example because the type is not known. If you skip
-    /// this call, the first changed() starts the watch and throws instead.
+    /// Starts the watch. Throws if there is nothing to watch, for example because the type is not known.
     virtual awaitable<void> begin() { co_return; }
     /// Waits until there is something new. The first time, that is the present state. False: the node has stopped.
     virtual awaitable<bool> changed() = 0;
     /// Appends the new state as one line of JSON.
     virtual awaitable<void> read(std::string& out) = 0;
+    /// If this is not null, the watch must end when its until_refused() returns.
+    virtual permit* permitted_by() { return nullptr; }
 };
 
 /// The states of one object.
@@ -42,7 +45,13 @@ private:
 
 /// A feed that first reports every object of a type, and then each object that changes. An example of one report:
 /// {"key":"alice","value":{"score":3}}
-std::unique_ptr<feed> feed_of(any_objects const& in, std::string type);
+/// `tells_listed`: the report {"listed":true} follows the first objects. `only` hides what it does not allow.
+std::unique_ptr<feed> feed_of(any_objects const& in, std::string type, bool tells_listed = false,
+                              std::shared_ptr<permit> only = nullptr);
+/// Wraps a feed so that it begins only when the client may watch, and the node has the client's earlier changes.
+/// `asks` may be null.
+std::unique_ptr<feed> feed_when_admitted(std::unique_ptr<feed> from, std::shared_ptr<permit> asks, space in,
+                                         earlier_changes earlier);
 /// Wraps a feed that belongs to another executor. All calls of `from` run on `executor`.
 std::unique_ptr<feed> feed_elsewhere(any_io_executor executor, std::unique_ptr<feed> from);
 

@@ -14,6 +14,7 @@
 #pragma once
 #include "../../crdt/indexed.hpp"
 #include "../node.hpp"
+#include "access.hpp"
 #include "options.hpp"
 #include "own_page.hpp"
 #include <boost/asio/ip/tcp.hpp>
@@ -61,6 +62,12 @@ public:
     /// token.
     using answer_function = std::function<awaitable<void>(gateway_request const&, gateway_page&)>;
     void page(std::string path, answer_function answer, bool for_all = false) const;
+
+    /// Lets the program decide each read, list, change, erase and watch. If `decides` returns false or throws, the
+    /// client gets the status 403. An open watch is checked again twice a minute. The function runs on the node's
+    /// executor, and may wait. Call authorize() before start().
+    using authorize_function = std::function<awaitable<bool>(gateway_request const&, access)>;
+    void authorize(authorize_function decides) const;
 
     /// Lets clients use these types in the space `main`, also before the program has opened an object of them.
     template <class... T> void declare() const { (add_type(struct_of<T>()), ...); }

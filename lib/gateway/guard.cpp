@@ -27,20 +27,6 @@ bool any_is_same(std::vector<std::string> const& all, std::string_view secret) {
     return found;
 }
 
-/// Returns the token that the client has sent. A web page cannot set headers for a WebSocket, so it sends the token as
-/// a subprotocol. That token is percent-encoded, because browsers refuse a subprotocol with a slash or an equals sign.
-std::string secret_in(request const& q) {
-    constexpr std::string_view scheme = "Bearer ", protocol = "token.";
-    if (boost::beast::iequals(q.authorization.substr(0, scheme.size()), scheme))
-        return std::string(q.authorization.substr(scheme.size()));
-    auto at = q.protocols.find(protocol);
-    if (at == q.protocols.npos) return {};
-    auto sent = q.protocols.substr(at + protocol.size());
-    sent = sent.substr(0, sent.find_first_of(", "));
-    std::string secret;
-    return append_decoded(sent, false, secret) ? secret : std::string(sent);
-}
-
 /// The host of a Host header, without its port.
 std::string_view without_port(std::string_view host) {
     auto colon = host.rfind(':');
@@ -48,6 +34,24 @@ std::string_view without_port(std::string_view host) {
     return host.substr(0, colon);
 }
 } // namespace
+
+/// A web page cannot set headers for a WebSocket, so it sends the token as a subprotocol. That token is
+/// percent-encoded, because browsers refuse a subprotocol with a slash or an equals sign.
+std::string secret_in(request const& q) {
+    constexpr std::string_view scheme = "Bearer ", protocol = "token.";
+    if (boost::beast::iequals(q.authorization.substr(0, scheme.size()), scheme)) {
+        auto sent = q.authorization.substr(scheme.size());
+        return std::string(sent.substr(std::min(sent.find_first_not_of(' '), sent.size())));
+    }
+    auto const offered = q.protocols();
+    for (auto sent : items_of(offered)) {
+        if (!sent.starts_with(protocol)) continue;
+        sent.remove_prefix(protocol.size());
+        std::string secret;
+        return append_decoded(sent, false, secret) ? secret : std::string(sent);
+    }
+    return {};
+}
 
 guard::guard(gateway_options const& o) : options_(o) {
     for (auto all : {&o.tokens(), &o.read_tokens()})
@@ -58,10 +62,11 @@ guard::guard(gateway_options const& o) : options_(o) {
                        "gateway_options.token: a token has at least " + std::to_string(token_min) +
                            " visible ASCII characters and no spaces; " + "`openssl rand -hex 16` makes one");
         }
-    bool has_token = !o.tokens().empty() || !o.read_tokens().empty();
+    bool has_token = has_tokens() || o.is_anonymous();
     if (o.is_behind_tls_proxy() && !has_token)
-        refuse(node_errc::refused_listen, "gateway_options.behind_tls_proxy: everybody who can reach the proxy could " +
-                                              std::string("read and write; set a token"));
+        refuse(node_errc::refused_listen,
+               "gateway_options.behind_tls_proxy: everybody who can reach the proxy could " +
+                   std::string("read and write; set a token, or use anonymous() and authorize()"));
     if (is_loopback(o.listen()) || (has_token && (o.has_tls() || o.is_behind_tls_proxy()))) return;
     refuse(node_errc::refused_listen,
            "gateway_options.listen '" + printable(o.listen()) + "': other machines can reach this address; " +
@@ -104,8 +109,8 @@ refusal guard::check_page(request const& q) const {
 }
 
 refusal guard::check_token(request const& q, bool is_local) const {
-    if (options_.tokens().empty() && options_.read_tokens().empty()) {
-        if (is_local && !q.is_forwarded) return {};
+    if (!has_tokens()) {
+        if (is_local && !q.is_forwarded && !options_.is_behind_tls_proxy()) return {};
         return {
             403,
             "This gateway has no token, so it serves only clients on its own machine, and none through a proxy. Set "

@@ -13,6 +13,9 @@
 
 namespace dunlin::web {
 
+/// The token that the client has sent; empty if there is none.
+std::string secret_in(request const& q);
+
 class guard {
     gateway_options const& options_;
 
@@ -23,6 +26,9 @@ public:
     /// Returns the reason if the request must be refused. `is_local` is true if the client is on this machine. If no
     /// token is configured, only such clients are served. `is_open` is true if the requested page needs no token.
     refusal check(request const& q, bool is_local, bool is_open = false) const;
+    /// True if the client has sent one of the tokens of the options, and that token allows the request.
+    bool has_token(request const& q) const { return has_tokens() && !check_token(q, false); }
+    bool has_tokens() const { return !options_.tokens().empty() || !options_.read_tokens().empty(); }
     /// True if the options allow the request's Origin. The answer then needs Access-Control-Allow-Origin.
     bool is_known_page(request const& q) const;
 

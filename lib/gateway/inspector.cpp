@@ -108,7 +108,7 @@ std::vector<page> inspector_pages(std::shared_ptr<node_body> const& node) {
         all.push_back(file_page(f.name == "index.html" ? "/inspector" : "/inspector/" + std::string(f.name), f));
         if (f.name == "gateway.js") all.push_back(file_page("/dunlin.js", f)); // users' own pages load it too
     }
-    all.push_back({"/inspector/node", false, [node](response& a) { write_node(*node, a); }});
+    all.push_back({"/inspector/node", false, [node](response& a) { write_node(*node, a); }, {}, true});
     return all;
 }
 

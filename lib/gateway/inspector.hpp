@@ -19,9 +19,8 @@ namespace dunlin::web {
 
 std::vector<page> inspector_pages(std::shared_ptr<node_body> const& node);
 bool is_inspected(target const& t);
-/// Returns a feed of the object that `t` names, with the writers of its values. On failure, returns null and writes the
-/// error to `a`.
-std::unique_ptr<feed> inspect(node_body& node, target const& t, response& a);
+/// Returns a feed of an object, with the writers of its values.
+std::unique_ptr<feed> inspect(any_objects const& in, std::string type, std::string key);
 
 /// A file of the inspector's web page. The build embeds these files in the library (cmake/embed.cmake).
 struct inspector_file {

@@ -75,16 +75,8 @@ public:
 
 bool is_inspected(target const& t) { return t.size() == 4 && t[0] == "inspector"; }
 
-std::unique_ptr<feed> inspect(node_body& node, target const& t, response& a) {
-    auto found = node.spaces().find(std::string(t[1]));
-    if (found == node.spaces().end()) {
-        a.problem(404, "This node has no space '" + printable(t[1]) + "'.");
-        return nullptr;
-    }
-    any_objects all(space(found->second, node.weak_from_this()));
-    auto made = std::make_unique<inspected_object>(all, std::string(t[2]), std::string(t[3]));
-    if (all.space().executor() == node.executor()) return made;
-    return feed_elsewhere(all.space().executor(), std::move(made));
+std::unique_ptr<feed> inspect(any_objects const& in, std::string type, std::string key) {
+    return std::make_unique<inspected_object>(in, std::move(type), std::move(key));
 }
 
 } // namespace dunlin::web

@@ -20,12 +20,13 @@ namespace dunlin::web {
 
 struct kept_reply {              // its key: the hash of the Idempotency-Key
     latest<std::string> request; // hash of the request, to recognize a repetition
+    latest<std::string> change;  // the same without the parameters that only say how long to wait; empty if it is equal
     latest<std::uint64_t> status;
     latest<std::string> type, body;
     counter repeats;
     expiry ends;
 };
-DUNLIN_OBJECT_AS("dunlin.reply", kept_reply, request, status, type, body, repeats, ends)
+DUNLIN_OBJECT_AS("dunlin.reply", kept_reply, request, change, status, type, body, repeats, ends)
 
 /// A sum over the last 24 hours, rounded up to whole hours.
 class daily_total {
@@ -39,15 +40,18 @@ public:
 
 class reply_keeper {
     ref<kept_reply> kept_;
-    std::string request_;
+    std::string request_, change_;
 
 public:
     static constexpr std::size_t body_max = 64 << 10;
 
-    /// Looks for the answer to `q`, which has an Idempotency-Key.
-    static awaitable<reply_keeper> open(space in, request const& q);
+    /// Looks for the answer to `q`, which has an Idempotency-Key. Keys in different scopes have nothing to do with each
+    /// other.
+    static awaitable<reply_keeper> open(space in, request const& q, std::string scope);
 
     bool has_answer() const { return kept_.exists(); }
+    /// True if the answer was kept for this request, and not for another one with the same key.
+    bool is_same_request() const;
     /// Copies the stored answer into `a`. Waiting on the returned receipt also waits for the original change.
     receipt repeat(space const& in, response& a) const;
     /// Stores the answer `a`. If its body exceeds body_max, first changes `a` to status 204 without a body. Call it in

@@ -1,8 +1,10 @@
 // Object changes: answers the requests PATCH and DELETE, which change or erase an object.
 #include "../node/node_body.hpp"
 #include "../space/space_body.hpp"
+#include "conditions.hpp"
 #include "kept_reply.hpp"
 #include "objects.hpp"
+#include "text_requests.hpp"
 #include <boost/asio/use_awaitable.hpp>
 
 namespace dunlin::web {
@@ -14,36 +16,38 @@ namespace {
 struct confirmation {
     bool saved = true;
     std::size_t copies = 0;
-    std::chrono::milliseconds deadline{10'000};
 
     explicit confirmation(target& t) {
         if (!t.has_query()) return;
         if (auto n = t.take_number("copies", 1, 1000)) copies = *n;
-        if (auto ms = t.take_number("deadline", 1, 600'000)) deadline = std::chrono::milliseconds(*ms);
         if (auto wait = t.take("wait")) {
             saved = false;
             if (*wait != "no") t.refuse("'wait' can only be 'no': then the answer comes before the change is saved.");
+            if (copies) t.refuse("'copies' waits, and 'wait=no' does not. Leave out one of them.");
         }
-        t.finish("copies, deadline, wait");
-    }
-    awaitable<void> wait_for(receipt r) const {
-        if (copies > 0)
-            co_await r.copies(copies, deadline, asio::use_awaitable);
-        else if (saved)
-            co_await r.saved(asio::use_awaitable);
+        t.finish("copies, deadline, wait, reach, text");
     }
 };
 
-/// Makes the changes, and writes the answer.
-void make(std::vector<operation> const& all, any_ref const& object, request const& q, response& a) {
+void make_changes(std::vector<operation> const& all, any_ref const& object, request const& q) {
     for (auto& one : all) object.change(one);
-    if (q.method == verb::delete_) {
-        object.erase();
-    } else if (q.prefer != "return=minimal") {
-        a.body = object.json();
-        a.body += '\n';
-    }
-    if (a.body.empty()) a.status = 204;
+    if (q.method == verb::delete_) object.erase();
+}
+
+/// Writes the answer to a change: the object, unless `is_hidden`.
+void show_changed(any_ref const& object, request const& q, bool is_hidden, response& a) {
+    a.body.clear();
+    a.status = q.method == verb::delete_ || q.prefers_minimal || is_hidden ? 204 : 200;
+    if (a.status == 204) return;
+    a.type = json_type;
+    a.body = object.json();
+    a.body += '\n';
+}
+
+/// Adds the header fields of the answer to a change that was made.
+void describe_answer(request const& q, response& a) {
+    if (a.status == 200) a.add_header("ETag", entity_tag(std::string_view(a.body).substr(0, a.body.size() - 1)));
+    if (a.status == 204 && q.prefers_minimal) a.add_header("Preference-Applied", "return=minimal");
 }
 
 std::vector<operation> operations_of(request const& q) {
@@ -51,9 +55,10 @@ std::vector<operation> operations_of(request const& q) {
 }
 } // namespace
 
-/// The fast path for a change of an object that is in memory. If the answer has to wait for the disk, it shares one
-/// save with other requests (shared_save.hpp). Requests that cannot use this path are left to change().
+/// The fast path for a change of an object that is in memory. It shares one entry and one save with other requests
+/// (shared_save.hpp). Requests that cannot use this path are left to change().
 outcome objects::change_now(served_space& s, request const& q, target& t, response& a) const {
+    if (t.has("deadline")) return outcome::waits;
     confirmation wanted(t);
     if (t.why()) return a.problem(t.why()), outcome::answered;
     auto& body = s.all.space().body();
@@ -65,80 +70,146 @@ outcome objects::change_now(served_space& s, request const& q, target& t, respon
         body->pin(*found);
         any_ref object(body, *found);
         if (all.size() > 1)
-            s.all.space().atomic([&] { make(all, object, q, a); });
+            s.all.space().atomic([&] { make_changes(all, object, q); });
         else
-            make(all, object, q, a);
+            make_changes(all, object, q);
+        show_changed(object, q, false, a);
     } catch (boost::system::system_error const& e) { return a.problem(e), outcome::answered; }
-    if (wanted.saved) a.saving = s.saving;
-    return wanted.saved ? outcome::waits : outcome::answered;
+    describe_answer(q, a);
+    a.saving = s.saving;
+    a.needs_disk = wanted.saved;
+    return outcome::waits;
 }
+
+/// One change of an object or of a text. prepare() does all the waiting that comes before the change. make() does not
+/// wait, so nothing comes between its checks and the change.
+class objects::change_call {
+    call& c_;
+    space const space_;
+    std::vector<operation> operations_;
+    std::optional<text_edit> edit_;
+    std::optional<shown_text> text_;
+    any_ref object_;
+    reply_keeper kept_;
+    bool const keeps_ = !c_.q.idempotency_key.empty();
+    bool may_read_ = true;
+
+    dunlin::object& found() const {
+        auto& body = *space_.body();
+        body.end_turn_before_a_look(); // new characters get their ids only when the turn ends
+        return *body.find(*body.find_type(object_.type()), object_.key());
+    }
+    /// True if a repeated request gets the object as it is then, so that the kept reply need not have it.
+    bool repeats_current() const { return c_.q.prefers_current && !edit_; }
+
+    awaitable<void> ask_program() {
+        auto& asks = *c_.asks;
+        asks.what.operations = operations_;
+        co_await asks.require();
+        bool shows = c_.q.method == verb::patch && !edit_ && !c_.q.prefers_minimal;
+        if (shows || c_.q.is_conditional) may_read_ = co_await asks.allows(access::read);
+        if (c_.q.is_conditional && !may_read_) throw permit::refusal(); // the answer would show what the object holds
+    }
+
+    receipt repeat() {
+        auto made = kept_.repeat(space_, c_.a);
+        bool has_worked = c_.a.status < 300;
+        if (has_worked && !edit_ && (repeats_current() || !may_read_)) show_changed(object_, c_.q, !may_read_, c_.a);
+        return made;
+    }
+
+    void change_and_keep() {
+        auto& a = c_.a;
+        if (edit_) {
+            auto& body = *space_.body();
+            text_->edit(found(), *edit_, body.known(), dot(body.self(), last_entry() + 1), a.body);
+            a.body += '\n';
+        } else {
+            make_changes(operations_, object_, c_.q);
+            show_changed(object_, c_.q, !may_read_ || (keeps_ && repeats_current()), a);
+        }
+        if (keeps_) kept_.keep(a);
+    }
+
+public:
+    /// `text_path` is set for an edit of a text.
+    change_call(call& c, std::optional<std::string> const& text_path) : c_(c), space_(c.s.all.space()) {
+        if (!text_path) {
+            operations_ = operations_of(c.q);
+            return;
+        }
+        auto& edit = edit_.emplace(c.q.body);
+        text_.emplace(c.t[2], c.t[3], *text_path, edit.version, text_unit::utf16);
+        if (c.asks) operations_.push_back(edit.at_path(read_path(*text_path)));
+    }
+
+    std::uint64_t last_entry() const { return space_.body()->known()[space_.body()->self()].number; }
+
+    awaitable<void> prepare() {
+        std::string type(c_.t[2]), key(c_.t[3]);
+        if (c_.asks) co_await ask_program();
+        if (!c_.earlier.empty()) co_await c_.earlier.wait(space_);
+        object_ = co_await c_.s.all.open(type, key, asio::use_awaitable);
+        // Users choose their keys independently. Those who may change the same object can share its replies.
+        std::string scope = c_.asks ? type + "/" + key : "";
+        if (keeps_) kept_ = co_await reply_keeper::open(space_, c_.q, scope);
+        if (!text_ || (keeps_ && kept_.has_answer())) co_return;
+        co_await until_arrived(space_, object_, *text_, c_.earlier.deadline());
+        // A version follows its list element. So the program must also allow the place where that element is now.
+        if (!c_.asks || text_->path(found()) == operations_[0].path) co_return;
+        operations_[0].path = text_->path(found());
+        co_await ask_program();
+    }
+
+    /// Returns a receipt that converts to false if the request was refused.
+    receipt make(std::size_t kept_max) {
+        auto& a = c_.a;
+        if (keeps_ && kept_.has_answer()) return repeat();
+        if (c_.q.is_conditional && !check_conditions(c_.q, object_.exists(), entity_tag(object_.json()), a)) return {};
+        auto now = space_.body()->time().wall_now();
+        if (keeps_ && c_.s.kept.sum(now) > kept_max) {
+            a.add_header("Retry-After", "3600");
+            a.problem(503, "This node has kept too many answers for one day. Send the request without an "
+                           "Idempotency-Key, or ask another node.");
+            return {};
+        }
+        receipt made;
+        try {
+            made = space_.atomic([&] { change_and_keep(); });
+        } catch (boost::system::system_error const& e) {
+            // With an Idempotency-Key, store a too_few_rights error as the answer, so that a repeated request gets it
+            // too. Other errors are not stored: they recur anyway if the request is repeated.
+            if (!keeps_ || e.code() != crdt_errc::too_few_rights) throw;
+            a.problem(e);
+            made = space_.atomic([&] { kept_.keep(a); });
+        }
+        if (keeps_) c_.s.kept.add(reply_keeper::size_of(a), now);
+        if (keeps_ && repeats_current() && a.status < 300) show_changed(object_, c_.q, !may_read_, a);
+        return made;
+    }
+};
 
 /// Changes or erases an object, and loads it first if necessary. If the request has an Idempotency-Key, the atomic that
 /// makes the change also stores the answer, for repetitions of the request.
-awaitable<void> objects::change(served_space& s, request const& q, target& t, response& a) const {
-    auto const text = t.take("text"); // for a text edit: the path of the text
-    if (text && q.method == verb::delete_) t.refuse("DELETE erases an object, not a text: leave out 'text'.");
-    confirmation wanted(t);
-    if (t.why()) co_return a.problem(t.why());
-    auto all = text ? std::vector<operation>() : operations_of(q);
-    std::string type(t[2]), key(t[3]);
-    auto space = s.all.space();
-    auto object = co_await s.all.open(type, key, asio::use_awaitable);
-    reply_keeper kept;
-    bool const keeps = !q.idempotency_key.empty();
-    if (keeps) {
-        kept = co_await reply_keeper::open(space, q);
-        if (kept.has_answer()) co_return co_await wanted.wait_for(kept.repeat(space, a));
-    }
-    auto now = node_->seams().clock.wall_now();
-    if (keeps && s.kept.sum(now) > options_.kept_max()) {
-        a.add_header("Retry-After", "3600");
-        co_return a.problem(503, "This node has kept too many answers for one day. Send the request without an "
-                                 "Idempotency-Key, or ask another node.");
-    }
-    auto& body = *space.body();
-    auto& found = *body.find(*body.find_type(type), key);
-    receipt made;
-    try {
-        made = space.atomic([&] {
-            if (text) {
-                s.texts->edit(found, *text, q.body, a.body);
-                a.body += '\n';
-            } else {
-                make(all, object, q, a);
-            }
-            if (keeps) kept.keep(a);
-        });
-        if (text) s.texts->edited(found);
-    } catch (boost::system::system_error const& e) {
-        // With an Idempotency-Key, store a too_few_rights error as the answer, so that a repeated request gets it too.
-        // Other errors are not stored: they recur anyway if the request is repeated.
-        if (!keeps || e.code() != crdt_errc::too_few_rights) throw;
-        a.problem(e);
-        made = space.atomic([&] { kept.keep(a); });
-    }
-    if (keeps) s.kept.add(reply_keeper::size_of(a), now);
-    co_await wanted.wait_for(made);
-}
-
-awaitable<void> objects::read_text(served_space& s, target& t, response& a) const {
-    auto path = *t.take("text");
-    auto since = t.take("since");
-    t.finish("text, since, watch");
-    if (t.why()) co_return a.problem(t.why());
-    std::string type(t[2]), key(t[3]);
-    auto object = co_await s.all.open(type, key, asio::use_awaitable);
-    auto& body = *s.all.space().body();
-    body.end_turn_before_a_look(); // new characters get their ids only when the turn ends
-    auto& found = *body.find(*body.find_type(type), key);
-    if (since) {
-        auto has = s.texts->version_named(*since, found, path);
-        s.texts->show_edits(found, has, a.body);
-    } else {
-        text_place place(path);
-        s.texts->show(found, path, place, a.body);
-    }
-    a.body += '\n';
+awaitable<void> objects::change(call& c) const {
+    auto const text = c.t.take("text"); // for a text edit: the path of the text
+    if (text && c.q.method == verb::delete_) c.t.refuse("DELETE erases an object, not a text: leave out 'text'.");
+    confirmation wanted(c.t);
+    if (c.t.why()) co_return c.a.problem(c.t.why());
+    change_call one(c, text);
+    co_await one.prepare();
+    auto const before = one.last_entry();
+    auto made = one.make(options_.kept_max());
+    if (!made) co_return;
+    if (!text) describe_answer(c.q, c.a);
+    // A new entry follows all that this node has, so its token covers the client's tokens too.
+    auto token = one.last_entry() > before || c.earlier.empty() ? made.token() : c.earlier.tokens();
+    if (!token.empty()) c.a.add_header(token_field, token);
+    auto deadline = wanted.copies || c.earlier.has_deadline() ? c.earlier.deadline() : std::chrono::nanoseconds::max();
+    if (wanted.saved && deadline == std::chrono::nanoseconds::max())
+        co_await made.saved(asio::use_awaitable);
+    else if (wanted.saved)
+        co_await made.copies(wanted.copies, deadline, asio::use_awaitable);
 }
 
 } // namespace dunlin::web

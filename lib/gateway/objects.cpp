@@ -1,7 +1,10 @@
 #include "objects.hpp"
 #include "../../net/explain.hpp"
 #include "../node/node_body.hpp"
+#include "conditions.hpp"
+#include "inspector.hpp"
 #include "run_on.hpp"
+#include "text_requests.hpp"
 #include <boost/asio/use_awaitable.hpp>
 
 namespace dunlin::web {
@@ -22,43 +25,22 @@ void append_names(char const* what, std::vector<std::string> const& names, std::
     out += ']';
 }
 
-/// The states of a text, each with its version.
-class text_feed final : public object_feed {
-    std::string const path_;
-    std::optional<text_place> place_;
-    std::shared_ptr<edited_texts> const texts_;
+void show_object(std::string json, response& a) {
+    a.add_header("ETag", entity_tag(json));
+    a.body = std::move(json);
+    a.body += '\n';
+}
 
-public:
-    text_feed(any_objects in, std::string type, std::string key, std::string path, std::shared_ptr<edited_texts> texts)
-        : object_feed(std::move(in), std::move(type), std::move(key)), path_(std::move(path)),
-          texts_(std::move(texts)) {}
-    awaitable<void> read(std::string& out) override {
-        if (!place_) place_.emplace(path_);
-        texts_->show(watched(), path_, *place_, out);
-        co_return;
-    }
-};
+std::shared_ptr<permit> permit_for(std::shared_ptr<applicant const> const& who, target const& t,
+                                   access::action_type action) {
+    if (!who) return nullptr;
+    return std::make_shared<permit>(who, access{std::string(t[1]), std::string(t[2]), std::string(t[3]), action});
+}
 
-/// Reports the edits of a text. The first report has the edits since the version that the client names.
-class edit_feed final : public object_feed {
-    std::string const path_, since_;
-    std::optional<edited_texts::client_version> has_;
-    std::shared_ptr<edited_texts> const texts_;
-
-public:
-    edit_feed(any_objects in, std::string type, std::string key, std::string path, std::string since,
-              std::shared_ptr<edited_texts> texts)
-        : object_feed(std::move(in), std::move(type), std::move(key)), path_(std::move(path)), since_(std::move(since)),
-          texts_(std::move(texts)) {}
-    awaitable<void> begin() override {
-        co_await object_feed::begin();
-        has_ = texts_->version_named(since_, watched(), path_);
-    }
-    awaitable<void> read(std::string& out) override {
-        texts_->show_edits(watched(), *has_, out);
-        co_return;
-    }
-};
+access::action_type action_of(request const& q, target const& t) {
+    if (is_write(q)) return q.method == verb::patch ? access::change : access::erase;
+    return t.size() == 4 ? access::read : access::list;
+}
 } // namespace
 
 objects::served_space* objects::find(std::string_view space) {
@@ -68,14 +50,8 @@ objects::served_space* objects::find(std::string_view space) {
     if (found == node_->spaces().end()) return nullptr;
     dunlin::space itself(found->second, node_->weak_from_this());
     bool is_here = itself.executor() == node_->executor();
-    auto begun = node_->seams().clock.wall_now().count();
-    auto prefix = to_hex(view_of(node_->id())).substr(0, 8) + "-" + std::to_string(begun) + "-";
-    spaces_.push_back(std::make_unique<served_space>(served_space{std::string(space),
-                                                                  any_objects(itself),
-                                                                  std::make_shared<shared_save>(itself),
-                                                                  is_here,
-                                                                  {},
-                                                                  std::make_shared<edited_texts>(prefix)}));
+    spaces_.push_back(std::make_unique<served_space>(
+        served_space{std::string(space), any_objects(itself), std::make_shared<shared_save>(itself), is_here, {}}));
     return spaces_.back().get();
 }
 
@@ -86,6 +62,7 @@ bool objects::check(request const& q, target const& t, response& a) const {
             return a.problem(404, "The path has an empty part. Objects are at /v1/SPACE/TYPE/KEY."), false;
     if (t.size() > 4)
         return a.problem(404, "Objects are at /v1/SPACE/TYPE/KEY. A slash in a key is written as %2F."), false;
+    if (auto why = unsupported(q)) return a.problem(why), false;
     if (!is_write(q)) return true;
     if (t.size() < 4) {
         a.add_header("Allow", "GET, HEAD, OPTIONS");
@@ -102,23 +79,21 @@ bool objects::check(request const& q, target const& t, response& a) const {
     return !is_ours;
 }
 
-outcome objects::begin(request const& q, target& t, response& a) {
+outcome objects::begin(request const& q, target& t, bool is_free, response& a) {
     if (!check(q, t, a)) return outcome::answered;
-    if (t.size() == 1) {
-        if (wants_websocket(q)) return outcome::upgrades;
-        name_spaces(a);
-        return outcome::answered;
-    }
+    if (t.size() == 1) return wants_websocket(q) ? outcome::upgrades : outcome::waits;
     auto s = find(t[1]);
     if (!s) {
         a.problem(404, "This node has no space " + in_quotes(t[1]) + ". GET /v1 lists those that it has.");
         return outcome::answered;
     }
-    if (!is_write(q) && t.has("watch")) {
-        if (!watch(t, a) || q.method == verb::head) return outcome::answered;
-        return outcome::watches;
+    if (q.method == verb::get && t.take_switch("watch")) {
+        if (!q.is_conditional) return outcome::watches;
+        t.refuse("A watch has no conditions. Leave out If-Match and If-None-Match.");
     }
-    if (t.size() < 4 || !s->is_here || t.has("text")) return outcome::waits;
+    if (t.why()) return a.problem(t.why()), outcome::answered;
+    bool is_plain = is_free && !q.is_conditional && !q.has_tokens && !t.has("text") && !t.has("reach");
+    if (t.size() < 4 || !s->is_here || !is_plain) return outcome::waits;
     if (is_write(q)) return change_now(*s, q, t, a);
     return !t.has_query() && read_now(*s, t, a) ? outcome::answered : outcome::waits;
 }
@@ -130,37 +105,41 @@ bool objects::read_now(served_space& s, target const& t, response& a) const {
     auto type = body.synced() ? body.find_type(t[2]) : nullptr;
     auto found = type ? body.find(*type, t[3]) : nullptr;
     if (!found || !found->shows()) return false;
-    a.body = object_json(*found);
-    a.body += '\n';
+    show_object(object_json(*found), a);
     return true;
 }
 
-awaitable<void> objects::finish(request const& q, target& t, response& a) {
-    auto s = find(t[1]);
+awaitable<void> objects::finish(request const& q, target& t, std::shared_ptr<applicant const> who, response& a) {
     try {
-        if (auto saving = std::exchange(a.saving, nullptr))
-            co_await saving->wait();
-        else if (s->is_here)
-            co_await answer(*s, q, t, a);
-        else
-            co_await run_on(s->all.space().executor(), answer(*s, q, t, a));
+        if (auto saving = std::exchange(a.saving, nullptr)) {
+            auto token = co_await saving->wait(a.needs_disk);
+            if (!token.empty()) a.add_header(token_field, token);
+            co_return;
+        }
+        auto asks = permit_for(who, t, action_of(q, t));
+        if (t.size() == 1) {
+            co_await name_spaces(t, asks, a);
+        } else {
+            auto const tokens = q.has_tokens ? q.field(token_field).value_or("") : "";
+            call c{*find(t[1]), q, t, a, asks, earlier_changes(t, tokens)};
+            auto work = c.s.is_here ? answer(c) : run_on(c.s.all.space().executor(), answer(c));
+            co_await std::move(work);
+        }
+        check_conditions(q, a);
     } catch (boost::system::system_error const& e) {
         if (e.code() == asio::error::operation_aborted) throw;
         a.problem(e);
     } catch (std::exception const& e) { a.problem(500, e.what()); }
 }
 
-awaitable<void> objects::answer(served_space& s, request const& q, target& t, response& a) const {
-    if (is_write(q))
-        co_await change(s, q, t, a);
-    else if (t.size() == 4 && t.has("text"))
-        co_await read_text(s, t, a);
-    else if (t.size() == 4)
-        co_await read(s, t, a);
-    else if (t.size() == 3)
-        co_await list(s, t, a);
-    else
-        co_await name_types(s, a);
+awaitable<void> objects::answer(call& c) const {
+    if (is_write(c.q)) co_return co_await change(c);
+    c.t.take_switch("watch"); // it is false, or the method is HEAD
+    if (c.t.why()) co_return c.a.problem(c.t.why());
+    if (c.asks) co_await c.asks->require();
+    if (!c.earlier.empty()) co_await c.earlier.wait(c.s.all.space());
+    auto work = c.t.size() == 4 ? read(c) : c.t.size() == 3 ? list(c) : name_types(c);
+    co_await std::move(work);
 }
 
 /// Returns the index for this field. If the program allows none, returns null and sets t.why().
@@ -172,49 +151,70 @@ served_index const* objects::index_of(target& t, std::string const& field) const
     return nullptr;
 }
 
-void objects::name_spaces(response& a) const {
+awaitable<void> objects::name_spaces(target& t, std::shared_ptr<permit> asks, response& a) const {
+    t.finish("");
+    if (t.why()) co_return a.problem(t.why());
+    if (asks) co_await asks->require();
     std::vector<std::string> names;
     for (auto& [name, s] : node_->spaces()) names.push_back(name);
     append_names("spaces", names, a.body);
     a.body += "}\n";
 }
 
-awaitable<void> objects::name_types(served_space& s, response& a) const {
-    auto names = co_await s.all.types(asio::use_awaitable);
-    append_names("types", names, a.body);
-    a.body += "}\n";
+awaitable<void> objects::name_types(call& c) {
+    c.t.finish("reach, deadline");
+    if (c.t.why()) co_return c.a.problem(c.t.why());
+    auto names = co_await c.s.all.types(asio::use_awaitable);
+    append_names("types", names, c.a.body);
+    c.a.body += "}\n";
 }
 
-awaitable<void> objects::read(served_space& s, target& t, response& a) const {
-    t.finish("watch");
-    if (t.why()) co_return a.problem(t.why());
-    std::string type(t[2]), key(t[3]);
-    auto found = co_await s.all.open(type, key, asio::use_awaitable);
-    if (!found.exists()) {
-        bool is_linked = s.all.space().synced();
-        co_return a.problem(404, "There is no " + in_quotes(type) + " with the key " + in_quotes(key) +
-                                     (is_linked ? "." : " on this node, which has not heard from the others yet."));
+/// The read of a text is the first report of its feed.
+awaitable<void> objects::read(call& c) {
+    auto& t = c.t;
+    std::optional<text_query> text;
+    if (t.has("text")) text.emplace(t);
+    t.finish("watch, reach, deadline, text, and with text also since and unit");
+    if (t.why()) co_return c.a.problem(t.why());
+    if (text) {
+        auto from = feed_of_text(c.s.all, t, *text, c.earlier.deadline());
+        co_await from->begin();
+        co_await from->read(c.a.body);
+        c.a.body += '\n';
+        co_return;
     }
-    a.body = found.json();
-    a.body += '\n';
+    std::string type(t[2]), key(t[3]);
+    auto found = co_await c.s.all.open(type, key, asio::use_awaitable);
+    if (found.exists()) co_return show_object(found.json(), c.a);
+    bool is_linked = c.s.all.space().synced();
+    c.a.problem(404, "There is no " + in_quotes(type) + " with the key " + in_quotes(key) +
+                         (is_linked ? "." : " on this node, which has not heard from the others yet."));
 }
 
-awaitable<void> objects::list(served_space& s, target& t, response& a) const {
+awaitable<void> objects::list(call& c) const {
+    auto& t = c.t;
+    auto& a = c.a;
     if (auto field = t.take("order")) {
         auto index = index_of(t, *field);
         if (t.why()) co_return a.problem(t.why());
-        ordered_list rows(s.all.space(), *index, t);
+        ordered_list rows(c.s.all.space(), *index, t, c.asks);
         if (t.why()) co_return a.problem(t.why());
         co_return co_await rows.read(a);
     }
     page_cursor cursor;
     if (auto after = t.take_number("cursor", 0, std::uint64_t(INT64_MAX))) cursor.after = std::int64_t(*after);
     auto limit = t.take_number("limit", 1, page_max).value_or(page_usual);
-    t.finish("cursor, limit, watch");
+    t.finish("cursor, limit, order, watch, reach, deadline");
     if (t.why()) co_return a.problem(t.why());
     std::string type(t[2]);
-    auto [keys, next] = co_await s.all.list(type, cursor, limit, asio::use_awaitable);
-    append_names("keys", keys, a.body);
+    auto [keys, next] = co_await c.s.all.list(type, cursor, limit, asio::use_awaitable);
+    std::vector<std::string> shown;
+    for (auto& key : keys) {
+        bool is_allowed = true;
+        if (c.asks) is_allowed = co_await c.asks->allows_key(key);
+        if (is_allowed) shown.push_back(std::move(key));
+    }
+    append_names("keys", shown, a.body);
     if (next.end) {
         a.body += ",\"next\":null}\n";
     } else {
@@ -223,38 +223,39 @@ awaitable<void> objects::list(served_space& s, target& t, response& a) const {
     }
 }
 
-std::unique_ptr<feed> objects::watch(target& t, response& a) {
-    auto s = t.size() > 1 && t[0] == "v1" ? find(t[1]) : nullptr;
-    t.take("watch");
-    if (auto field = t.take("order"); s && field) {
-        if (t.size() != 3)
-            t.refuse("Only the list of a type has an order.");
-        else if (!s->is_here)
-            t.refuse("The order of a space with an executor of its own cannot be watched.");
-        else if (auto index = index_of(t, *field)) {
-            ordered_list rows(s->all.space(), *index, t);
-            if (!t.why()) return rows.watch();
-        }
-    }
-    auto text = t.size() == 4 ? t.take("text") : std::nullopt;
-    auto since = text ? t.take("since") : std::nullopt;
-    t.finish("watch, text, and with text also since");
+/// May return null if it sets t.why().
+std::unique_ptr<feed> objects::feed_for(served_space& s, target& t, earlier_changes const& earlier,
+                                        std::shared_ptr<permit> const& asks) const {
+    std::string type(t[2]), key(t[3]);
+    if (is_inspected(t)) return inspect(s.all, type, key);
+    if (t.size() == 4 && t.has("text")) return feed_of_text(s.all, t, text_query(t), earlier.deadline());
+    if (t.size() == 4) return std::make_unique<object_feed>(s.all, type, key);
+    auto field = t.take("order");
+    if (!field) return feed_of(s.all, type, t.take_switch("listed"), asks);
+    if (!s.is_here) return t.refuse("The order of a space with an executor of its own cannot be watched."), nullptr;
+    auto index = index_of(t, *field);
+    return index ? ordered_list(s.all.space(), *index, t, asks).watch() : nullptr;
+}
+
+std::unique_ptr<feed> objects::watch(target& t, std::string_view tokens, std::shared_ptr<applicant const> const& who,
+                                     response& a) {
     if (t.why()) return a.problem(t.why()), nullptr;
-    if (!s || t.size() < 3 || t.size() > 4 || t[2].empty() || (t.size() == 4 && t[3].empty()))
+    bool has_names = t.size() >= 3 && t.size() <= 4 && !t[2].empty() && (t.size() == 3 || !t[3].empty());
+    auto s = has_names && (t[0] == "v1" || is_inspected(t)) ? find(t[1]) : nullptr;
+    if (!s && is_inspected(t)) return a.problem(404, "This node has no space " + in_quotes(t[1]) + "."), nullptr;
+    if (!s)
         return a.problem(404, "Objects can be watched at /v1/SPACE/TYPE/KEY, and all of a type at /v1/SPACE/TYPE."),
                nullptr;
-    std::string type(t[2]), key(t[3]);
-    std::unique_ptr<feed> made;
-    if (since)
-        made = std::make_unique<edit_feed>(s->all, type, key, *text, *since, s->texts);
-    else if (text)
-        made = std::make_unique<text_feed>(s->all, type, key, *text, s->texts);
-    else if (t.size() == 4)
-        made = std::make_unique<object_feed>(s->all, type, key);
-    else
-        made = feed_of(s->all, type);
+    t.take_switch("watch");
+    earlier_changes earlier(t, tokens);
+    auto asks = permit_for(who, t, access::watch);
+    auto made = feed_for(*s, t, earlier, asks);
+    t.finish(t.size() == 4 ? "watch, reach, deadline, text, and with text also since and unit"
+                           : "watch, reach, deadline, listed, order");
+    if (t.why()) return a.problem(t.why()), nullptr;
     if (!s->is_here) made = feed_elsewhere(s->all.space().executor(), std::move(made));
-    return made;
+    if (!asks && earlier.empty()) return made;
+    return feed_when_admitted(std::move(made), asks, s->all.space(), std::move(earlier));
 }
 
 } // namespace dunlin::web

@@ -12,7 +12,6 @@
 // Threads  It runs on the node's executor. If a space has its own executor, the work on that space runs there.
 #pragma once
 #include "../any_objects.hpp"
-#include "edited_texts.hpp"
 #include "feed.hpp"
 #include "kept_reply.hpp"
 #include "options.hpp"
@@ -28,11 +27,13 @@ class objects {
 public:
     objects(std::shared_ptr<node_body> node, gateway_options const& o) : node_(std::move(node)), options_(o) {}
 
-    /// Answers the request at once if it does not have to wait.
-    outcome begin(request const& q, target& t, response& a);
-    awaitable<void> finish(request const& q, target& t, response& a);
-    /// Returns the feed for a ?watch request. On failure, returns null and writes the error to `a`.
-    std::unique_ptr<feed> watch(target& t, response& a);
+    /// Answers the request at once if it does not have to wait. `is_free` is false if the program must allow it first.
+    outcome begin(request const& q, target& t, bool is_free, response& a);
+    /// `who` is null if the program does not authorize requests.
+    awaitable<void> finish(request const& q, target& t, std::shared_ptr<applicant const> who, response& a);
+    /// Returns the feed for a watch. On failure, throws, or returns null and writes the error to `a`.
+    std::unique_ptr<feed> watch(target& t, std::string_view tokens, std::shared_ptr<applicant const> const& who,
+                                response& a);
     void add(served_index index) { indexes_.push_back(std::move(index)); }
 
 private:
@@ -42,8 +43,18 @@ private:
         std::shared_ptr<shared_save> saving;
         bool is_here;     // the space runs on the node's executor
         daily_total kept; // bytes of answers to requests with an Idempotency-Key
-        std::shared_ptr<edited_texts> texts;
     };
+    /// A request that has to wait, and its answer.
+    struct call {
+        served_space& s;
+        request const& q;
+        target& t;
+        response& a;
+        std::shared_ptr<permit> asks; // null if the program does not authorize requests
+        earlier_changes earlier;
+    };
+    class change_call; // object_changes.cpp
+
     std::shared_ptr<node_body> node_;
     gateway_options const& options_;
     std::vector<std::unique_ptr<served_space>> spaces_;
@@ -54,14 +65,15 @@ private:
     bool read_now(served_space& s, target const& t, response& a) const;
     served_index const* index_of(target& t, std::string const& field) const;
     outcome change_now(served_space& s, request const& q, target& t, response& a) const;
-    void name_spaces(response& a) const;
+    std::unique_ptr<feed> feed_for(served_space& s, target& t, earlier_changes const& earlier,
+                                   std::shared_ptr<permit> const& asks) const;
 
-    awaitable<void> answer(served_space& s, request const& q, target& t, response& a) const;
-    awaitable<void> name_types(served_space& s, response& a) const;
-    awaitable<void> list(served_space& s, target& t, response& a) const;
-    awaitable<void> read(served_space& s, target& t, response& a) const;
-    awaitable<void> change(served_space& s, request const& q, target& t, response& a) const;
-    awaitable<void> read_text(served_space& s, target& t, response& a) const;
+    awaitable<void> name_spaces(target& t, std::shared_ptr<permit> asks, response& a) const;
+    awaitable<void> answer(call& c) const;
+    static awaitable<void> name_types(call& c);
+    awaitable<void> list(call& c) const;
+    static awaitable<void> read(call& c);
+    awaitable<void> change(call& c) const;
 };
 
 } // namespace dunlin::web

@@ -34,6 +34,12 @@ public:
         return *this;
     }
     ///@}
+    /// Lets clients without a token use the objects, as far as gateway::authorize() allows. An address that other
+    /// machines can reach then needs no token. start() throws if authorize() was not called.
+    gateway_options& anonymous(bool yes = true) {
+        anonymous_ = yes;
+        return *this;
+    }
     /// Enables TLS. Both files are in PEM format: the certificate with its chain, and its private key. When you replace
     /// the files, new connections use the new ones. If the new files cannot be used, the node raises an alarm, and the
     /// old certificate stays in use.
@@ -43,7 +49,8 @@ public:
         has_tls_ = true;
         return *this;
     }
-    /// Declares that clients reach the gateway only through a proxy that speaks TLS with them. Needs a token.
+    /// Declares that clients reach the gateway only through a proxy that speaks TLS with them. Needs a token, or
+    /// anonymous().
     gateway_options& behind_tls_proxy(bool yes = true) {
         behind_tls_proxy_ = yes;
         return *this;
@@ -66,7 +73,8 @@ public:
         body_max_ = bytes;
         return *this;
     }
-    /// How many connections may be open. Default 4,096. Further ones are answered with status 503.
+    /// How many connections may be open. Default 4,096, or fewer if the limit of open files is low. Further ones are
+    /// answered with status 503, except for /livez, /readyz and /metrics.
     gateway_options& connections_max(std::size_t n) {
         connections_max_ = n;
         return *this;
@@ -101,6 +109,7 @@ public:
     std::string const& listen() const { return listen_; }
     std::vector<std::string> const& tokens() const { return tokens_; }
     std::vector<std::string> const& read_tokens() const { return read_tokens_; }
+    bool is_anonymous() const { return anonymous_; }
     bool has_tls() const { return has_tls_; }
     std::string const& tls_certificate() const { return tls_certificate_; }
     std::string const& tls_key() const { return tls_key_; }
@@ -119,7 +128,7 @@ private:
     std::string listen_ = "127.0.0.1:8080";
     std::vector<std::string> tokens_, read_tokens_, hosts_, origins_;
     std::string tls_certificate_, tls_key_;
-    bool has_tls_ = false, behind_tls_proxy_ = false;
+    bool has_tls_ = false, behind_tls_proxy_ = false, anonymous_ = false;
     std::size_t body_max_ = std::size_t(1) << 20, connections_max_ = 4096, requests_max_ = 100'000;
     std::size_t unsent_max_ = std::size_t(256) << 20, kept_max_ = std::size_t(1) << 30;
     std::chrono::seconds patience_{30};

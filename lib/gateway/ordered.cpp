@@ -2,6 +2,7 @@
 #include "../../crdt/json/json_text.hpp"
 #include "../../crdt/json/value_from_json.hpp"
 #include "../../net/explain.hpp"
+#include "../call/change_token.hpp"
 #include <boost/asio/use_awaitable.hpp>
 
 namespace dunlin::web {
@@ -11,11 +12,30 @@ namespace asio = boost::asio;
 namespace {
 constexpr std::size_t rows_usual = 100, rows_max = 1000;
 
+constexpr std::size_t cursor_row_max = 2048; // the URL of a larger row would be too long for proxies
+
+std::optional<index_row> row_of_cursor(std::string_view text, std::string_view field) {
+    auto bytes = checked_bytes(text, field);
+    if (!bytes) return std::nullopt;
+    decoder in(*bytes);
+    index_row row;
+    row.key = in.bytes();
+    row.value = in.bytes();
+    return in.finished() ? std::optional(row) : std::nullopt;
+}
+
+std::string cursor_of_row(index_row const& row, std::string_view field) {
+    encoder out;
+    out.bytes(row.key);
+    out.bytes(row.value);
+    return checked_text(out.take(), field);
+}
+
 class ordered_feed final : public feed {
     ordered_list const list_;
     query_body const what_;
     std::shared_ptr<reported_page> reported_ = std::make_shared<reported_page>();
-    index_page rows_;
+    std::string json_;
 
 public:
     ordered_feed(ordered_list list, query_body what) : list_(std::move(list)), what_(std::move(what)) {}
@@ -28,21 +48,21 @@ public:
     awaitable<bool> changed() override {
         using answer = void(boost::system::error_code, std::optional<index_page>);
         auto found = co_await wait_for<answer>(asio::use_awaitable, what_.next(reported_));
-        if (found) rows_ = std::move(*found);
+        if (found) json_ = co_await list_.json_of(std::move(*found));
         co_return found.has_value();
     }
     awaitable<void> read(std::string& out) override {
-        list_.append(rows_, out);
+        out += json_;
         co_return;
     }
 };
 } // namespace
 
-ordered_list::ordered_list(space const& in, served_index const& index, target& t)
-    : index_(index), what_(in, *index.type, index.field) {
+ordered_list::ordered_list(space const& in, served_index const& index, target& t, std::shared_ptr<permit> only)
+    : index_(index), what_(in, *index.type, index.field), only_(std::move(only)) {
     link_ = "/v1/" + percent_encoded(t[1]) + "/" + percent_encoded(t[2]) + "?order=" + percent_encoded(index.name());
     auto& range = what_.range();
-    if ((range.descending = t.take("descending").has_value())) link_ += "&descending";
+    if ((range.descending = t.take_switch("descending"))) link_ += "&descending";
     for (char const* name : {"from", "to"}) {
         auto text = t.take(name);
         if (!text) continue;
@@ -55,27 +75,47 @@ ordered_list::ordered_list(space const& in, served_index const& index, target& t
     range.limit = t.take_number("limit", 1, rows_max).value_or(rows_usual);
     range.skip = t.take_number("cursor", 0, std::uint64_t(INT64_MAX)).value_or(0);
     link_ += "&limit=" + std::to_string(range.limit);
-    t.finish("order, descending, from, to, limit, cursor, watch");
+    auto after = t.take("after");
+    if (after) range.after = row_of_cursor(*after, index.name());
+    if (after && !range.after) t.refuse("'after' is not from a page in this order. Use `next` as it is.");
+    t.finish("order, descending, from, to, limit, after, cursor, watch, reach, deadline");
 }
 
-void ordered_list::append(index_page const& page, std::string& out) const {
-    out += "{\"rows\":[";
+/// The next page begins behind the last row that the client sees. Hidden rows are only counted, because a cursor
+/// would show their keys.
+std::string ordered_list::next_page(index_page const& page, index_row const* last_shown) const {
+    auto const end = page.first + page.rows.size();
+    if (end >= page.total) return "null";
+    auto link = "\"" + link_;
+    if (!last_shown || last_shown->key.size() + last_shown->value.size() > cursor_row_max)
+        return link + "&cursor=" + std::to_string(end) + "\"";
+    link += "&after=" + cursor_of_row(*last_shown, index_.name());
+    if (auto hidden = &page.rows.back() - last_shown) link += "&cursor=" + std::to_string(hidden);
+    return link + "\"";
+}
+
+awaitable<std::string> ordered_list::json_of(index_page page) const {
+    std::string out = "{\"rows\":[";
+    index_row const* last = nullptr;
+    std::size_t shown = 0;
     for (auto& row : page.rows) {
-        if (&row != &page.rows.front()) out += ',';
-        out += "{\"key\":";
+        bool is_allowed = true;
+        if (only_) is_allowed = co_await only_->allows_key(row.key);
+        if (!is_allowed) continue;
+        out += shown++ ? ",{\"key\":" : "{\"key\":";
         append_json(row.key, out);
         boost::json::value value;
         value_to_json(index_.kind, row.value, value);
         out.append(",\"value\":").append(json_text(value)).append("}");
+        last = &row;
     }
-    auto end = page.first + page.rows.size();
-    out += "],\"total\":" + std::to_string(page.total) + ",\"next\":";
-    out += end < page.total ? "\"" + link_ + "&cursor=" + std::to_string(end) + "\"}" : "null}";
+    auto total = shown == page.rows.size() ? page.total : shown;
+    co_return out + "],\"total\":" + std::to_string(total) + ",\"next\":" + next_page(page, last) + "}";
 }
 
 awaitable<void> ordered_list::read(response& a) const {
     auto page = co_await wait_for<void(boost::system::error_code, index_page)>(asio::use_awaitable, what_.reading());
-    append(page, a.body);
+    a.body = co_await json_of(std::move(page));
     a.body += '\n';
 }
 

@@ -21,13 +21,17 @@ class ordered_list {
     served_index const& index_;
     query_body what_;
     std::string link_; // the URL of the next page, without the cursor
+    std::shared_ptr<permit> only_; // if set, the client sees only the rows that it allows
+
+    std::string next_page(index_page const& page, index_row const* last_shown) const;
 
 public:
-    ordered_list(space const& in, served_index const& index, target& t);
+    ordered_list(space const& in, served_index const& index, target& t, std::shared_ptr<permit> only);
 
     awaitable<void> read(response& a) const;
     std::unique_ptr<feed> watch() const;
-    void append(index_page const& page, std::string& out) const;
+    /// The answer for this page.
+    awaitable<std::string> json_of(index_page page) const;
 };
 
 } // namespace dunlin::web

@@ -9,6 +9,7 @@
 #pragma once
 #include "../../net/system.hpp"
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
@@ -31,6 +32,10 @@ struct gateway_request {
     std::string method = "GET", path, body;        // the path is decoded, and has no query
     std::map<std::string, std::string> query = {}; // decoded: /hello?name=ada has "name", which is "ada"
     std::map<std::string, std::string, header_order> headers = {};
+    /// All parameters in their order, also those of one name. `query` has only the first of each name.
+    std::vector<std::pair<std::string, std::string>> parameters = {};
+    /// What the client has sent after `Authorization: Bearer`, or in the subprotocol `token.` of a WebSocket.
+    std::string token = {};
 
     /// Empty if there is no such parameter.
     std::string query_value(std::string const& name) const {
@@ -75,6 +80,14 @@ struct gateway_page {
     unsigned status = 200;
     std::string type = "text/plain; charset=utf-8", body;
     std::vector<std::pair<std::string, std::string>> headers = {}; // more header fields, such as Set-Cookie
+    std::function<awaitable<void>()> sender = {};                  // set by the gateway, for flush()
+
+    /// Sends what `body` has so far, waits until the client has taken it, and empties `body`. The first call also sends
+    /// the status and the header fields. Throws if the client is gone. Without a connection, it keeps the body.
+    awaitable<void> flush() const { return sender ? sender() : send_nothing(); }
+
+private:
+    static awaitable<void> send_nothing() { co_return; }
 };
 
 } // namespace dunlin

@@ -20,7 +20,8 @@ struct page {
     std::function<void(response&)> write; // runs on the node's executor, and does not wait
     /// If set, this function answers instead of `write`, for all methods. If `path` ends with a slash, the function
     /// also answers for all paths below it.
-    std::function<awaitable<void>(request const&, target const&, response&)> answer = {};
+    std::function<awaitable<void>(request const&, response&)> answer = {};
+    bool is_inspected = false; // the program decides who may read it (access::inspect)
 
     bool is_at(std::string_view asked) const {
         return asked == path || (answer && path.size() > 1 && path.ends_with('/') && asked.starts_with(path));

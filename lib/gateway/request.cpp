@@ -1,7 +1,6 @@
 #include "request.hpp"
 #include <boost/beast/core/string.hpp>
 #include <boost/beast/http/basic_parser.hpp>
-#include <boost/beast/http/rfc7230.hpp>
 #include <boost/version.hpp>
 
 namespace dunlin::web {
@@ -13,11 +12,6 @@ using beast_text = boost::beast::string_view;
 
 std::string_view view(beast_text t) { return {t.data(), t.size()}; }
 } // namespace
-
-bool wants_websocket(request const& q) {
-    return q.method == verb::get &&
-           http::token_list(beast_text(q.upgrade.data(), q.upgrade.size())).exists("websocket");
-}
 
 /// Receives the callbacks of Beast's parser. A body of known length is not copied. Only a chunked body is assembled.
 class body_reader final : public http::basic_parser<true> {
@@ -34,32 +28,6 @@ public:
     }
 
 private:
-    std::string_view* place(http::field f, std::string_view name) {
-        switch (f) {
-        case http::field::host:
-            return &into->host;
-        case http::field::origin:
-            return &into->origin;
-        case http::field::authorization:
-            return &into->authorization;
-        case http::field::prefer:
-            return &into->prefer;
-        case http::field::upgrade:
-            return &into->upgrade;
-        case http::field::sec_websocket_protocol:
-            return &into->protocols;
-        case http::field::access_control_request_method:
-            return &into->asked_method;
-        case http::field::unknown:
-            break;
-        default:
-            return nullptr;
-        }
-        if (boost::beast::iequals(name, "Idempotency-Key")) return &into->idempotency_key;
-        if (boost::beast::iequals(name, "Sec-Fetch-Site")) return &into->fetch_site;
-        if (boost::beast::iequals(name, "Sec-Fetch-Mode")) return &into->fetch_mode;
-        return nullptr;
-    }
     void refuse(std::string why, error_code& ec) {
         wrong = std::move(why);
         ec = http::error::bad_value;
@@ -78,14 +46,9 @@ private:
         if (is_folded && !value.empty()) return refuse("a header field goes over several lines", ec);
         if (f == http::field::transfer_encoding && !boost::beast::iequals(value, "chunked"))
             return refuse("the only Transfer-Encoding here is 'chunked'", ec);
-        if (f == http::field::expect) expects = boost::beast::iequals(value, "100-continue");
-        if (f == http::field::forwarded || f == http::field::via || boost::beast::iequals(name, "X-Forwarded-For"))
-            into->is_forwarded = true;
-        auto to = place(f, view(name));
-        if (!to) return;
-        if (to->data() && f != http::field::prefer)
-            return refuse("the header field " + std::string(view(name)) + " is there twice", ec);
-        *to = value.empty() ? std::string_view("") : view(value);
+        if (f == http::field::expect && boost::beast::iequals(value, "100-continue")) expects = into->version >= 11;
+        if (!into->take_field(f, view(name), view(value)))
+            refuse("the header field " + std::string(view(name)) + " is there twice", ec);
     }
 #if BOOST_VERSION >= 109000 // earlier versions pass trailer fields to on_field_impl
     void on_trailer_field_impl(http::field, beast_text, beast_text, error_code&) override {}

@@ -7,11 +7,14 @@
 //         the connection.
 // Cost    Each byte is looked at a constant number of times, even if the bytes arrive one by one.
 #pragma once
+#include <boost/beast/http/field.hpp>
 #include <boost/beast/http/verb.hpp>
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace dunlin::web {
 
@@ -20,15 +23,33 @@ using boost::beast::http::verb;
 struct request {
     verb method = verb::unknown;
     std::string_view target;
-    std::string_view host, origin, authorization, fetch_site, fetch_mode, idempotency_key, prefer, upgrade;
-    std::string_view protocols;    // the subprotocols that a WebSocket client offers
+    std::string_view host, origin, authorization, fetch_site, fetch_mode, idempotency_key, upgrade;
     std::string_view asked_method; // in a CORS preflight: the method that the page wants to use
     std::string_view header;       // the whole header, including the request line
     std::string_view body;
     unsigned version = 11;
     bool keep_alive = true;
     bool is_forwarded = false; // a header field shows that the request came through a proxy
+    bool is_conditional = false, has_tokens = false;       // it has If-Match or If-None-Match; it has Dunlin-Token
+    bool is_unusual = false;                               // it has a field that unsupported() must look at
+    bool prefers_minimal = false, prefers_current = false; // Prefer has return=minimal; it has repeat=current
+
+    /// Takes note of a header field. False if it may be there only once, and was there before.
+    bool take_field(boost::beast::http::field f, std::string_view name, std::string_view value);
+    /// The value of a header field. The values of several lines are joined with a comma.
+    std::optional<std::string> field(std::string_view name) const;
+    /// The names and values of all header fields.
+    std::vector<std::pair<std::string_view, std::string_view>> fields() const;
+    /// The subprotocols that a WebSocket client offers, as a list.
+    std::string protocols() const { return field("Sec-WebSocket-Protocol").value_or(""); }
+
+private:
+    bool knows_return_ = false; // only the first preference of a name counts (RFC 7240)
+    void take_preferences(std::string_view list);
 };
+
+/// The items of a list in a header field, without spaces around them. A comma in quotes does not separate.
+std::vector<std::string_view> items_of(std::string_view list);
 
 /// Whether the request can change something.
 inline bool is_write(request const& q) {
@@ -44,6 +65,9 @@ struct refusal {
     std::string detail;
     explicit operator bool() const { return status != 0; }
 };
+
+/// Refuses a request for objects that has a header field or a body whose meaning the gateway would have to ignore.
+refusal unsupported(request const& q);
 
 class body_reader;
 

@@ -3,6 +3,7 @@
 #include "../../net/explain.hpp"
 #include "../error.hpp"
 #include <algorithm>
+#include <boost/beast/core/string.hpp>
 #include <boost/beast/http/status.hpp>
 #include <boost/json/serialize.hpp>
 #include <boost/json/string.hpp>
@@ -20,7 +21,8 @@ std::string_view reason(unsigned status) {
 /// Tells clients whether the request was wrong (4xx), or could succeed later (5xx).
 unsigned status_of(boost::system::error_code const& ec) {
     if (ec == crdt_errc::bad_operation || ec == crdt_errc::not_utf8 || ec == node_errc::bad_name) return 400;
-    if (ec == node_errc::read_only) return 403;
+    if (ec == node_errc::bad_token) return 400;
+    if (ec == node_errc::read_only || ec == node_errc::forbidden) return 403;
     if (ec == node_errc::unknown_type) return 404;
     if (ec == crdt_errc::too_few_rights || ec == node_errc::rights_elsewhere) return 409;
     if (ec == node_errc::turn_too_large) return 413;
@@ -54,6 +56,12 @@ void response::add_header(std::string_view name, std::string_view value) {
     std::remove_copy_if(value.begin(), value.end(), std::back_inserter(text), is_control);
 }
 
+std::string_view response::header(std::string_view name) const {
+    for (auto& [its_name, value] : headers)
+        if (boost::beast::iequals(its_name, name)) return value;
+    return {};
+}
+
 void response::problem(boost::system::system_error const& e) {
     auto text = e.code().message(), subject = subject_of(e);
     std::string_view name = text;
@@ -64,6 +72,10 @@ void response::problem(boost::system::system_error const& e) {
 }
 
 void response::problem(unsigned with_status, std::string_view detail, std::string_view code) {
+    // These fields describe the answer that this error replaces.
+    std::erase_if(headers, [](auto& h) {
+        return boost::beast::iequals(h.first, "ETag") || boost::beast::iequals(h.first, "Cache-Control");
+    });
     status = with_status;
     type = "application/problem+json";
     body = R"({"type":"about:blank","title":)";
@@ -93,8 +105,7 @@ std::string const& response_writer::common(std::chrono::milliseconds now) {
                                              "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
     std::snprintf(date, sizeof date, "%s, %02d %s %04d %02d:%02d:%02d GMT", days[parts.tm_wday], parts.tm_mday,
                   months[parts.tm_mon], parts.tm_year + 1900, parts.tm_hour, parts.tm_min, parts.tm_sec);
-    common_ =
-        std::string("\r\nCache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\nDate: ") + date + "\r\n\r\n";
+    common_ = std::string("X-Content-Type-Options: nosniff\r\nDate: ") + date + "\r\n\r\n";
     return common_;
 }
 
@@ -109,6 +120,7 @@ void response_writer::begin(response const& r, std::string& out) {
         out += "\r\n";
     }
     for (auto& [name, value] : r.headers) out.append(name).append(": ").append(value).append("\r\n");
+    if (r.header("Cache-Control").empty()) out += "Cache-Control: no-store\r\n";
 }
 
 void response_writer::write(response const& r, request const& q, bool keep_alive, std::chrono::milliseconds now,
@@ -118,23 +130,24 @@ void response_writer::write(response const& r, request const& q, bool keep_alive
         out += "Connection: close\r\n";
     else if (q.version < 11)
         out += "Connection: keep-alive\r\n";
-    if (r.status != 204) {
+    if (r.has_body()) {
         out += "Content-Type: ";
         out += r.type;
         out += "\r\nContent-Length: ";
         append_number(r.body.size(), out);
-    } else {
-        out.resize(out.size() - 2); // remove the last CRLF, because common() begins with one
+        out += "\r\n";
     }
     out += common(now);
-    if (q.method != verb::head && r.status != 204) out += r.body;
+    if (q.method != verb::head && r.has_body()) out += r.body;
 }
 
-void response_writer::begin_stream(response const& r, std::chrono::milliseconds now, std::string& out) {
+void response_writer::begin_stream(response const& r, bool in_chunks, bool keep_alive, std::chrono::milliseconds now,
+                                   std::string& out) {
     begin(r, out);
-    out += "Connection: close\r\nContent-Type: ";
-    out += r.type;
-    out += common(now);
+    if (in_chunks) out += "Transfer-Encoding: chunked\r\n";
+    if (!keep_alive) out += "Connection: close\r\n";
+    out += "X-Accel-Buffering: no\r\n"; // or nginx would hold the parts back
+    out.append("Content-Type: ").append(r.type).append("\r\n").append(common(now));
 }
 
 } // namespace dunlin::web

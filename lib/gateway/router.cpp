@@ -1,6 +1,7 @@
 #include "router.hpp"
 #include "../node/node_body.hpp"
-#include "inspector.hpp"
+#include "conditions.hpp"
+#include "program_pages.hpp"
 
 namespace dunlin::web {
 
@@ -31,6 +32,32 @@ router::router(std::shared_ptr<node_body> node, gateway_options const& o)
 
 void router::declare(struct_ops const& type) { node_->space_named("main", node_->executor()).body()->type_of(type); }
 
+void router::authorize(decltype(authority::decides) decides) {
+    if (!decides) throw_bad_call("authorize() got an empty function; pass one that decides");
+    authority_ = std::make_shared<authority>(authority{std::move(decides), node_->executor(), node_->seams().clock});
+}
+
+std::shared_ptr<applicant const> router::applicant_of(request const& q) const {
+    if (!authority_) return nullptr;
+    return std::make_shared<applicant>(applicant{authority_, for_program(with_path_as_target(q)), guard_.has_token(q)});
+}
+
+bool router::is_probe(request const& q) {
+    auto path = with_path_as_target(q).target;
+    path = path.substr(0, path.find('?'));
+    return path == "/livez" || path == "/readyz" || path == "/metrics";
+}
+
+void router::add_cors(request const& q, response& a) const {
+    if (options_.origins().empty()) return;
+    a.add_header("Vary", "Origin"); // also without an Origin, or a cache would give that answer to all
+    if (!guard_.is_known_page(q)) return;
+    a.add_header("Access-Control-Allow-Origin", q.origin);
+    a.add_header("Access-Control-Allow-Credentials", "true");
+    a.add_header("Access-Control-Expose-Headers",
+                 "Allow, Dunlin-Token, ETag, Preference-Applied, Retry-After, WWW-Authenticate");
+}
+
 page const* router::page_at(std::string_view path) const {
     for (auto& p : pages_)
         if (p.is_at(path)) return &p;
@@ -52,25 +79,23 @@ outcome router::route(request const& q, bool is_local, response& a) {
     target t(q.target);
     bool is_object = t[0] == "v1";
     auto page = is_object ? nullptr : page_at(t.path());
-    // Add the CORS headers first, so that the web page can also read a refusal.
-    if (guard_.is_known_page(q)) {
-        a.add_header("Access-Control-Allow-Origin", q.origin);
-        a.add_header("Vary", "Origin");
-    }
-    if (auto wrong = guard_.check(q, is_local, page && page->is_open)) {
+    add_cors(q, a); // first, so that the web page can also read a refusal
+    bool is_authorized = authority_ && (is_object || (page && page->is_inspected));
+    bool needs_no_token = is_authorized && (options_.is_anonymous() || !guard_.has_tokens());
+    if (auto wrong = guard_.check(q, is_local, needs_no_token || (page && page->is_open))) {
         if (wrong.status == 401) a.add_header("WWW-Authenticate", "Bearer");
         a.problem(wrong);
         return outcome::answered;
     }
     if (q.method == verb::options) {
-        answer_options(q, a);
+        answer_options(q, page, a);
         return outcome::answered;
     }
     if (t.why()) {
         a.problem(t.why());
         return outcome::answered;
     }
-    if (is_object) return objects_.begin(q, t, a);
+    if (is_object) return objects_.begin(q, t, !is_authorized, a);
     if (!page) {
         a.problem(404,
                   "There is nothing here. Objects are at /v1/SPACE/TYPE/KEY, their description at /openapi.json, and a "
@@ -80,39 +105,62 @@ outcome router::route(request const& q, bool is_local, response& a) {
     } else if (is_write(q)) {
         a.add_header("Allow", "GET, HEAD, OPTIONS");
         a.problem(405, "This page can only be read.");
+    } else if (is_authorized) {
+        return outcome::waits;
     } else {
         page->write(a);
+        check_conditions(q, a);
     }
     return outcome::answered;
 }
 
-/// Answers an OPTIONS request. For a CORS preflight from an allowed origin, also lists what the page may do.
-void router::answer_options(request const& q, response& a) const {
+/// Answers an OPTIONS request. A page from an allowed origin may use any method and any header field: the request
+/// itself is checked when it comes.
+void router::answer_options(request const& q, page const* at, response& a) const {
     a.status = 204;
-    a.add_header("Allow", methods);
+    a.add_header("Allow", !at          ? methods
+                          : at->answer ? "GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS"
+                                       : "GET, HEAD, OPTIONS");
     if (q.asked_method.empty() || !guard_.is_known_page(q)) return;
-    a.add_header("Access-Control-Allow-Methods", methods);
-    a.add_header("Access-Control-Allow-Headers", "Authorization, Content-Type, Idempotency-Key, Prefer");
+    std::string allowed(methods);
+    if (std::ranges::count(items_of(methods), q.asked_method) == 0) allowed.append(", ").append(q.asked_method);
+    a.add_header("Access-Control-Allow-Methods", allowed);
+    auto asked = q.field("Access-Control-Request-Headers");
+    a.add_header("Access-Control-Allow-Headers",
+                 "Authorization, Content-Type, Idempotency-Key, Prefer, Dunlin-Token" + (asked ? ", " + *asked : ""));
     a.add_header("Access-Control-Allow-Private-Network", "true");
     a.add_header("Access-Control-Max-Age", "600");
+}
+
+awaitable<void> router::inspect_page(request const& q, page const& at, response& a) const {
+    permit asks(applicant_of(q), {.action = access::inspect});
+    co_await asks.require();
+    at.write(a);
 }
 
 awaitable<void> router::finish(request const& sent, response& a) {
     request const q = with_path_as_target(sent);
     target t(q.target);
-    if (t[0] == "v1") co_return co_await objects_.finish(q, t, a);
+    if (t[0] == "v1") co_return co_await objects_.finish(q, t, applicant_of(q), a);
+    auto& at = *page_at(t.path());
     try {
-        co_await page_at(t.path())->answer(q, t, a);
-    } catch (boost::system::system_error const& e) { a.problem(e); } catch (std::exception const& e) {
-        a.problem(500, e.what());
+        auto work = at.answer ? at.answer(q, a) : inspect_page(q, at, a);
+        co_await std::move(work);
+    } catch (std::exception const& e) {
+        if (a.parts && a.parts->has_begun()) throw; // it is too late for an error as the answer
+        auto known = dynamic_cast<boost::system::system_error const*>(&e);
+        known ? a.problem(*known) : a.problem(500, e.what());
     }
 }
 
-std::unique_ptr<feed> router::watch(std::string_view of, response& a) {
+std::unique_ptr<feed> router::watch(std::string_view of, std::string_view tokens,
+                                    std::shared_ptr<applicant const> const& who, response& a) {
     request q;
     q.target = of;
     target t(with_path_as_target(q).target);
-    return is_inspected(t) ? inspect(*node_, t, a) : objects_.watch(t, a);
+    try {
+        return objects_.watch(t, tokens, who, a);
+    } catch (boost::system::system_error const& e) { return a.problem(e), nullptr; }
 }
 
 } // namespace dunlin::web

@@ -26,7 +26,18 @@ public:
     /// Answers the request at once if it does not have to wait. `is_local` is true if the client is on this machine.
     outcome begin(request const& q, bool is_local, response& a);
     awaitable<void> finish(request const& q, response& a);
-    std::unique_ptr<feed> watch(std::string_view target, response& a);
+    /// `tokens` names changes that the watch must show. `who` is from applicant_of().
+    std::unique_ptr<feed> watch(std::string_view target, std::string_view tokens,
+                                std::shared_ptr<applicant const> const& who, response& a);
+    /// Who has sent the request, for the program that authorizes it. Null if the program does not do that.
+    std::shared_ptr<applicant const> applicant_of(request const& q) const;
+    /// Adds the header fields that let a page from another origin read the answer. begin() does this by itself.
+    void add_cors(request const& q, response& a) const;
+    /// True for a request of a monitoring system, which is served even if there are too many connections.
+    static bool is_probe(request const& q);
+
+    void authorize(decltype(authority::decides) decides);
+    bool authorizes() const { return bool(authority_); }
 
     /// Declares this type in the space `main`.
     void declare(struct_ops const& type);
@@ -39,10 +50,12 @@ private:
     guard guard_;
     objects objects_;
     std::deque<page> pages_; // a deque, so that pages do not move when the program adds one
+    std::shared_ptr<authority const> authority_; // null if the program does not authorize requests
 
     page const* page_at(std::string_view path) const;
     outcome route(request const& q, bool is_local, response& a);
-    void answer_options(request const& q, response& a) const;
+    void answer_options(request const& q, page const* at, response& a) const;
+    awaitable<void> inspect_page(request const& q, page const& at, response& a) const;
 };
 
 } // namespace dunlin::web

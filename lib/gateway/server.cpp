@@ -6,6 +6,7 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <fcntl.h>
+#include <sys/resource.h>
 
 namespace dunlin::web {
 
@@ -15,6 +16,8 @@ using boost::system::error_code;
 namespace {
 constexpr std::chrono::seconds last_answers{5}; // how long stop() waits for running requests
 constexpr int backlog = 1024;
+constexpr std::size_t spare_max = 32;        // connections beyond the limit, so that probes get through
+constexpr std::size_t files_kept = 256;      // open files for these, for peers, for the data file and for the program
 constexpr std::size_t handshakes_least = 10; // lowest limit for TLS handshakes per second and address
 
 /// Sets FD_CLOEXEC, so that programs that this process starts do not inherit the socket. Asio does not set this flag.
@@ -29,11 +32,30 @@ bool is_lack_of_room(error_code const& ec) {
 server::server(std::shared_ptr<node_body> node, gateway_options o)
     : options_(std::move(o)), node_(std::move(node)), clock_(node_->seams().clock), router_(node_, options_),
       executor_(node_->executor()), acceptor_(executor_), ticks_(clock_.make_timer(executor_)),
-      limit_(clock_.make_timer(executor_)), rest_(clock_.make_timer(executor_)), work_(executor_) {
+      limit_(clock_.make_timer(executor_)), rest_(clock_.make_timer(executor_)), work_(executor_),
+      spare_work_(executor_) {
     if (options_.has_tls()) certificate_.emplace(options_.tls_certificate(), options_.tls_key());
 }
 
+/// Without this limit, clients could take all open files, and then no peer could connect.
+void server::fit_into_open_files() {
+    rlimit files{};
+    if (::getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur == RLIM_INFINITY) return;
+    auto room = std::size_t(files.rlim_cur - std::min<rlim_t>(files_kept, files.rlim_cur / 2));
+    if (room >= connections_max_) return;
+    auto text = "the gateway takes only " + std::to_string(room) + " connections, not " +
+                std::to_string(connections_max_) + ", because the process may open only " +
+                std::to_string(files.rlim_cur) + " files; raise that limit with `ulimit -n " +
+                std::to_string(connections_max_ + files_kept) + "`, or lower gateway_options::connections_max()";
+    node_->alarm({alarm_kind::setting, text, severity::warning});
+    connections_max_ = room;
+}
+
 void server::listen() {
+    if (options_.is_anonymous() && !router_.authorizes())
+        throw boost::system::system_error(reworded(node_errc::refused_listen,
+                                                   "gateway_options.anonymous: everybody could read and write; call "
+                                                   "gateway::authorize() before start()"));
     auto at = parse_address(options_.listen());
     if (at.host == "localhost") at.host = "127.0.0.1";
     error_code ec;
@@ -53,6 +75,7 @@ void server::listen() {
     }
     where = acceptor_.local_endpoint();
     address_ = address_text(where.address().to_string(), where.port());
+    fit_into_open_files();
     work_.spawn(accept(), shared_from_this());
     // The result is ignored here, because the node itself reports a failed start as an alarm.
     asio::post(executor_, [node = node_] { node->start([](error_code) {}); });
@@ -96,11 +119,6 @@ awaitable<void> server::pause() {
 
 void server::serve(tcp::socket from, std::string_view already_read, certificate const* with) {
     if (stopping_) return;
-    // The test is > and not >=, because accept() is one of the running tasks.
-    if (work_.running() > options_.connections_max()) {
-        if (!with) refuse(std::move(from));
-        return;
-    }
     keep_from_programs(from.native_handle());
     error_code gone;
     auto address = from.remote_endpoint(gone).address();
@@ -111,20 +129,24 @@ void server::serve(tcp::socket from, std::string_view already_read, certificate 
                                             std::move(counter));
     one->add(already_read);
     open_.push_back(*one);
-    work_.spawn(one->run(), one);
+    // The test is > and not >=, because accept() is one of the running tasks.
+    if (work_.running() > connections_max_)
+        add_spare(one);
+    else
+        work_.spawn(one->run(), one);
     if (!std::exchange(ticking_, true)) tick();
 }
 
-/// Sends status 503 without reading the request. The client may miss the answer, but sees that the connection ended.
-void server::refuse(tcp::socket from) {
-    response a;
-    a.problem(503, "Too many connections are open. Try again later, or close some.");
-    a.add_header("Retry-After", "1");
-    std::string text;
-    writer_.write(a, request(), false, now(), text);
-    error_code gone;
-    from.non_blocking(true, gone);
-    from.write_some(asio::buffer(text), gone);
+/// A probe sends its request at once. So closing the oldest spare connection leaves it enough time.
+void server::add_spare(std::shared_ptr<connection> const& one) {
+    std::erase_if(spare_, [](auto& weak) { return weak.expired(); });
+    if (spare_.size() >= spare_max) {
+        spare_.front().lock()->close();
+        spare_.pop_front();
+    }
+    one->be_spare();
+    spare_.push_back(one);
+    spare_work_.spawn(one->run(), one);
 }
 
 /// Runs once a second while there are connections, and lets each connection check its timeout.
@@ -164,6 +186,10 @@ refusal server::no_room() {
 
 refusal server::too_many_requests() { return {429, "This address has sent too many requests. Go on in a second."}; }
 
+refusal server::too_many_connections() {
+    return {503, "Too many connections are open. Try again later, or close some."};
+}
+
 void server::count_anew(request_counter& c) const {
     if (c.second != second_) c = {0, 0, second_};
 }
@@ -190,6 +216,7 @@ awaitable<void> server::stop() {
     co_await work_.join(*limit_, last_answers);
     drop();
     co_await work_.join();
+    co_await spare_work_.join();
 }
 
 void server::drop() {
@@ -200,6 +227,7 @@ void server::drop() {
     ticks_->cancel();
     limit_->cancel();
     work_.cancel();
+    spare_work_.cancel();
 }
 
 } // namespace dunlin::web

@@ -48,6 +48,7 @@ public:
     /// Like admit(), but counts a TLS handshake, which takes much more time than a request.
     bool admit_handshake(request_counter& c) const;
     static refusal too_many_requests();
+    static refusal too_many_connections();
 
 private:
     gateway_options const options_;
@@ -64,7 +65,10 @@ private:
     std::uint64_t second_ = 1;
     std::map<std::string, std::shared_ptr<request_counter>> counters_; // by address, shared by its connections
     boost::intrusive::list<connection, boost::intrusive::constant_time_size<false>> open_;
-    task_group work_;
+    /// The connections beyond the limit, oldest first. Some of them may have ended.
+    std::deque<std::weak_ptr<connection>> spare_;
+    std::size_t connections_max_ = options_.connections_max(); // or less, if the process may not open so many files
+    task_group work_, spare_work_;
 
     awaitable<void> accept();
     awaitable<bool> accept_one();
@@ -73,7 +77,8 @@ private:
     void tick();
     std::shared_ptr<request_counter> counter_of(boost::asio::ip::address const& from);
     void count_anew(request_counter& c) const;
-    void refuse(tcp::socket from);
+    void fit_into_open_files();
+    void add_spare(std::shared_ptr<connection> const& one);
 };
 
 } // namespace dunlin::web

@@ -7,16 +7,16 @@ namespace dunlin::web {
 
 namespace asio = boost::asio;
 
-awaitable<void> shared_save::wait() {
-    auto join = [this](auto own) {
-        waiting_.push_back(std::move(own));
-        if (waiting_.size() > 1) return;
+awaitable<std::string> shared_save::wait(bool needs_disk) {
+    auto join = [this, needs_disk](auto own) {
+        (needs_disk ? for_disk_ : for_seal_).push_back(std::move(own));
+        if (for_disk_.size() + for_seal_.size() > 1) return;
         asio::post(space_.executor(), [weak = weak_from_this()] {
             if (auto alive = weak.lock()) alive->seal();
         });
     };
-    return asio::async_initiate<asio::use_awaitable_t<> const, void(boost::system::error_code)>(join,
-                                                                                                asio::use_awaitable);
+    using ended = void(boost::system::error_code, std::string);
+    return asio::async_initiate<asio::use_awaitable_t<> const, ended>(join, asio::use_awaitable);
 }
 
 /// Seals the turn, and answers the waiting requests when this node's latest entry is saved. The receipt of
@@ -25,10 +25,15 @@ void shared_save::seal() {
     space_.seal();
     auto& body = space_.body();
     receipt last(body, dot(body->self(), body->known()[body->self()].number));
-    last.saved([all = std::move(waiting_)](boost::system::error_code ec) mutable {
-        for (auto& one : all) std::move(one)(ec);
-    });
-    waiting_.clear();
+    auto const token = last.token();
+    auto answer = [token](std::vector<handler> all, boost::system::error_code ec) {
+        for (auto& one : all) std::move(one)(ec, token);
+    };
+    if (!for_disk_.empty())
+        last.saved([answer, all = std::exchange(for_disk_, {})](boost::system::error_code ec) mutable {
+            answer(std::move(all), ec);
+        });
+    answer(std::exchange(for_seal_, {}), {});
 }
 
 } // namespace dunlin::web

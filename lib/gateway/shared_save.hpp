@@ -16,16 +16,16 @@
 namespace dunlin::web {
 
 class shared_save : public std::enable_shared_from_this<shared_save> {
-    using handler = boost::asio::any_completion_handler<void(boost::system::error_code)>;
+    using handler = boost::asio::any_completion_handler<void(boost::system::error_code, std::string)>;
     space const space_;
-    std::vector<handler> waiting_;
+    std::vector<handler> for_disk_, for_seal_;
 
     void seal();
 
 public:
     explicit shared_save(space s) : space_(std::move(s)) {}
-    /// Waits until all changes that were made before this call are saved.
-    awaitable<void> wait();
+    /// Waits until all changes that were made before this call are saved, or only sealed. Returns their token.
+    awaitable<std::string> wait(bool needs_disk);
 };
 
 } // namespace dunlin::web

@@ -64,7 +64,6 @@ void target::read_path() {
         auto end = std::min(path_.find('/', at), path_.size());
         auto segment = path_.substr(at, end - at);
         at = end + 1;
-        if (size_ == segments_max) return refuse("The path has too many parts. A slash in a key is written as %2F.");
         if (segment.find('%') != segment.npos) {
             auto begin = decoded_.size();
             if (!append_decoded(segment, false, decoded_))
@@ -73,7 +72,8 @@ void target::read_path() {
         } else if (!is_utf8(segment)) {
             return refuse("The path is not UTF-8.");
         }
-        segments_[size_++] = segment;
+        if (size_ < segments_max) segments_[size_] = segment;
+        ++size_;
     }
 }
 
@@ -82,7 +82,7 @@ void target::read_query(std::string_view query) {
         auto one = query.substr(0, query.find('&'));
         query.remove_prefix(std::min(one.size() + 1, query.size()));
         if (one.empty()) continue;
-        if (parameters_.size() == parameters_max) return refuse("The query has too many parameters.");
+        if (parameters_.size() == parameters_max) return refuse("The query has more than 1,000 parameters.");
         auto name = one.substr(0, one.find('='));
         auto value = one.size() == name.size() ? std::string_view() : one.substr(name.size() + 1);
         auto& [to_name, to_value] = parameters_.emplace_back();
@@ -99,6 +99,14 @@ std::optional<std::string> target::take(std::string_view name) {
         return value;
     }
     return std::nullopt;
+}
+
+bool target::take_switch(std::string_view name) {
+    auto text = take(name);
+    if (!text || text == "false" || text == "False" || text == "0") return false;
+    if (text->empty() || text == "true" || text == "True" || text == "1") return true;
+    refuse("'" + std::string(name) + "' needs no value, or is true or false, not '" + *text + "'.");
+    return false;
 }
 
 bool target::has(std::string_view name) const {
@@ -118,8 +126,8 @@ std::optional<std::uint64_t> target::take_number(std::string_view name, std::uin
 
 void target::finish(std::string_view known) {
     if (parameters_.empty()) return;
-    refuse("The parameter '" + parameters_.front().first +
-           "' is not known here, or it is there twice. Possible: " + std::string(known) + ".");
+    refuse("The parameter '" + parameters_.front().first + "' is not known here, or it is there twice. " +
+           (known.empty() ? "Leave it out" : "Possible: " + std::string(known)) + ".");
 }
 
 } // namespace dunlin::web

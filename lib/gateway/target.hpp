@@ -15,7 +15,8 @@ namespace dunlin::web {
 
 class target {
 public:
-    static constexpr std::size_t segments_max = 5, parameters_max = 16;
+    /// Further segments are checked and counted, but not kept.
+    static constexpr std::size_t segments_max = 5, parameters_max = 1000;
 
     /// The characters of `from` must live as long as this object.
     explicit target(std::string_view from);
@@ -27,7 +28,7 @@ public:
     std::string_view path() const { return path_; } // as the client wrote it
     std::size_t size() const { return size_; }
     /// Segment `n` of the path, counted from 0. Empty if there is no such segment.
-    std::string_view operator[](std::size_t n) const { return n < size_ ? segments_[n] : std::string_view(); }
+    std::string_view operator[](std::size_t n) const { return n < segments_max ? segments_[n] : std::string_view(); }
 
     bool has_query() const { return !parameters_.empty(); }
     /// The parameters that were not taken out yet.
@@ -36,6 +37,8 @@ public:
     std::optional<std::string> take(std::string_view name);
     /// Like take(), for an integer from `least` to `most`. Sets why() if the value is not such a number.
     std::optional<std::uint64_t> take_number(std::string_view name, std::uint64_t least, std::uint64_t most);
+    /// Like take(), for a parameter that is true if it has no value. It may also be true, false, 1 or 0.
+    bool take_switch(std::string_view name);
     bool has(std::string_view name) const;
     /// Sets why(), unless it is set already.
     void refuse(std::string detail) {

@@ -12,12 +12,44 @@ namespace {
 struct any_list : list_body {
     static void const* element(list_body const& of, std::size_t at) { return (of.*&any_list::child)(at); }
 };
+
+/// Gives access to the elements of a map that are not shown.
+struct any_map : map_body {
+    static void const* hidden(map_body const& of, bytes_view name) {
+        for (std::uint32_t at = 0; at < (of.*&any_map::row_count)(); ++at)
+            if ((of.*&any_map::key)(at) == name) return (of.*&any_map::child_at)(at);
+        return nullptr;
+    }
+    static void const* element(map_body const& of, bytes_view name, bool sees_hidden) {
+        auto shown = (of.*&any_map::look)(name);
+        return shown || !sees_hidden ? shown : hidden(of, name);
+    }
+};
 } // namespace
 
 text_place::text_place(std::string_view path) : path_(read_path(path)), elements_(path_.size()) {}
 
 void text_place::fail(std::string const& problem) const {
     throw boost::system::system_error(crdt_errc::bad_operation, "'" + printable(path_text(path_)) + "': " + problem);
+}
+
+text_place::elements text_place::followed() const {
+    elements all;
+    for (std::size_t n = 0; n < elements_.size(); ++n)
+        if (auto& one = elements_[n]) all[n] = one->element();
+    return all;
+}
+
+void text_place::follow(elements const& all) {
+    for (auto& [n, name] : all)
+        if (n < elements_.size()) elements_[n].emplace(name);
+}
+
+bool text_place::knows_elements(object const& o) {
+    try {
+        walk(o, true);
+    } catch (boost::system::system_error const&) { return !lacks_element_; }
+    return true;
 }
 
 /// Returns the current position of the list element that the n-th name of the path refers to.
@@ -27,6 +59,7 @@ std::size_t text_place::position_in(list_body const* list, std::size_t n) {
     auto size = list ? list->size() : 0;
     if (element) {
         auto now = list ? list->position(*element) : std::nullopt;
+        lacks_element_ = !now;
         if (!now || *now >= size || list->cursor(*now) != *element)
             fail("the element of the list that had the position " + name + " was erased: read the object again");
         name = std::to_string(*now);
@@ -43,11 +76,12 @@ std::size_t text_place::position_in(list_body const* list, std::size_t n) {
 
 /// Walks along the path. `v` is the value reached so far, and `kind` is its kind (crdt/type/type_ops.hpp). `v` is null
 /// once the path has passed something that does not exist.
-text const* text_place::find(object const& o) {
+text const* text_place::walk(object const& o, bool sees_hidden) {
+    lacks_element_ = false;
     std::string_view kind = o.fields().kind();
     // `fields` describes the struct that the walk has reached. At a map or list, it describes the elements.
     auto fields = o.made_by;
-    void const* v = o.shows() ? o.value() : nullptr;
+    void const* v = sees_hidden || o.shows() ? o.value() : nullptr;
     // The member name read so far. The path may give a member `outer.inner` as one segment or as two.
     std::string name;
     for (std::size_t n = 0; n < path_.size(); ++n) {
@@ -66,9 +100,7 @@ text const* text_place::find(object const& o) {
             std::string problem;
             auto key = value_from_key(kind[1], path_[n], problem);
             if (!key) fail(problem);
-            encoder path;
-            path.bytes(*key);
-            if (v) v = static_cast<map_body const*>(v)->look_path(path.view());
+            if (v) v = any_map::element(*static_cast<map_body const*>(v), *key, sees_hidden);
             kind.remove_prefix(2);
         } else if (here == 'L') {
             auto list = static_cast<list_body const*>(v);

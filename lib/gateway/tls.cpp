@@ -1,10 +1,12 @@
 #include "tls.hpp"
 #include "../../net/explain.hpp"
 #include "../error.hpp"
+#include <fcntl.h>
 #include <filesystem>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 namespace dunlin::web {
 
@@ -94,8 +96,8 @@ certificate::certificate(std::string chain_file, std::string key_file)
         throw boost::system::system_error(reworded(make_error_code(node_errc::bad_option), problem_));
 }
 
-/// Returns the inode, size and modification time of the certificate file and of the key file. The result changes when
-/// either file is replaced or written again.
+/// Describes the certificate file and the key file. The result changes when either file is replaced or written again,
+/// or gets another owner or other permissions.
 certificate::stamp certificate::now() const {
     stamp all{};
     auto at = all.begin();
@@ -105,6 +107,9 @@ certificate::stamp certificate::now() const {
         ::stat(file->c_str(), &s);
         *at++ = std::int64_t(s.st_ino);
         *at++ = std::int64_t(s.st_size);
+        *at++ = std::int64_t(s.st_ctime);
+        *at++ = std::int64_t(s.st_mode);
+        *at++ = ::faccessat(AT_FDCWD, file->c_str(), R_OK, AT_EACCESS);
         *at++ = std::int64_t(std::filesystem::last_write_time(*file, ec).time_since_epoch().count());
     }
     return all;

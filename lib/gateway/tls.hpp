@@ -17,7 +17,7 @@ namespace dunlin::web {
 
 /// The certificate file and the key file. The user may replace them at any time.
 class certificate {
-    using stamp = std::array<std::int64_t, 6>;
+    using stamp = std::array<std::int64_t, 12>;
     std::string const chain_file_, key_file_;
     stamp seen_{};
     std::string problem_;

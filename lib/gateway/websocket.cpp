@@ -5,9 +5,13 @@
 //   client  {"unwatch":"/v1/main/page/home"}                       ends it
 //   server  {"watch":"/v1/main/page/home","state":{"visits":2}}    is sent at once, and after each change
 //   server  {"watch":"/v1/main/page/home","error":{...}}           reports an error as over HTTP; the watch has ended
+//   client  {"ping":7}                                             is answered by {"pong":7}
+//
+// A message that starts a watch may have a member "reach", with tokens of changes that the watch must show.
 //
 // A message is built only when the client can receive it, and only one at a time. So a slow client gets the latest
 // states. The client's own messages count towards its request limit.
+#include "../../crdt/json/json_text.hpp"
 #include "../../net/system/task_group.hpp"
 #include "connection.hpp"
 #include "server.hpp"
@@ -30,7 +34,8 @@ template <class Handler> void async_teardown(beast::role_type role, stream& s, H
 }
 
 namespace {
-constexpr std::size_t watches_max = 1000, message_max = 16 << 10;
+constexpr std::size_t watches_max = 1000, message_max = 64 << 10;
+constexpr std::size_t targets_max = 1 << 20; // the bytes of the targets of one connection
 
 /// The text of the member `name`; empty if the message has none.
 std::string text_in(boost::json::value const& message, char const* name) {
@@ -59,6 +64,9 @@ class many_watches : public std::enable_shared_from_this<many_watches> {
     any_io_executor executor_;
     turns sending_{executor_, 1}; // a channel used as a lock: it is full while a message is being sent
     std::map<std::string, std::shared_ptr<subscription>> all_;
+    std::size_t target_bytes_ = 0;
+    task_group telling_{executor_};        // sends the errors of watches that have ended
+    std::shared_ptr<applicant const> who_; // null if the program does not authorize requests
 
     static std::string begin_of(std::string const& target) {
         std::string text = "{\"watch\":";
@@ -99,12 +107,14 @@ class many_watches : public std::enable_shared_from_this<many_watches> {
         co_return turn(of);
     }
 
-    awaitable<void> refuse(std::string target, response a) {
+    awaitable<void> reply(std::string text) {
         auto held = co_await take_turn();
-        if (!held) co_return;
+        if (held) co_await send(text);
+    }
+
+    awaitable<void> refuse(std::string const& target, response a) {
         a.body.pop_back(); // remove the final newline
-        auto text = begin_of(target) + ",\"error\":" + a.body + "}";
-        co_await send(text);
+        return reply(begin_of(target) + ",\"error\":" + a.body + "}");
     }
 
     /// Sends one state. Returns false if the watch ends. Then `problem` may contain the reason.
@@ -125,9 +135,12 @@ class many_watches : public std::enable_shared_from_this<many_watches> {
 
     awaitable<void> send_states(std::shared_ptr<subscription> w, response& problem) {
         try {
+            co_await w->from->begin();
+            if (w->from->permitted_by()) w->work.spawn(check_again(w), shared_from_this());
             for (bool goes_on = true; goes_on;) {
                 goes_on = co_await w->from->changed();
-                if (goes_on) goes_on = co_await send_state(w, problem);
+                if (!goes_on) throw boost::system::system_error(make_error_code(node_errc::stopped));
+                goes_on = co_await send_state(w, problem);
             }
         } catch (boost::system::system_error const& e) {
             if (e.code() == asio::error::operation_aborted) throw;
@@ -139,17 +152,37 @@ class many_watches : public std::enable_shared_from_this<many_watches> {
         try {
             response problem;
             co_await send_states(w, problem);
-            if (w->is_over) co_return; // the client may already have a new watch on this target
-            all_.erase(w->target);
-            if (!problem.body.empty()) co_await refuse(w->target, problem);
+            w->is_sending = false;
+            end(w, problem);
+        } catch (std::exception const&) { // cancelled, or no memory
+            if (!w->is_over) close();
+            w->work.cancel();
+        }
+    }
+
+    awaitable<void> check_again(std::shared_ptr<subscription> w) {
+        try {
+            co_await w->from->permitted_by()->until_refused();
+            response problem;
+            problem.problem(permit::refusal());
+            end(w, problem);
         } catch (std::exception const&) { // cancelled, or no memory
             if (!w->is_over) close();
         }
     }
 
-    void end(std::shared_ptr<subscription> w) {
-        all_.erase(w->target);
-        w->is_over = true;
+    awaitable<void> tell_why(std::string target, response problem) {
+        try {
+            co_await refuse(target, std::move(problem));
+        } catch (std::exception const&) { close(); }
+    }
+
+    /// Only the first call for a watch removes it, because the client may already have a new watch on its target.
+    void end(std::shared_ptr<subscription> const& w, response const& problem = {}) {
+        if (!std::exchange(w->is_over, true)) {
+            target_bytes_ -= all_.erase(w->target) * w->target.size();
+            if (!problem.body.empty()) telling_.spawn(tell_why(w->target, problem), shared_from_this());
+        }
         // Do not cancel while a message is being sent, because the message would be cut off.
         if (!w->is_sending) w->work.cancel();
     }
@@ -166,24 +199,34 @@ class many_watches : public std::enable_shared_from_this<many_watches> {
         co_return refused;
     }
 
+    refusal check_watch(boost::json::value const& message, std::string const& target) {
+        auto members = message.is_object() ? message.get_object().size() : 0;
+        auto reach = members ? message.get_object().if_contains("reach") : nullptr;
+        if (target.empty() || members != 1u + (reach && reach->is_string()))
+            return {400, R"(Send {"watch":"/v1/SPACE/TYPE/KEY"} or {"unwatch":"/v1/SPACE/TYPE/KEY"}.)"};
+        if (all_.size() + telling_.running() >= watches_max || target_bytes_ + target.size() > targets_max)
+            return {429, "One connection has at most 1,000 watches, whose targets have 1 MiB. Open another one."};
+        return {};
+    }
+
     awaitable<void> take(std::string_view text) {
         error_code ec;
         auto message = boost::json::parse(boost::json::string_view(text.data(), text.size()), ec);
         auto target = text_in(message, "watch"), over = text_in(message, "unwatch");
         bool is_admitted = server_.admit(*requests_);
-        if (auto found = all_.find(over); found != all_.end()) end(found->second);
-        if (!over.empty() || all_.contains(target)) co_return;
+        auto ping = message.is_object() && is_admitted ? message.get_object().if_contains("ping") : nullptr;
+        if (ping) co_return co_await reply("{\"pong\":" + json_text(*ping) + "}");
+        if (auto found = all_.find(over); found != all_.end()) end(std::shared_ptr(found->second));
+        if ((!over.empty() && target.empty()) || all_.contains(target)) co_return;
         response a;
-        if (!is_admitted)
-            a.problem(server::too_many_requests());
-        else if (target.empty())
-            a.problem(400, R"(Send {"watch":"/v1/SPACE/TYPE/KEY"} or {"unwatch":"/v1/SPACE/TYPE/KEY"}.)");
-        else if (all_.size() >= watches_max)
-            a.problem(429, "One connection has at most 1,000 watches. Open another one.");
         auto w = std::make_shared<subscription>(executor_, target);
-        if (a.body.empty()) w->from = server_.router().watch(target, a);
+        if (auto why = is_admitted ? check_watch(message, target) : server::too_many_requests())
+            a.problem(why);
+        else
+            w->from = server_.router().watch(target, text_in(message, "reach"), who_, a);
         if (!w->from) co_return co_await refuse(target, a);
         all_[target] = w;
+        target_bytes_ += target.size();
         w->work.spawn(follow(w), shared_from_this());
     }
 
@@ -198,14 +241,23 @@ public:
         to_.text(true);
     }
 
-    /// `has_protocols`: the client offers subprotocols. Browsers then require the response to name one of them.
-    awaitable<void> run(std::string_view request, bool has_protocols) {
+    /// Tells the client that the gateway stops. The connection ends when the client has answered.
+    void say_goodbye() {
+        if (!to_.is_open()) return close();
+        to_.async_close(beast::websocket::close_code::going_away,
+                        [self = shared_from_this()](error_code) { self->close(); });
+    }
+
+    awaitable<void> run(request const& q) {
         auto choose = [](beast::websocket::response_type& r) {
             r.set(beast::http::field::sec_websocket_protocol, "dunlin");
         };
-        if (has_protocols) to_.set_option(beast::websocket::stream_base::decorator(choose));
+        auto const offered = q.protocols();
+        if (std::ranges::count(items_of(offered), "dunlin"))
+            to_.set_option(beast::websocket::stream_base::decorator(choose));
+        who_ = server_.router().applicant_of(q);
         ending at_the_end{*this};
-        auto refused = co_await accept(request);
+        auto refused = co_await accept(q.header);
         beast::flat_buffer buffer;
         for (error_code ec = refused; !ec;) {
             auto [failed, n] = co_await to_.async_read(buffer, as_result);
@@ -213,6 +265,7 @@ public:
             std::string_view text(static_cast<char const*>(buffer.cdata().data()), buffer.size());
             if (!ec) co_await take(text);
             buffer.clear();
+            if (buffer.capacity() > 4096) buffer.shrink_to_fit();
         }
     }
 
@@ -234,7 +287,11 @@ awaitable<void> connection::serve_websocket() {
     phase_ = phase::upgraded;
     keep_unsent_small();
     auto watches = std::make_shared<many_watches>(shared_from_this(), *server_, requests_, stream_);
-    co_await watches->run(input_.bytes(), !reader_.found().protocols.empty());
+    say_goodbye_ = [this, weak = std::weak_ptr(watches)] {
+        auto alive = weak.lock();
+        alive ? alive->say_goodbye() : close();
+    };
+    co_await watches->run(reader_.found());
 }
 
 } // namespace dunlin::web

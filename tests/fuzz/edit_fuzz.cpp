@@ -1,6 +1,7 @@
-// Fuzzes the edits that browsers send to change a text (lib/gateway/edited_texts.hpp).
+// Fuzzes the edits that browsers send to change a text (lib/gateway/shown_text.hpp).
 //
 //   input := lines {path of a text, space, edit as JSON}       the versions are called v-0, v-1, ... in their order
+//          | lines {path of a text, space, !, bytes of a forged version}
 //
 // A refused edit must change nothing. An accepted edit must change the version that it names as JavaScript would, but
 // must not split a character. If that version was the current one, the stored text must equal the new version.
@@ -12,7 +13,9 @@
 #include <dunlin/crdt/latest.hpp>
 #include <dunlin/crdt/map.hpp>
 #include <dunlin/crdt/object.hpp>
-#include <dunlin/lib/gateway/edited_texts.hpp>
+#include <dunlin/lib/call/change_token.hpp>
+#include <dunlin/lib/error.hpp>
+#include <dunlin/lib/gateway/shown_text.hpp>
 #include <map>
 
 namespace {
@@ -48,7 +51,9 @@ class desk {
     plain_host host_;
     object_type type_;
     object* const o_;
-    web::edited_texts texts_{"v-"};
+    writers table_;
+    heads known_{table_};
+    std::map<std::string, std::string> names_; // the real name of each version
     entry_writers writers_;
     std::uint64_t number_ = 0;
     std::map<std::string, std::u16string, std::less<>> shown_; // the text of each version
@@ -61,6 +66,7 @@ class desk {
         delta_writer f{out, writers_, dot(0, number_), number_};
         o_->fields().flush(o_->value(), f);
         o_->in_turn = false;
+        known_.adopt(0, {number_, 0, {}, {}});
     }
     std::string now() const { return json_text(o_->fields(), o_->value()); }
     std::string text_at(std::string const& path) {
@@ -77,6 +83,7 @@ class desk {
 
 public:
     desk() : o_((type_.name = "fuzz_paper", type_.ops = &struct_of<paper>(), object::make(host_, type_, "one"))) {
+        table_.intern({});
         auto& p = *static_cast<paper*>(o_->value());
         p.body = "a\xF0\x9F\x98\x80z";
         p.chapters.push_back().title = "first";
@@ -86,32 +93,69 @@ public:
     ~desk() { object::destroy(o_); }
     desk(desk const&) = delete;
 
+    std::string call(boost::json::value const& answer) {
+        auto name = "v-" + std::to_string(names_.size());
+        names_[name] = answer.at("version").as_string();
+        return name;
+    }
+    web::shown_text shown(std::string const& path, std::string const& version) {
+        return {"fuzz_paper", "one", path, version, web::text_unit::utf16};
+    }
     void show(std::string const& path) {
         std::string out;
-        web::text_place place(path);
-        texts_.show(*o_, path, place, out);
+        shown(path, "").show(*o_, known_, out);
         auto answer = boost::json::parse(out);
-        latest_[path] = answer.at("version").as_string();
+        latest_[path] = call(answer);
         shown_[latest_[path]] = utf16(answer.at("text").as_string());
     }
-    bool edit(std::string const& path, std::string_view request) {
-        auto const before = now();
+    /// The edits since a version must lead from what its author sees to the present text.
+    void check_edits_since(std::string const& path, std::string const& version) {
         std::string out;
+        auto has = shown(path, names_[version]);
+        must(has.has_arrived(*o_, known_), "a node lacks its own version");
+        has.show_edits(*o_, known_, out);
+        auto text = shown_[version];
+        auto const answer = boost::json::parse(out);
+        for (auto& e : answer.at("edits").as_array()) text = changed(text, e);
+        must(text == utf16(text_at(path)), "the edits since a version lead to another text");
+    }
+    bool read_forged(std::string const& path, std::string_view bytes) {
         try {
-            texts_.edit(*o_, path, request, out);
+            encoder subject;
+            subject.bytes("fuzz_paper");
+            subject.bytes("one");
+            subject.raw(path_text(read_path(path)));
+            std::string out;
+            auto has = shown(path, checked_text(std::string(bytes), subject.view()));
+            if (has.has_arrived(*o_, known_)) has.show_edits(*o_, known_, out);
+            return !out.empty();
+        } catch (boost::system::system_error const&) { return false; }
+    }
+    bool edit(std::string const& path, std::string_view request) {
+        if (request.starts_with('!')) return read_forged(path, request.substr(1));
+        auto const before = now();
+        std::string out, on;
+        boost::json::value made;
+        try {
+            web::text_edit const e(request);
+            made = {{"at", e.at}, {"erase", e.erase}, {"insert", e.insert}};
+            on = e.version;
+            if (!names_.contains(on)) return false;
+            auto has = shown(path, names_[on]);
+            must(has.has_arrived(*o_, known_), "a node lacks its own version");
+            has.edit(*o_, e, known_, dot(0, number_ + 1), out);
         } catch (boost::system::system_error const& e) {
-            must(e.code() == crdt_errc::bad_operation, "an error that is not about the edit");
+            must(e.code() == crdt_errc::bad_operation || e.code() == node_errc::bad_token,
+                 "an error that is not about the edit");
             must(now() == before, "an edit that was refused has changed something");
             return false;
         }
         end_turn();
-        texts_.edited(*o_);
-        auto const made = boost::json::parse(boost::json::string_view(request.data(), request.size()));
-        std::string const on(made.at("version").as_string()),
-            version(boost::json::parse(out).at("version").as_string());
-        must(shown_.contains(on) && !shown_.contains(version), "the versions have wrong names");
+        auto const version = call(boost::json::parse(out));
         shown_[version] = changed(shown_[on], made);
-        auto& latest = latest_[path];
+        check_edits_since(path, on);
+        check_edits_since(path, version);
+        auto& latest = latest_[path_text(read_path(path)).substr(1)];
         // If the edit was made on an older version, no version equals the stored text any more. "" stands for that.
         latest = latest == on ? version : "";
         if (!latest.empty()) must(utf16(text_at(path)) == shown_[version], "the text is not what its author sees");
@@ -141,5 +185,7 @@ std::vector<std::string> fuzz_samples() {
     return {edit("body", 0, 1, 2, "") + edit("body", 3, 2, 0, "\\ud83d\\ude00!") + edit("body", 0, 4, 0, "end"),
             edit("notes/a", 1, 0, 0, "milk") + edit("notes/a", 3, 0, 4, "") + edit("notes/a", 3, 4, 0, ", eggs"),
             edit("chapters/0/body", 2, 0, 0, "Once") + edit("/chapters/0/body", 2, 0, 0, "x"),
-            edit("body", 0, 2, 0, "in a character") + edit("body", 3, 0, 18, ""), edit("body", 0, 9, 0, "beyond")};
+            edit("body", 0, 2, 0, "in a character") + edit("body", 3, 0, 18, ""),
+            edit("body", 0, 9, 0, "beyond"),
+            std::string("body !") + std::string(6, '\0')};
 }

@@ -44,6 +44,7 @@ TEST(gateway_feed, tells_which_objects_were_erased_among_more_changes_than_it_ca
         leaves all;
         co_await grow(n, all, count);
         auto from = dunlin::web::feed_of(dunlin::any_objects(n.space("main")), "leaf");
+        co_await from->begin();
         for (int k = 0; k < count; ++k) co_await next(*from);
         for (auto& one : all) one->n += 1;
         std::set<std::string> missing;
@@ -65,6 +66,7 @@ TEST(gateway_feed, ends_with_an_error_if_it_cannot_name_all_that_were_erased) {
         leaves all;
         co_await grow(n, all, count);
         auto from = dunlin::web::feed_of(dunlin::any_objects(n.space("main")), "leaf");
+        co_await from->begin();
         co_await next(*from);
         for (auto& one : all) one.erase();
         int told = 0;

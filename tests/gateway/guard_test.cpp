@@ -111,7 +111,7 @@ TEST(gateway_guard, tokens_read_or_write) {
         EXPECT_EQ(with(patch(), wrong), 401u) << wrong;
     }
     auto socket = get();
-    socket.protocols = "dunlin, token.c2VjcmV0%2Fc2VjcmV0%3D%3D";
+    socket.header = "GET /v1 HTTP/1.1\r\nSec-WebSocket-Protocol: dunlin, token.c2VjcmV0%2Fc2VjcmV0%3D%3D\r\n\r\n";
     EXPECT_EQ(status(o, socket), 401u);
     EXPECT_EQ(status(o.token("c2VjcmV0/c2VjcmV0=="), socket), 0u);
     EXPECT_EQ(status(gateway_options(), get(), false), 403u); // without a token, only local clients are served

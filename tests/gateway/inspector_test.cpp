@@ -23,10 +23,9 @@ DUNLIN_OBJECT(note, title, mood, least, visits, lines)
 
 json::object inspected(cluster& c, std::size_t i) {
     return c.run(i, [](dunlin::node& n) -> awaitable<json::object> {
-        dunlin::web::target t("/inspector/main/note/home");
-        dunlin::web::response problem;
-        auto feed = dunlin::web::inspect(*n.body(), t, problem);
+        auto feed = dunlin::web::inspect(dunlin::any_objects(n.space("main")), "note", "home");
         std::string text;
+        co_await feed->begin();
         bool changed = co_await feed->changed();
         EXPECT_TRUE(changed);
         co_await feed->read(text);

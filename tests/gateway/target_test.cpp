@@ -33,6 +33,6 @@ TEST(gateway_target, what_is_not_understood_is_named) {
     large.take_number("limit", 1, 10);
     EXPECT_EQ(large.why().status, 400u);
     for (char const* wrong :
-         {"page", "", "/a%", "/a%2", "/%zz", "/%FF", "/%ED%A0%80", "/1/2/3/4/5/6", "/a?%", "/a?x=%C3"})
+         {"page", "", "/a%", "/a%2", "/%zz", "/%FF", "/%ED%A0%80", "/1/2/3/4/5/%6", "/a?%", "/a?x=%C3"})
         EXPECT_EQ(target(wrong).why().status, 400u) << wrong;
 }

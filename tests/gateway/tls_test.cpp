@@ -121,15 +121,16 @@ TEST(gateway_tls, a_client_that_is_silent_in_the_handshake_is_dropped) {
 TEST(gateway_tls, a_handshake_counts_as_a_connection) {
     secure s(dunlin::gateway_options().connections_max(1));
     std::optional<client> silent(s.address());
-    EXPECT_THROW(secure_client second(s.address()), boost::system::system_error);
+    auto status = [&] {
+        secure_client c(s.address());
+        c.send("GET /v1 HTTP/1.1\r\nHost: localhost\r\n\r\n");
+        return answer{c.read("\r\n")}.status();
+    };
+    EXPECT_EQ(status(), 503);
     silent.reset(); // the client disconnects without having sent anything
-    std::string served;
-    for (int n = 0; n < 1000 && served.empty(); ++n) { // the gateway may not have noticed the disconnect yet
-        try {
-            served = secure_client(s.address()).name();
-        } catch (boost::system::system_error const&) { std::this_thread::yield(); }
-    }
-    EXPECT_EQ(served, "first");
+    int served = 503;
+    for (int n = 0; n < 400 && served == 503; ++n) served = status(); // the gateway may not have noticed that yet
+    EXPECT_NE(served, 503);
 }
 
 TEST(gateway_tls, a_client_may_leave_without_a_word) {

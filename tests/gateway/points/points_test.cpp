@@ -10,18 +10,21 @@ using namespace gateway_points;
 using dunlin::points::blow, dunlin::points::registry, dunlin::points::code_at, dunlin::points::instrumented;
 
 namespace {
-using lines = std::set<std::string>; // each is a file and a line, as in "lib/gateway/server.cpp:50"
+/// Each key is a file and a line, as in "lib/gateway/server.cpp:50". The value says whether it needs authorize().
+using lines = std::map<std::string, bool>;
 
-/// Returns the source lines at which coroutines are suspended in a run without faults.
+/// Returns the source lines at which coroutines are suspended in runs without faults.
 lines const& suspended() {
     static lines const all = [] {
-        registry::now().begin(0, blow::none);
-        scene s(event::none);
-        s.live();
-        EXPECT_EQ(s.failure, "");
         lines found;
-        for (auto& w : s.points.waits)
-            if (w.suspended) found.insert(w.where);
+        for (bool authorizes : {false, true}) {
+            registry::now().begin(0, blow::none);
+            scene s(event::none, authorizes);
+            s.live();
+            EXPECT_EQ(s.failure, "");
+            for (auto& w : s.points.waits)
+                if (w.suspended) found.emplace(w.where, authorizes);
+        }
         return found;
     }();
     return all;
@@ -32,15 +35,18 @@ lines const& suspended() {
 std::map<std::string, std::string> const left_out{
     {"if (!has_room && acceptor_.is_open()) co_await pause();", "the system has room for more connections"},
     {"co_await asio::async_initiate<asio::use_awaitable_t<> const, void()>(", "the same, inside of pause()"},
+    {"co_await from->read(c.a.body);", "the feed of a text reads without waiting"},
+    {"co_await ask_program();", "no list element moves during an edit"},
+    {"co_await spare_work_.join();", "there are never too many connections"},
 };
 
 void strike(event e, blow b) {
     std::size_t struck = 0;
-    for (auto& line : suspended()) {
+    for (auto& [line, authorizes] : suspended()) {
         auto& r = registry::now();
         r.begin(0, b);
         r.target_line = line;
-        scene s(e);
+        scene s(e, authorizes);
         s.live();
         EXPECT_TRUE(r.struck) << line;
         EXPECT_EQ(s.failure, "") << line << ": " << code_at(line);

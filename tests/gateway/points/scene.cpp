@@ -67,6 +67,8 @@ void scene::open_gateway() {
     web_.emplace(*node_, dunlin::gateway_options().listen("127.0.0.1:0"));
     web_->order_by(&thing::n);
     web_->page("/rest", [this](auto&, auto&) { return rest(1s); });
+    web_->page("/parts", [](auto&, dunlin::gateway_page& a) { return a.body = "part", a.flush(); });
+    if (authorizes_) web_->authorize([this](auto&, dunlin::access const& a) { return allow(a.key); });
     web_->start();
     address_ = web_->address();
 }
@@ -112,6 +114,7 @@ void scene::begin_visits() {
     start("watches slowly", &scene::watches_slowly);
     start("opens a WebSocket", &scene::opens_websocket);
     start("passes a request on", &scene::passes_on);
+    if (authorizes_) start("is refused later", &scene::is_refused_later);
 }
 
 void scene::begin_few_visits() {

@@ -65,12 +65,15 @@ class scene {
     event const event_;
     long owners_ = 0; // the use count of the node's body when there is no gateway
     bool stopped_ = false;
+    bool const authorizes_;
+    int asked_for_brief_ = 0;
 
 public:
     dunlin::points::registry& points = dunlin::points::registry::now();
     std::string failure; // describes the first failure; empty if there was none
 
-    explicit scene(event e) : event_(e) {}
+    /// `authorizes`: the gateway asks the program, and so takes other paths.
+    scene(event e, bool authorizes) : event_(e), authorizes_(authorizes) {}
     ~scene();
     /// Runs all clients, and injects the fault `event_` meanwhile. Then runs new clients, which must all be served.
     void live();
@@ -110,6 +113,8 @@ private:
     awaitable<bool> watches_elsewhere(tcp::socket& s) { return watches(s, "/v1/side/thing/small?watch"); }
     awaitable<bool> watches_slowly(tcp::socket& s);
     awaitable<bool> opens_websocket(tcp::socket& s);
+    awaitable<bool> allow(std::string key);
+    awaitable<bool> is_refused_later(tcp::socket& s);
     awaitable<bool> passes_on(tcp::socket& s);
     awaitable<bool> waits_long(tcp::socket& s);
 };

@@ -81,13 +81,16 @@ awaitable<bool> scene::read(tcp::socket& s, std::string what, std::size_t times)
 awaitable<bool> scene::asks(tcp::socket& s) {
     co_await connect(s);
     std::string const key = "Idempotency-Key: " + std::to_string(chance_.next()) + "\r\n";
-    auto all = request("PATCH", small, add) + request("PATCH", small + "?copies=2&deadline=20", add) +
-               request("PATCH", small, add, key) + request("PATCH", small, add, key) +
-               request("GET", "/v1/main/thing/none") + request("GET", "/v1/main/thing") + request("GET", "/v1/main") +
+    std::string const token = "Dunlin-Token: " + node_->seal().token() + "\r\n";
+    auto all = request("GET", small, {}, token) + request("PATCH", small, add, token) + request("GET", "/parts") +
+               request("GET", "/inspector/node") + request("PATCH", small, add) +
+               request("PATCH", small + "?copies=2&deadline=20", add) + request("PATCH", small, add, key) +
+               request("PATCH", small, add, key) + request("GET", "/v1/main/thing/none") +
+               request("GET", "/v1/main/thing") + request("GET", "/v1/main") +
                request("GET", "/v1/main/thing?order=n") + request("GET", "/rest") +
                request("GET", "/v1/side/thing/small") + request("GET", "/v1", {}, "Connection: close\r\n");
     co_await send(s, all);
-    bool answered = co_await read(s, "HTTP/1.1 ", 11);
+    bool answered = co_await read(s, "HTTP/1.1 ", 15);
     char byte[1];
     for (boost::system::error_code ec; !ec;) {
         auto [failed, n] = co_await s.async_read_some(asio::buffer(byte), asio::as_tuple(asio::use_awaitable));
@@ -130,6 +133,7 @@ awaitable<bool> scene::reads_slowly(tcp::socket& s) {
 /// `states` is the number of events that the watch sends before anything changes.
 awaitable<bool> scene::watches(tcp::socket& s, std::string target, std::size_t states) {
     co_await connect(s);
+    if (target.starts_with("/v1/main")) target += "&reach=" + node_->seal().token();
     co_await send(s, request("GET", target));
     co_await read(s, "data: ", states);
     co_await rest(1s);
@@ -158,8 +162,30 @@ awaitable<bool> scene::opens_websocket(tcp::socket& s) {
     for (auto n = std::size(watched); n > 0; --n) co_await messages.async_read(buffer, asio::use_awaitable);
     std::string const over = R"({"unwatch":"/v1/main/thing/small"})";
     co_await messages.async_write(asio::buffer(over), asio::use_awaitable);
+    std::string const ping = R"({"ping":1})";
+    co_await messages.async_write(asio::buffer(ping), asio::use_awaitable);
     co_await messages.async_close(boost::beast::websocket::close_code::normal, asio::use_awaitable);
     co_return true;
+}
+
+/// Allows everything, but the object `brief` only once.
+awaitable<bool> scene::allow(std::string key) {
+    co_await asio::post(io_, asio::use_awaitable);
+    co_return key != "brief" || ++asked_for_brief_ == 1;
+}
+
+awaitable<bool> scene::is_refused_later(tcp::socket& s) {
+    co_await connect(s);
+    boost::beast::websocket::stream<tcp::socket&> messages(s);
+    std::string const host = "localhost", path = "/v1", watch = R"({"watch":"/v1/main/thing/brief"})";
+    co_await messages.async_handshake(host, path, asio::use_awaitable);
+    co_await messages.async_write(asio::buffer(watch), asio::use_awaitable);
+    boost::beast::flat_buffer buffer;
+    for (;;) {
+        co_await messages.async_read(buffer, asio::use_awaitable);
+        std::string_view all(static_cast<char const*>(buffer.cdata().data()), buffer.size());
+        if (all.find("\"error\"") != all.npos) co_return all.find("dunlin.node.forbidden") != all.npos;
+    }
 }
 
 awaitable<bool> scene::waits_long(tcp::socket& s) {

@@ -1,0 +1,75 @@
+#include "permit.hpp"
+#include "../error.hpp"
+#include "kept_reply.hpp"
+#include "run_on.hpp"
+
+namespace dunlin::web {
+
+namespace {
+constexpr std::chrono::seconds permit_lasts{60};
+
+/// Ends with operation_aborted as soon as it is cancelled.
+awaitable<void> wait_a_while(timer& alarm, any_io_executor const& executor, std::chrono::nanoseconds time) {
+    namespace asio = boost::asio;
+    using waiter = asio::any_completion_handler<void(boost::system::error_code)>;
+    auto begin = [&alarm, executor, time](waiter handler) {
+        auto cancelled = asio::get_associated_cancellation_slot(handler);
+        auto kept = std::make_shared<waiter>(std::move(handler));
+        auto end = [](waiter& h, boost::system::error_code ec) { h ? waiter(std::move(h))(ec) : void(); };
+        alarm.expires_after(time, [kept, end] { end(*std::shared_ptr(kept), {}); });
+        if (!cancelled.is_connected()) return;
+        cancelled.assign([executor, end, weak = std::weak_ptr(kept)](asio::cancellation_type) {
+            if (auto h = weak.lock()) asio::post(executor, [h, end] { end(*h, asio::error::operation_aborted); });
+        });
+    };
+    return asio::async_initiate<asio::use_awaitable_t<> const, void(boost::system::error_code)>(begin,
+                                                                                                asio::use_awaitable);
+}
+} // namespace
+
+permit::permit(std::shared_ptr<applicant const> who, access a) : who_(std::move(who)), what(std::move(a)) {
+    what.has_token = who_->has_token;
+}
+
+boost::system::system_error permit::refusal() {
+    return boost::system::system_error(make_error_code(node_errc::forbidden));
+}
+
+awaitable<bool> permit::ask_here(access a) const {
+    // Kept replies hold copies of objects of all users, so no program can be right to show them.
+    if (a.type == struct_of<kept_reply>().name()) co_return false;
+    try {
+        co_return co_await who_->judge->decides(who_->request, std::move(a));
+    } catch (...) { co_return false; }
+}
+
+awaitable<bool> permit::ask(access a) const { return run_on(who_->judge->executor, ask_here(std::move(a))); }
+
+awaitable<void> permit::require() {
+    bool is_allowed = co_await ask(what);
+    if (!is_allowed) throw refusal();
+    granted_ = who_->judge->time.steady_now();
+}
+
+awaitable<bool> permit::allows(access::action_type action) const {
+    return ask({what.space, what.type, what.key, action, {}, what.has_token});
+}
+
+awaitable<bool> permit::allows_key(std::string key) const {
+    return ask({what.space, what.type, std::move(key), what.action, {}, what.has_token});
+}
+
+bool permit::is_old() const { return who_->judge->time.steady_now() - granted_ >= permit_lasts; }
+
+awaitable<void> permit::until_refused() {
+    auto& judge = *who_->judge;
+    auto alarm = judge.time.make_timer(judge.executor);
+    for (;;) {
+        co_await wait_a_while(*alarm, judge.executor, permit_lasts / 2);
+        bool is_allowed = co_await ask(what);
+        if (!is_allowed) co_return;
+        granted_ = judge.time.steady_now();
+    }
+}
+
+} // namespace dunlin::web
