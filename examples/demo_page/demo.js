@@ -7,7 +7,8 @@ import {start} from "./inspector/main.js"
 const root = new URL("..", import.meta.url) // this page is at /node1/, the demo's own requests at /demo/
 const own = Number(import.meta.url.match(/node(\d)\/demo/)[1])
 const lobby = "/v1/main/lobby/lobby"
-const nodeAt = (k) => ({k, gateway: new Gateway(new URL(`node${k}/`, root)), up: false, lobby: null, cuts: []})
+const gatewayAt = (k) => new Gateway(new URL(`node${k}/`, root), {patience: 0}) // a killed node gets no write later
+const nodeAt = (k) => ({k, gateway: gatewayAt(k), up: false, lobby: null, cuts: []})
 const nodes = [1, 2, 3, 4, 5].map(nodeAt)
 let busy = true
 

@@ -28,8 +28,10 @@ public:
     /// Returns the address at which other nodes can join this program's node.
     std::string address() const {
         gateway_test::client c(url.substr(std::string("http://").size()));
-        c.send("GET /inspector/node HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
-        return gateway_test::answer{c.read()}.json().at("address").as_string().c_str();
+        c.send("GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
+        std::string const metrics = c.read(), label = "address=\"";
+        auto begin = metrics.find(label, metrics.find("\ndunlin_node_info")) + label.size();
+        return metrics.substr(begin, metrics.find('"', begin) - begin);
     }
 };
 
@@ -86,7 +88,7 @@ TEST(heavy_note, the_caret_stays_while_others_edit_on_both_sides) {
     EXPECT_EQ(ada.evaluate("area.value").as_string(), "Buy milk, tea, eggs!");
 }
 
-TEST(heavy_note, takes_a_long_paste_and_no_more_letters_after_a_failed_edit) {
+TEST(heavy_note, takes_a_long_paste_and_no_more_letters_after_a_refused_edit) {
     if (browser::program().empty()) GTEST_SKIP() << "skipped the note: install the package chromium";
     program node("");
     browser ada, bob;
@@ -97,7 +99,7 @@ TEST(heavy_note, takes_a_long_paste_and_no_more_letters_after_a_failed_edit) {
     }
     ada.call("Input.insertText", {{"text", std::string(100'000, 'a')}});
     bob.until("area.value.length === 100000");
-    ada.evaluate("window.fetch = () => Promise.reject(new Error('no network'))");
+    ada.evaluate("window.fetch = () => Promise.resolve(new Response('{}', {status: 403}))");
     ada.call("Input.insertText", {{"text", "b"}});
     ada.until("area.readOnly && problem.textContent");
     ada.evaluate("import('/dunlin.js').then(({Gateway}) => void new Gateway().watch('/v1/main/note/shopping', "

@@ -1,6 +1,6 @@
 // Object: the fields of one object as they change, who has written them, and which concurrent writes lost.
 import {el, seldom, setText, showAll, spanText, timeText} from "./dom.js"
-import {pathOf} from "./gateway.js"
+import {pathOf, toJson} from "./gateway.js"
 import {nameOf} from "./node.js"
 
 const kinds = {
@@ -13,8 +13,8 @@ const kindText = (kind) => kind.match(/^<([^>]*)>/)?.[1] ?? kinds[kind[0]] ?? ki
 /// Returns a string unchanged, and any other value as JSON. Long JSON is split into several lines.
 function valueText(value) {
     if (typeof value === "string") return value
-    const text = JSON.stringify(value)
-    return text.length <= 60 ? text : JSON.stringify(value, null, 1)
+    const text = toJson(value)
+    return text.length <= 60 ? text : toJson(value, 1)
 }
 
 /// Returns the writer and the time of a write, such as "node2, 5 s ago".
@@ -95,7 +95,7 @@ export async function objectView({gateway, content, ended}, space, type, key) {
         if (error) return setText(state, error.detail)
         last = now
         showSoon()
-    })
+    }, {exact: true})
     const clock = setInterval(() => last && show(), 1000) // updates the ages, such as "5 s ago"
     ended.addEventListener("abort", () => {
         stop()

@@ -1,7 +1,7 @@
 // Objects: lists the spaces, the types in a space, and the objects of a type, one page at a time. A row is updated
 // when its object changes.
 import {el, setText} from "./dom.js"
-import {pathOf} from "./gateway.js"
+import {pathOf, toJson} from "./gateway.js"
 
 const rows = 50 // rows per page, because a type may have millions of objects
 
@@ -19,8 +19,8 @@ function row(gateway, space, type, key, ended) {
     const value = el("code")
     const item = el("li", {}, el("a", {href: linkTo("object", space, type, key)}, key || "(empty key)"), value)
     const stop = gateway.watch("/v1" + pathOf(space, type, key), (state, error) => {
-        setText(value, error ? error.detail : state === null ? "erased" : JSON.stringify(state).slice(0, 500))
-    })
+        setText(value, error ? error.detail : state === null ? "erased" : toJson(state).slice(0, 500))
+    }, {exact: true})
     ended.addEventListener("abort", stop)
     return item
 }
