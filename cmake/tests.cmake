@@ -14,6 +14,7 @@
 #   README.md, docs/*.md                         snippets/NAME
 #   tests/released/                              released_tests, upgrade_tests: see cmake/released.cmake
 #   tests/gateway/                               gateway_tests: see cmake/gateway.cmake
+#   tests/web/, js/test/                         js_service, and tests in Node.js: see cmake/web.cmake
 #   tests/soak/                                  soak_service: see cmake/soak.cmake
 #   benchmarks/stack/                            stack_service: see cmake/stack.cmake
 #   benchmarks/peers/                            nothing: `./run bench peers` starts it with Node.js
@@ -308,6 +309,7 @@ dunlin_test(long leaderboard_of_a_million leaderboard)
 include(cmake/snippets.cmake)
 include(cmake/released.cmake)
 include(cmake/gateway.cmake)
+include(cmake/web.cmake)
 include(cmake/stack.cmake)
 include(cmake/soak.cmake)
 include(cmake/recipes.cmake)
