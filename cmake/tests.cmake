@@ -280,6 +280,7 @@ foreach(folder crdt net lib)
   # Otherwise the place that the linker gives to a short loop can double its time.
   target_compile_options(${folder}_bench PRIVATE -falign-functions=64)
 endforeach()
+target_link_libraries(lib_bench PRIVATE dunlin_gateway)
 
 # The demo starts the service `lobby`. ./run demo builds only these two, so they do not use the precompiled headers of the tests.
 # Neither depends on the other, so they compile in parallel.

@@ -49,6 +49,16 @@ TEST(web_service, a_session_of_one_node_is_known_at_the_others) {
     EXPECT_EQ(ada.greet(2).status, 401u);
 }
 
+TEST(web_service, the_next_request_finds_the_session_at_any_node) {
+    cluster c(3, dunlin::sim::world::seed_from_env(1));
+    ASSERT_TRUE(c.settle(1min)) << c.describe();
+    for (std::size_t i = 0; i < c.size(); ++i) {
+        client ada{c};
+        ada.sign_in(i, "ada");
+        EXPECT_EQ(ada.greet((i + 1) % c.size()).body, "Hello ada\n");
+    }
+}
+
 TEST(web_service, all_nodes_answer_while_they_are_cut_off_and_each_allows_the_limit) {
     cluster c(3, dunlin::sim::world::seed_from_env(1));
     client ada{c};

@@ -45,7 +45,7 @@ struct page {
     dunlin::set<std::int64_t> ids;
     dunlin::map<std::int64_t, dunlin::counter> votes;
     dunlin::latest<double> ratio;
-    dunlin::latest<std::chrono::system_clock::time_point> seen;
+    dunlin::latest<std::chrono::sys_time<std::chrono::nanoseconds>> seen;
 };
 DUNLIN_OBJECT(page, title, visits, ids, votes, ratio, seen)
 
