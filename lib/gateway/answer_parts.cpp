@@ -20,13 +20,15 @@ void connection::append_part() {
 awaitable<void> connection::send_part() {
     auto& q = reader_.found();
     if (!std::exchange(sends_parts_, true)) {
-        last_ |= !q.keep_alive || q.version < 11;
+        last_ |= !q.keep_alive || q.version < 11 || q.method == verb::head;
         server_->writer().begin_stream(response_, q.version >= 11, !last_, server_->now(), output_);
     }
     append_part();
     bool sent = co_await send();
     phase_ = phase::answering;
-    if (!sent) throw boost::system::system_error(boost::asio::error::broken_pipe, "the client has left");
+    if (q.method == verb::head) stream_.close(); // the client has its whole answer, so the page need not go on
+    if (!sent || q.method == verb::head)
+        throw boost::system::system_error(boost::asio::error::broken_pipe, "the client has left");
 }
 
 void connection::end_parts() {

@@ -38,7 +38,12 @@ void connection::enter(phase p) {
     since_ = server_->second();
 }
 
-void connection::close() { stream_.close(); }
+/// A reset tells the client that an answer in parts is not complete, also if it has no chunks.
+void connection::close() {
+    error_code gone;
+    if (sends_parts_) stream_.next_layer().set_option(asio::socket_base::linger(true, 0), gone);
+    stream_.close();
+}
 
 void connection::look(std::uint64_t second) {
     auto const patience = std::uint64_t(server_->options().patience().count());
@@ -90,12 +95,7 @@ void connection::finish() {
 awaitable<void> connection::run() {
     try {
         co_await answer_all();
-    } catch (std::exception const&) {
-        // A reset tells the client that the answer is not complete, also if it has no chunks.
-        error_code gone;
-        if (sends_parts_) stream_.next_layer().set_option(asio::socket_base::linger(true, 0), gone);
-        close();
-    }
+    } catch (std::exception const&) { close(); }
 }
 
 awaitable<void> connection::answer_all() {

@@ -11,6 +11,7 @@ namespace asio = boost::asio;
 
 namespace {
 constexpr std::size_t rows_usual = 100, rows_max = 1000;
+constexpr std::size_t rows_looked_max = 10'000; // for one page, the program is asked about so many rows at most
 
 constexpr std::size_t cursor_row_max = 2048; // the URL of a larger row would be too long for proxies
 
@@ -48,7 +49,7 @@ public:
     awaitable<bool> changed() override {
         using answer = void(boost::system::error_code, std::optional<index_page>);
         auto found = co_await wait_for<answer>(asio::use_awaitable, what_.next(reported_));
-        if (found) json_ = co_await list_.json_of(std::move(*found));
+        if (found) json_ = co_await list_.report(std::move(*found));
         co_return found.has_value();
     }
     awaitable<void> read(std::string& out) override {
@@ -81,41 +82,84 @@ ordered_list::ordered_list(space const& in, served_index const& index, target& t
     t.finish("order, descending, from, to, limit, after, cursor, watch, reach, deadline");
 }
 
-/// The next page begins behind the last row that the client sees. Hidden rows are only counted, because a cursor
-/// would show their keys.
-std::string ordered_list::next_page(index_page const& page, index_row const* last_shown) const {
-    auto const end = page.first + page.rows.size();
-    if (end >= page.total) return "null";
-    auto link = "\"" + link_;
-    if (!last_shown || last_shown->key.size() + last_shown->value.size() > cursor_row_max)
-        return link + "&cursor=" + std::to_string(end) + "\"";
-    link += "&after=" + cursor_of_row(*last_shown, index_.name());
-    if (auto hidden = &page.rows.back() - last_shown) link += "&cursor=" + std::to_string(hidden);
-    return link + "\"";
+/// The link to the page that begins `skipped` rows behind `row`. If there is no row to name, it begins at `position`.
+std::string ordered_list::link_behind(index_row const* row, std::size_t skipped, std::size_t position) const {
+    if (!row || row->key.size() + row->value.size() > cursor_row_max)
+        return link_ + "&cursor=" + std::to_string(position);
+    return link_ + "&after=" + cursor_of_row(*row, index_.name()) +
+           (skipped ? "&cursor=" + std::to_string(skipped) : "");
 }
 
-awaitable<std::string> ordered_list::json_of(index_page page) const {
+std::string ordered_list::json_of(std::vector<index_row> const& rows, std::size_t total,
+                                  std::string const& next) const {
     std::string out = "{\"rows\":[";
-    index_row const* last = nullptr;
-    std::size_t shown = 0;
-    for (auto& row : page.rows) {
-        bool is_allowed = true;
-        if (only_) is_allowed = co_await only_->allows_key(row.key);
-        if (!is_allowed) continue;
-        out += shown++ ? ",{\"key\":" : "{\"key\":";
+    for (auto& row : rows) {
+        if (&row != &rows.front()) out += ',';
+        out += "{\"key\":";
         append_json(row.key, out);
         boost::json::value value;
         value_to_json(index_.kind, row.value, value);
         out.append(",\"value\":").append(json_text(value)).append("}");
-        last = &row;
     }
-    auto total = shown == page.rows.size() ? page.total : shown;
-    co_return out + "],\"total\":" + std::to_string(total) + ",\"next\":" + next_page(page, last) + "}";
+    return out + "],\"total\":" + std::to_string(total) + ",\"next\":" + (next.empty() ? "null" : '"' + next + '"') +
+           "}";
+}
+
+awaitable<void> ordered_list::drop_forbidden(std::vector<index_row>& rows) const {
+    auto all = std::exchange(rows, {});
+    for (auto& row : all) {
+        bool is_allowed = co_await only_->allows_key(row.key);
+        if (is_allowed) rows.push_back(std::move(row));
+    }
+}
+
+awaitable<std::string> ordered_list::report(index_page page) const {
+    if (only_) {
+        co_await drop_forbidden(page.rows);
+        co_return json_of(page.rows, page.rows.size(), "");
+    }
+    auto const end = page.first + page.rows.size();
+    co_return json_of(page.rows, page.total, end < page.total ? link_behind(&page.rows.back(), 0, end) : "");
+}
+
+/// Reads on until the page is full and one more row is allowed, so that neither the page nor its link shows that rows
+/// are hidden. A link never names a hidden row.
+awaitable<std::string> ordered_list::read_allowed() const {
+    auto rest = what_;
+    auto const limit = rest.range().limit++;
+    std::vector<index_row> shown;
+    std::size_t behind_shown = 0; // the position behind the last of them
+    for (std::size_t looked = 0;;) {
+        auto page = co_await wait_for<void(boost::system::error_code, index_page)>(asio::use_awaitable, rest.reading());
+        for (auto position = page.first; auto& row : page.rows) {
+            bool is_allowed = co_await only_->allows_key(row.key);
+            ++position;
+            if (!is_allowed) continue;
+            if (shown.size() == limit) co_return json_of(shown, limit, link_behind(&shown.back(), 0, behind_shown));
+            shown.push_back(row);
+            behind_shown = position;
+        }
+        auto const end = page.first + page.rows.size();
+        if (end >= page.total) co_return json_of(shown, shown.size(), "");
+        looked += page.rows.size();
+        if (looked >= rows_looked_max) {
+            auto last = shown.empty() ? nullptr : &shown.back();
+            co_return json_of(shown, shown.size(), link_behind(last, end - std::min(end, behind_shown), end));
+        }
+        rest.range().after = page.rows.back();
+        rest.range().skip = 0;
+        rest.range().limit = rows_max;
+    }
 }
 
 awaitable<void> ordered_list::read(response& a) const {
-    auto page = co_await wait_for<void(boost::system::error_code, index_page)>(asio::use_awaitable, what_.reading());
-    a.body = co_await json_of(std::move(page));
+    if (only_) {
+        a.body = co_await read_allowed();
+    } else {
+        auto page =
+            co_await wait_for<void(boost::system::error_code, index_page)>(asio::use_awaitable, what_.reading());
+        a.body = co_await report(std::move(page));
+    }
     a.body += '\n';
 }
 

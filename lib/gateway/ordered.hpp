@@ -23,15 +23,18 @@ class ordered_list {
     std::string link_; // the URL of the next page, without the cursor
     std::shared_ptr<permit> only_; // if set, the client sees only the rows that it allows
 
-    std::string next_page(index_page const& page, index_row const* last_shown) const;
+    std::string link_behind(index_row const* row, std::size_t skipped, std::size_t position) const;
+    std::string json_of(std::vector<index_row> const& rows, std::size_t total, std::string const& next) const;
+    awaitable<void> drop_forbidden(std::vector<index_row>& rows) const;
+    awaitable<std::string> read_allowed() const;
 
 public:
     ordered_list(space const& in, served_index const& index, target& t, std::shared_ptr<permit> only);
 
     awaitable<void> read(response& a) const;
     std::unique_ptr<feed> watch() const;
-    /// The answer for this page.
-    awaitable<std::string> json_of(index_page page) const;
+    /// What a client gets of this page.
+    awaitable<std::string> report(index_page page) const;
 };
 
 } // namespace dunlin::web

@@ -140,7 +140,7 @@ void server::serve(tcp::socket from, std::string_view already_read, certificate 
 /// A probe sends its request at once. So closing the oldest spare connection leaves it enough time.
 void server::add_spare(std::shared_ptr<connection> const& one) {
     std::erase_if(spare_, [](auto& weak) { return weak.expired(); });
-    if (spare_.size() >= spare_max) {
+    if (spare_.size() >= std::clamp<std::size_t>(connections_max_ / 4, 4, spare_max)) {
         spare_.front().lock()->close();
         spare_.pop_front();
     }

@@ -59,9 +59,11 @@ TEST(gateway_authorize, lists_and_watches_of_a_type_show_only_allowed_objects) {
     g.patch("/v1/main/cart/bob", add, bob);
     EXPECT_EQ(g.get("/v1/main/cart", bob).body(), "{\"keys\":[\"bob\"],\"next\":null}\n");
     EXPECT_EQ(g.get("/v1/main/dunlin.reply", bob).status(), 403);
-    auto first = g.get("/v1/main/cart?order=items&limit=1", bob).json();
-    EXPECT_EQ(first.at("total"), 0);
-    EXPECT_EQ(g.get(std::string(first.at("next").as_string()), bob).json().at("rows").at(0).at("key"), "bob");
+    for (auto user : {"cy", "dan"})
+        g.patch(std::string("/v1/main/cart/") + user, add, "Cookie: user=" + std::string(user) + "\r\n");
+    for (std::string order : {"", "&descending"})
+        EXPECT_EQ(g.get("/v1/main/cart?order=items&limit=1" + order, bob).body(),
+                  "{\"rows\":[{\"key\":\"bob\",\"value\":1}],\"total\":1,\"next\":null}\n");
     watcher w(g, {}, "user=bob");
     w.send(R"({"watch":"/v1/main/cart?listed"})");
     auto next = [&] { return boost::json::parse(w.read()).at("state"); };

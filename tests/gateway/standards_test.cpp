@@ -127,6 +127,7 @@ TEST(gateway_standards, own_pages_can_be_deep_cached_and_sent_in_parts) {
     EXPECT_EQ(same.status(), 304);
     EXPECT_EQ(same.body() + field(same, "Content-Length"), "");
     EXPECT_EQ(g.get("/parts").body(), "3\r\none\r\n3\r\ntwo\r\n0\r\n\r\n");
+    EXPECT_TRUE(g.ask("HEAD", "/parts").text.ends_with("GMT\r\n\r\n"));
     EXPECT_FALSE(g.get("/parts?fails").has("\r\n0\r\n\r\n")) << "the answer must not look complete";
 }
 
