@@ -5,7 +5,8 @@
 #include <boost/asio/io_context.hpp>
 #include <iostream>
 
-struct message {                            // its key is a random id, a space, and the name of its sender
+/// Its key is a random id, a space, and the name of its sender.
+struct message {
     dunlin::latest<std::string> text, sent; // `sent` is a time such as 2026-12-24T18:00:00.000Z
     dunlin::expiry ends;
 };

@@ -65,6 +65,7 @@ class many_watches : public std::enable_shared_from_this<many_watches> {
     turns sending_{executor_, 1}; // a channel used as a lock: it is full while a message is being sent
     std::map<std::string, std::shared_ptr<subscription>> all_;
     std::size_t target_bytes_ = 0;
+    bool is_leaving_ = false;
     task_group telling_{executor_};        // sends the errors of watches that have ended
     std::shared_ptr<applicant const> who_; // null if the program does not authorize requests
 
@@ -243,7 +244,8 @@ public:
 
     /// Tells the client that the gateway stops. The connection ends when the client has answered.
     void say_goodbye() {
-        if (!to_.is_open()) return close();
+        is_leaving_ = true;
+        if (!to_.is_open()) return; // run() calls this again when the handshake has ended
         to_.async_close(beast::websocket::close_code::going_away,
                         [self = shared_from_this()](error_code) { self->close(); });
     }
@@ -258,6 +260,7 @@ public:
         who_ = server_.router().applicant_of(q);
         ending at_the_end{*this};
         auto refused = co_await accept(q.header);
+        if (is_leaving_) say_goodbye();
         beast::flat_buffer buffer;
         for (error_code ec = refused; !ec;) {
             auto [failed, n] = co_await to_.async_read(buffer, as_result);

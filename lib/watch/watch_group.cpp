@@ -28,11 +28,9 @@ void watch_group::moved(object& to) {
 /// coroutine that owns the watch. That removes watches from the lists, so this loop keeps no iterator into them.
 void watch_group::stop() {
     boost::intrusive_ptr<watch_group> self(this);
-    decltype(all_) left;
-    left.swap(all_);
-    while (!left.empty()) {
-        auto& w = left.front();
-        left.pop_front();
+    for (auto left = all_.size(); left && !all_.empty(); --left) {
+        auto& w = all_.front();
+        all_.pop_front();
         all_.push_back(w);
         w.stop();
     }

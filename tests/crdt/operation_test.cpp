@@ -173,7 +173,7 @@ std::vector<wrong> const mistakes = {
     {R"({"op":"set","path":"/list","value":[1,"a"]})", R"("a")"},
     {R"({"op":"set","path":"/list","value":[3000000000]})", "3000000000"},
     {R"({"op":"set","path":"/place","value":{"z":1}})", "name, x, y"},
-    {R"({"op":"set","path":"/place","value":{"x":"1"}})", R"(member "x")"},
+    {R"({"op":"set","path":"/place","value":{"x":"one"}})", R"(member "x")"},
     {R"({"op":"set","path":"/perhaps","value":{"z":1}})", "z"},
     {R"({"op":"set","path":"/either","value":1.5})", "1.5"},
     {R"({"op":"raise","path":"/least","value":1})", "lower, reset"},
