@@ -1,6 +1,5 @@
 # Writes C++ that holds the files of the inspector: cmake -DOUT=FILE.cpp -DFOLDER=... -DCLIENT=js/src -P embed.cmake
 file(GLOB files RELATIVE ${FOLDER} ${FOLDER}/*)
-list(REMOVE_ITEM files gateway.js)
 set(text "// Made by cmake/embed.cmake.\n#include \"${FOLDER}/../inspector.hpp\"\n\nnamespace dunlin::web {\n\n")
 string(PREPEND text "#pragma GCC diagnostic ignored \"-Woverlength-strings\"\n")
 string(APPEND text "std::vector<inspector_file> const inspector_files{\n")

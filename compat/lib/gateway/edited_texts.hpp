@@ -1,0 +1,1 @@
+#include <dunlin/lib/gateway/shown_text.hpp>
