@@ -8,12 +8,20 @@ void object_rows::moved() {
 
 // ---- writing
 
+/// The store may have opened a failed file again before the space has written the entries that the file lacks. No row
+/// may get ahead of these entries, so the write is cancelled then.
+template <class F> void object_rows::submit(store_write write, F then) {
+    if (!host_.has_lost_file()) return file_->write(std::move(write), answer_.to(std::move(then)));
+    host_.later(
+        [then = std::move(then)] { then(write_result{make_error_code(boost::system::errc::operation_canceled)}); });
+}
+
 void object_rows::write(store_write write, write_handler then) {
     ++writes_;
-    file_->write(std::move(write), answer_.to([this, then = std::move(then)](write_result const& r) {
+    submit(std::move(write), [this, then = std::move(then)](write_result const& r) {
         write_is_answered();
         then(r);
-    }));
+    });
 }
 
 /// The object must not be loaded until this write is done. The store answers loads before it does queued writes, so a
@@ -21,11 +29,11 @@ void object_rows::write(store_write write, write_handler then) {
 void object_rows::write_cold(type_and_key const& name, store_write write, write_handler then) {
     begin(name);
     ++writes_;
-    file_->write(std::move(write), answer_.to([this, name, then = std::move(then)](write_result const& r) {
+    submit(std::move(write), [this, name, then = std::move(then)](write_result const& r) {
         write_is_answered();
         then(r);
         cold_row_is_written(name);
-    }));
+    });
 }
 
 void object_rows::write_is_answered() {
@@ -43,10 +51,10 @@ void object_rows::cold_row_is_written(type_and_key const& name) {
 
 void object_rows::write_other(store_write write, write_handler then) {
     begin();
-    file_->write(std::move(write), answer_.to([this, then = std::move(then)](write_result const& r) {
+    submit(std::move(write), [this, then = std::move(then)](write_result const& r) {
         if (end()) moved();
         then(r);
-    }));
+    });
 }
 
 void object_rows::when_written(std::function<void()> then) {

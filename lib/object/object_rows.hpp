@@ -1,7 +1,8 @@
 // Object rows: reads, writes and deletes the rows of a space in the store (row_access.hpp). Reads wait for queued
 // writes, so that they miss nothing (row_writes.hpp).
 //
-// After the file has failed, reads no longer wait for writes. Each caller then checks whether the file can be used.
+// After the file has failed, writes end with `operation_canceled`, and reads no longer wait for writes. Each caller
+// then checks whether the file can be used.
 // Threads  Used only on the executor of the space.
 #pragma once
 #include "../call/answers.hpp"
@@ -61,6 +62,7 @@ private:
     /// Counts the calls of erase_all() for each space. An earlier call stops when it sees that a later one was made.
     std::map<std::uint32_t, std::uint64_t> erasings_;
 
+    template <class F> void submit(store_write write, F then);
     void write_is_answered();
     void cold_row_is_written(type_and_key const& name);
     void read_after_writes(list_query query, page_reader const& then);

@@ -21,6 +21,7 @@ namespace dunlin {
 
 /// Returns true, and calls file_lost(), if `ec` means that the whole file has failed and not only one write.
 bool space_body::lost(boost::system::error_code ec) {
+    if (ec == boost::system::errc::operation_canceled) return true; // the file had failed before this write
     bool is = ec == store_errc::unknown_outcome || ec == store_errc::reopen_needed || ec == store_errc::damaged_file;
     if (is) file_lost(ec);
     return is;

@@ -8,6 +8,8 @@ bool space_row::save(bool ends_join) {
         return false;
     }
     if (ends_join) join_end_ = join_end::queued;
+    // The store may have opened the file again, but the file may lack entries that the heads include.
+    if (host_.has_lost_file()) return false;
     encoder all, joined;
     known_.write_whole(all);
     join_.write(joined, ends_join, host_.reach_of_hidden_rows());

@@ -18,6 +18,8 @@ namespace dunlin {
 /// What space_row needs from its space.
 class space_row_host {
 public:
+    /// True if the file cannot be used until it is open again.
+    virtual bool has_lost_file() const = 0;
     /// Encoded heads that cover all entries in the rows of a partly received state (first_state.hpp). Empty if the
     /// space has no such rows.
     virtual std::string reach_of_hidden_rows() = 0;
@@ -38,8 +40,8 @@ public:
     /// Sets the number that the space has in the file.
     void set_space(std::uint32_t n) { space_ = n; }
 
-    /// Writes the heads and the join progress. Returns false if a write that ends a join is still unanswered. The heads
-    /// are then written after that answer.
+    /// Writes the heads and the join progress. Returns false if they are written later: when a write that ends a join
+    /// is answered, or when the failed file can be used again.
     bool save(bool ends_join = false);
     /// Records that the stored states of all objects include the log up to this row.
     void raise_checkpoint_row(std::uint64_t row);

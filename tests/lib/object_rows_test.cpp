@@ -101,6 +101,13 @@ TEST_F(rows_of_objects, are_left_alone_while_the_file_has_failed) {
     rows.erase_all(1, [&](bool ok) { erased = ok; });
     EXPECT_EQ(erased, false);
     rows.when_written([] { ADD_FAILURE(); });
+    int cancelled = 0;
+    auto count = [&](write_result const& r) { cancelled += r.error == boost::system::errc::operation_canceled; };
+    rows.write(delta_write{named("a"), "delta", 0, 0}, count);
+    rows.write_cold({&lamp, "b"}, delta_write{named("b"), "delta", 0, 0}, count);
+    rows.write_other(delta_write{named("c"), "delta", 0, 0}, count);
+    disk.wait([&] { return rows.none(); });
+    EXPECT_EQ(cancelled, 3);
 }
 
 } // namespace

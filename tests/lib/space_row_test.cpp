@@ -30,6 +30,7 @@ struct row_of_a_space : testing::Test, answer_host, space_row_host {
     row_of_a_space() { row.set_space(disk.file.intern(name_kind::space, "main")); }
     bool stopped() const override { return false; }
     std::weak_ptr<void const> life() const override { return alive; }
+    bool has_lost_file() const override { return false; }
     std::string reach_of_hidden_rows() override { return {}; }
     void entries_are_saved(version_vector const& entries) override { saved.push_back(entries[slot]); }
     void heads_are_too_large() override { ADD_FAILURE(); }

@@ -1,6 +1,6 @@
 // The disk fails in the middle of a commit. The node continues in memory, reopens its file, and writes the missing
 // entries. They keep their dots, so no change is made twice and no saved change is lost.
-#include "cluster_fixture.hpp"
+#include "closing_fixture.hpp"
 
 using namespace clusters;
 using dunlin::sim::disk_fault;
@@ -275,4 +275,29 @@ TEST(reopen, begins_empty_in_the_end_if_a_page_is_damaged) {
         for (int k = 0; k < 5; ++k) EXPECT_EQ(all(c, 1, "p" + std::to_string(k)), "1 1 f1,") << "page " << page;
     }
     EXPECT_GT(again, 0);
+}
+
+// Heads in the file would claim the entries that the file has lost, so no peer would send them again.
+TEST(reopen, writes_no_heads_to_a_file_that_has_lost_saved_entries) {
+    early_closings::closing_cluster c(2, seed(1));
+    c.end_runs(0, 5);
+    ASSERT_TRUE(c.time().run_until([&] { return c.closings(0) + c.closings(1) == 1; }, 5min));
+    std::size_t const late = c.closings(0) ? 1 : 0;
+    c.partition({0}, {1});
+    c.add(late);
+    c.advance(5s); // SQLite checkpoints the WAL
+    for (int k = 0; k < 11; ++k) c.add(late);
+    c.disk(late).flip_at_rest("node.db-wal", (32 + 24 + 2000) * 8);
+    c.disk(late).add({dunlin::sim::on_sync, 1});
+    change(c, late, "alice", [](player& p) { p.friends.insert("last"); });
+    ASSERT_TRUE(c.until([&] { return c.says(late, "nothing more is saved"); }, 10s));
+    auto changes = c.disk(late).counts.changes;
+    c.heal();
+    ASSERT_TRUE(c.until([&] { return c.closings(late) == 1; }));
+    c.advance(5s);
+    EXPECT_EQ(c.disk(late).counts.changes, changes);
+    c.kill(late);
+    c.restart(late);
+    ASSERT_SETTLES(c);
+    EXPECT_EQ(score(c, late, "alice"), 6 + 12);
 }
