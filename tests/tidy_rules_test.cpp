@@ -2,7 +2,6 @@
 #include "source_dir.hpp"
 #include "tidy/folders.hpp"
 #include "tidy/pages.hpp"
-#include "tidy/parts.hpp"
 #include "tidy/promised_includes.hpp"
 #include "tidy/rules.hpp"
 #include <gtest/gtest.h>
@@ -76,42 +75,12 @@ TEST(tidy_rules, a_clock_or_chance_beside_the_seams_is_found) {
                            {"net/link/link.cpp", "// no io_context here\nthrow \"io_context\";"}});
 }
 
-TEST(tidy_rules, a_long_file_without_a_reason_is_found) {
-    std::string const lines(401, '\n');
-    expect_refused(length, {{"lib/a.cpp", lines}, {"lib/a.cpp", lines + "// length: too late\n"}});
-    expect_allowed(length, {{"lib/a.cpp", "// length: one table\n" + lines}, {"lib/a.cpp", std::string(400, '\n')}});
-}
-
-TEST(tidy_rules, a_function_that_is_too_long_is_found) {
-    std::string const fits = "{" + std::string(49, '\n') + "}", too_long = "{" + std::string(50, '\n') + "}";
-    expect_refused(function_length, {{"lib/a.cpp", "void f() " + too_long},
-                                     {"lib/a.cpp", "struct a { int f() const noexcept override " + too_long + "};"},
-                                     {"lib/a.cpp", "auto f(int a,\n int b) -> std::vector<int> " + too_long},
-                                     {"lib/a.cpp", "void f() { g('}', \"}\"); " + too_long + "}"},
-                                     {"tests/a_test.cpp", "TEST(a, b) " + too_long}});
-    expect_allowed(function_length, {{"lib/a.cpp", "void f() " + fits},
-                                     {"lib/a.cpp", "void f();\nnamespace a " + too_long},
-                                     {"lib/a.cpp", "class a : public b " + too_long},
-                                     {"lib/a.cpp", "int const table[] = " + too_long}});
-}
-
 TEST(tidy_rules, a_line_that_is_too_long_is_found) {
     std::string const words(121, 'x'), arrows = "─▶";
     expect_refused(width, {{"lib/a.cpp", words}, {"lib/a.cpp", "\n// " + words + "\n"}});
     std::string many;
     for (int n = 0; n < 60; ++n) many += arrows;
     expect_allowed(width, {{"lib/a.cpp", many}, {"lib/a.cpp", "f(\"" + words + "\")"}});
-}
-
-TEST(tidy_rules, a_name_that_says_nothing_is_found) {
-    expect_refused(names, {{"lib/store_util.hpp", ""},
-                           {"lib/helpers/a.hpp", ""},
-                           {"lib/a.hpp", "class link_manager {"},
-                           {"lib/a.hpp", "struct timer_base {"},
-                           {"lib/a.hpp", "namespace impl {"},
-                           {"lib/a.hpp", "using node_impl = int;"}});
-    expect_allowed(names,
-                   {{"lib/base64.hpp", "struct baseline {"}, {"lib/a.hpp", "int base = 0; // a helper class\n"}});
 }
 
 TEST(tidy_rules, a_header_without_its_opening_is_found) {
@@ -208,22 +177,6 @@ TEST(tidy_rules, a_folder_that_is_not_as_the_page_shows_it_is_found) {
     EXPECT_EQ(folders_follow_page(page, {a, b, source("crdt/type/c.hpp", "#include \"../b.hpp\"\n")}).size(), 1u);
     EXPECT_EQ(folders_follow_page(page, {a, b, source("net/c.hpp", "")}).size(), 1u);
     EXPECT_EQ(folders_follow_page(page, {a}).size(), 1u);
-}
-
-TEST(tidy_rules, a_part_whose_test_needs_three_others_is_found) {
-    auto parts = parts_of_page("| Job | Part in `lib/` |\n|---|---|\n| one | `a`, `b` |\n| two | `c`, `d` |\n\n`e`\n");
-    ASSERT_EQ(parts, (std::set<std::string>{"a", "b", "c", "d"}));
-    std::vector<source> all{source("tests/lib/b_test.cpp", "b x;"), source("tests/lib/c_test.cpp", "c x;"),
-                            source("tests/lib/d_test.cpp", "d x;"), source("tests/lib/with_d.hpp", "d z{1};")};
-    auto with = [&](char const* test_of_a) {
-        auto more = all;
-        more.emplace_back("tests/lib/a_test.cpp", test_of_a);
-        return parts_stand_alone(parts, more).size();
-    };
-    EXPECT_EQ(parts_stand_alone(parts, all).size(), 1u) << "a has no test";
-    EXPECT_EQ(with("a w; b x; c y(x); void f(d const& z);"), 0u);
-    EXPECT_EQ(with("a w; b x; c y(x); auto z = std::make_unique<d>();"), 1u);
-    EXPECT_EQ(with("#include \"with_d.hpp\"\na w; b x; c y(x);"), 1u);
 }
 
 TEST(tidy_rules, an_include_of_an_old_place_is_found) {

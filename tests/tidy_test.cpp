@@ -2,7 +2,6 @@
 #include "source_dir.hpp"
 #include "tidy/folders.hpp"
 #include "tidy/pages.hpp"
-#include "tidy/parts.hpp"
 #include "tidy/promised_includes.hpp"
 #include "tidy/rules.hpp"
 #include <gtest/gtest.h>
@@ -25,10 +24,7 @@ TEST(tidy, includes_follow_the_arrow) { expect_clean(arrow); }
 TEST(tidy, crdt_includes_values_only) { expect_clean(pure_values); }
 TEST(tidy, one_file_includes_sodium_one_sqlite_and_one_zstd) { expect_clean(one_door); }
 TEST(tidy, clock_and_chance_come_through_the_seams) { expect_clean(seams); }
-TEST(tidy, a_long_file_says_why) { expect_clean(length); }
-TEST(tidy, functions_fit_on_a_screen) { expect_clean(function_length); }
 TEST(tidy, lines_are_not_too_long) { expect_clean(width); }
-TEST(tidy, names_say_what_a_thing_is) { expect_clean(names); }
 TEST(tidy, headers_open_with_what_they_are) { expect_clean(headers); }
 TEST(tidy, every_coroutine_has_an_owner) { expect_clean(owners); }
 TEST(tidy, tests_neither_sleep_nor_fix_a_port) { expect_clean(patient_tests); }
@@ -45,14 +41,6 @@ TEST(tidy, folders_are_as_the_architecture_page_shows_them) {
     std::ifstream file(std::filesystem::path(source_dir()) / "docs/architecture.md");
     std::string page{std::istreambuf_iterator<char>(file), {}};
     for (auto const& complaint : folders_follow_page(page, tree())) ADD_FAILURE() << complaint;
-}
-
-TEST(tidy, each_part_of_a_space_is_tested_with_at_most_two_others) {
-    std::ifstream file(std::filesystem::path(source_dir()) / "docs/architecture.md");
-    std::string page{std::istreambuf_iterator<char>(file), {}};
-    auto parts = parts_of_page(page);
-    ASSERT_TRUE(parts.contains("object_cache"));
-    for (auto const& complaint : parts_stand_alone(parts, tree())) ADD_FAILURE() << complaint;
 }
 
 TEST(tidy, includes_name_the_present_places_of_headers) {

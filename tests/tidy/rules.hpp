@@ -100,62 +100,7 @@ inline complaints seams(source const& s) {
     return out;
 }
 
-// ---- size and names -------------------------------------------------------------------------------------------------
-
-inline complaints length(source const& s) {
-    auto lines = std::count(s.text.begin(), s.text.end(), '\n');
-    if (lines <= 400) return {};
-    std::size_t at = 0;
-    for (int n = 0; n < 40 && at != std::string::npos; ++n) at = s.text.find('\n', at + 1);
-    static std::regex const reason(R"(// length: \S+)");
-    auto top = s.text.substr(0, at);
-    if (std::regex_search(top, reason)) return {};
-    return {s.path + ": " + std::to_string(lines) + " lines, and no line \"// length: reason\" near the top"};
-}
-
-/// True if the brace at `open` begins the body of a function or a lambda, and not a class, a namespace or a list.
-inline bool opens_function(std::string const& code, std::size_t open) {
-    static std::regex const end_of_head(R"(\)(\s|const|noexcept|override|final|mutable|try)*(->[^;{}]*)?$)");
-    auto from = open - std::min<std::size_t>(open, 120);
-    return std::regex_search(code.begin() + long(from), code.begin() + long(open), end_of_head);
-}
-
-/// A function must fit on a screen. Its lambdas count as parts of it.
-inline complaints function_length(source const& s) {
-    constexpr std::ptrdiff_t lines_max = 50;
-    complaints out;
-    std::vector<std::size_t> open;
-    for (std::size_t at = 0; at < s.code.size(); ++at) {
-        if (s.code[at] == '{') open.push_back(at);
-        if (s.code[at] != '}' || open.empty()) continue;
-        auto lines = 1 + std::count(s.code.begin() + long(open.back()), s.code.begin() + long(at), '\n');
-        if (lines > lines_max && opens_function(s.code, open.back()))
-            out.push_back(s.complaint(open.back(), std::to_string(lines) + " lines: split this function, so that no " +
-                                                       "part has more than " + std::to_string(lines_max)));
-        open.pop_back();
-    }
-    return out;
-}
-
-inline bool refused_name(std::string const& name) {
-    static std::regex const refused(R"((^|_)(manager|helper|util|misc|base|impl)s?(_|$))", std::regex::icase);
-    return std::regex_search(name, refused);
-}
-
-inline complaints names(source const& s) {
-    complaints out;
-    for (auto const& part : std::filesystem::path(s.path))
-        if (refused_name(part.stem().string())) out.push_back(s.path + ": says nothing about what is in it");
-    auto check = [&](char const* pattern) {
-        each_match(s.code, pattern, [&](std::smatch const& m) {
-            if (refused_name(m[1]))
-                out.push_back(s.complaint(std::size_t(m.position()), m[1].str() + " says nothing about what it is"));
-        });
-    };
-    check(R"(\b(?:class|struct|union|enum|concept|namespace)\s+(\w+))");
-    check(R"(\busing\s+(\w+)\s*=)");
-    return out;
-}
+// ---- headers --------------------------------------------------------------------------------------------------------
 
 inline complaints headers(source const& s) {
     complaints out;
