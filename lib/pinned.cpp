@@ -56,6 +56,15 @@ pinned::~pinned() {
     if (object_) space_->unpin(*object_);
 }
 
+std::string const& pinned::key() const { return held().key; }
+bool pinned::exists() const { return held().shows(); }
+object_type* pinned::held_type() const { return held().type; }
+void* pinned::user_struct(bool has_expiry) const {
+    auto& o = held();
+    if (has_expiry || o.undeclared) o.begin_anew();
+    return o.value();
+}
+
 bool pinned::synced() const { return not_empty(space_, "ref")->synced(); }
 std::string pinned::json() const { return object_json(held()); }
 void pinned::erase() const {

@@ -2,10 +2,12 @@
 #pragma once
 #include "../crdt/object.hpp"
 #include "error.hpp"
-#include "object/object.hpp"
 #include "receipt.hpp"
 
 namespace dunlin {
+
+class object;
+struct object_type;
 
 std::string object_json(object const& o);
 /// Copies the members one by one, as the program sees them: without expired elements, and without fields that the
@@ -30,9 +32,9 @@ public:
     }
     ~pinned();
 
-    std::string const& key() const { return held().key; }
+    std::string const& key() const;
     /// True if something in the object has a value and the object has not expired.
-    bool exists() const { return held().shows(); }
+    bool exists() const;
     /// True if this node has received everything that its peers had when it asked them. Then an object that does not
     /// exist here did not exist there either.
     bool synced() const;
@@ -47,6 +49,9 @@ public:
 protected:
     /// Throws bad_call if this ref is empty.
     object& held() const { return *not_empty(object_, "ref"); }
+    /// The user's struct. If the object has expired, it is emptied first. `has_expiry`: the struct holds an expiry.
+    void* user_struct(bool has_expiry) const;
+    object_type* held_type() const;
     call_start<receipt> spending(bounded_counter& from, std::int64_t n, std::chrono::nanoseconds deadline) const;
     /// Seals the running turn, then copies the object's struct to `to`. Copies nothing if the object has expired.
     void copy_to(struct_ops const& type, void* to) const;

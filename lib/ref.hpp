@@ -29,12 +29,7 @@ public:
     explicit operator bool() const { return object_; }
     /// The user's struct. If the object has expired (crdt/expiry.hpp), the struct is empty, and the first change
     /// creates the object again.
-    T* operator->() const {
-        auto& o = held();
-        if (holds<expiry, T>() || o.undeclared) [[unlikely]]
-            o.begin_anew();
-        return static_cast<T*>(o.value());
-    }
+    T* operator->() const { return static_cast<T*>(user_struct(holds<expiry, T>())); }
     /// The same as operator->.
     T& operator*() const { return *operator->(); }
     /// These functions do not depend on T. They are described in pinned.hpp.
@@ -62,8 +57,7 @@ public:
     /// Reports the present state first, then every change. Changes that you do not fetch in time are joined into one.
     /// With when::saved it reports a change only when it is on the disk of this node.
     dunlin::watch<T> watch(object_watch::when w = object_watch::when::applied) const {
-        auto& o = held();
-        return dunlin::watch<T>(space_, std::make_unique<object_watch>(space_, &o, o.type, w));
+        return dunlin::watch<T>(space_, std::make_unique<object_watch>(space_, object_, held_type(), w));
     }
     friend bool operator==(ref const& a, ref const& b) { return a.object_ == b.object_; }
 };
