@@ -71,8 +71,8 @@ endforeach()
 file(CONFIGURE OUTPUT ${dunlin_include}/dunlin/dunlin.hpp CONTENT "#pragma once\n#include \"lib/dunlin.hpp\"\n")
 # Headers that have moved are also found at their old places.
 set(dunlin_compat ${PROJECT_BINARY_DIR}/compat)
-file(MAKE_DIRECTORY ${dunlin_compat})
-file(CREATE_LINK ${PROJECT_SOURCE_DIR}/compat ${dunlin_compat}/dunlin SYMBOLIC)
+include(cmake/headers.cmake)
+dunlin_write_forwarding_headers(${dunlin_compat}/dunlin)
 
 add_library(dunlin_warnings INTERFACE)
 if(is_part) # the parent project's -Werror is meant for its own code, not for dunlin
@@ -112,10 +112,6 @@ function(dunlin_layer name folder)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${layers}/${folder}/*.cpp)
   if(name STREQUAL lib)
     list(FILTER sources EXCLUDE REGEX "/lib/${apart}/")
-  endif()
-  if(NOT sources)
-    file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/${name}_empty.cpp CONTENT "")
-    set(sources ${PROJECT_BINARY_DIR}/${name}_empty.cpp)
   endif()
   add_library(dunlin_${name} ${sources}) # static, unless BUILD_SHARED_LIBS is set
   target_include_directories(dunlin_${name} PUBLIC $<BUILD_INTERFACE:${dunlin_include}> $<BUILD_INTERFACE:${dunlin_compat}>
@@ -183,11 +179,9 @@ function(dunlin_program name)
 endfunction()
 
 file(GLOB cli CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cli/*.cpp)
-if(cli)
-  dunlin_program(dunlin ${cli})
-  if(is_part AND NOT DUNLIN_INSTALL)
-    set_target_properties(dunlin PROPERTIES EXCLUDE_FROM_ALL ON) # `cmake --build build --target dunlin` makes it
-  endif()
+dunlin_program(dunlin ${cli})
+if(is_part AND NOT DUNLIN_INSTALL)
+  set_target_properties(dunlin PROPERTIES EXCLUDE_FROM_ALL ON) # `cmake --build build --target dunlin` makes it
 endif()
 
 if(DUNLIN_TESTS)

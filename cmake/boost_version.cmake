@@ -9,4 +9,4 @@ static_assert(BOOST_VERSION / 100 == @Boost_VERSION_MAJOR@ * 1000 + @Boost_VERSI
               "dunlin was built with Boost @Boost_VERSION_MAJOR@_@Boost_VERSION_MINOR@, but this program includes Boost " BOOST_LIB_VERSION
               ". Use the same Boost for both: change the include path of the program, or build dunlin again.");
 ]])
-install(FILES ${PROJECT_BINARY_DIR}/boost_version.hpp DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/dunlin/crdt/bytes)
+dunlin_install_header(${PROJECT_BINARY_DIR}/boost_version.hpp crdt/bytes/boost_version.hpp)

@@ -6,6 +6,7 @@ function(link_test way)
 endfunction()
 
 link_test(subproject) # only runs the configure step
+link_test(headers) # runs the configure step, and compiles the installed headers
 link_test(installed) # this test and the next one compile the layers
 link_test(readme)
 # These tests run alone, because each uses all cores, and because ./run reports the time of link_readme.

@@ -9,25 +9,13 @@ if(dunlin_type STREQUAL STATIC_LIBRARY)
 else()
   set(dunlin_static 0)
   set_target_properties(dunlin_crdt dunlin_net dunlin_lib dunlin_gateway PROPERTIES INSTALL_RPATH "$ORIGIN")
-  if(TARGET dunlin)
-    file(RELATIVE_PATH to_libraries ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBDIR})
-    set_target_properties(dunlin PROPERTIES INSTALL_RPATH "$ORIGIN/${to_libraries}")
-  endif()
+  file(RELATIVE_PATH to_libraries ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBDIR})
+  set_target_properties(dunlin PROPERTIES INSTALL_RPATH "$ORIGIN/${to_libraries}")
 endif()
 install(TARGETS dunlin_crdt dunlin_net dunlin_lib dunlin_gateway EXPORT dunlin)
-if(TARGET dunlin)
-  install(TARGETS dunlin)
-endif()
-# lib/store/sqlite.hpp needs SQLite's own header and is no part of the interface.
-foreach(folder crdt net lib)
-  if(IS_DIRECTORY ${PROJECT_SOURCE_DIR}/${folder})
-    install(DIRECTORY ${PROJECT_SOURCE_DIR}/${folder} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/dunlin
-      FILES_MATCHING PATTERN "*.hpp" PATTERN "lib/store/sqlite.hpp" EXCLUDE
-      PATTERN "crdt/bytes/boost_version.hpp" EXCLUDE) # see boost_version.cmake
-  endif()
-endforeach()
-install(FILES ${dunlin_include}/dunlin/dunlin.hpp DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/dunlin)
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/compat/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/dunlin) # headers that have moved
+install(TARGETS dunlin)
+dunlin_install_headers(${dunlin_compat}/dunlin) # see headers.cmake
+dunlin_install_header(${dunlin_include}/dunlin/dunlin.hpp dunlin.hpp)
 
 set(dunlin_config_dir ${CMAKE_INSTALL_LIBDIR}/cmake/dunlin)
 install(EXPORT dunlin NAMESPACE dunlin:: FILE dunlin-targets.cmake DESTINATION ${dunlin_config_dir})

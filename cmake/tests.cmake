@@ -176,9 +176,7 @@ foreach(folder crdt net lib sim)
     dunlin_batches(${folder}_parts)
     set(parts $<TARGET_OBJECTS:${folder}_parts>)
   endif()
-  if(tests)
-    dunlin_test_program(${folder}_tests ${tests} ${parts})
-  endif()
+  dunlin_test_program(${folder}_tests ${tests} ${parts})
 endforeach()
 
 # tidy_tests reads the whole tree once for all of its tests, so CTest runs it as a single test.

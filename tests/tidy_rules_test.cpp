@@ -1,5 +1,6 @@
 // Shows that each rule of tidy_test.cpp can fail. Each test has samples that the rule refuses, and some that it allows.
 #include "source_dir.hpp"
+#include "tidy/boundary.hpp"
 #include "tidy/folders.hpp"
 #include "tidy/pages.hpp"
 #include "tidy/promised_includes.hpp"
@@ -191,6 +192,20 @@ TEST(tidy_rules, a_promised_include_that_is_gone_is_found) {
     EXPECT_TRUE(keeps_includes("lib/a.hpp", "map set", all).empty());
     EXPECT_EQ(keeps_includes("lib/a.hpp", "deque map set span", all).size(), 2u);
     EXPECT_EQ(keeps_includes("lib/gone.hpp", "", all).size(), 1u);
+}
+
+TEST(tidy_rules, a_public_header_that_reaches_the_inside_is_found) {
+    auto through_b = [](std::string const& header) {
+        std::vector<source> all{source("lib/a.hpp", "#include \"b.hpp\"\n#include <map>\n"),
+                                source("lib/b.hpp", "#include \"" + header + "\"\n"), source("lib/" + header, ""),
+                                source("lib/not_public.hpp", "#include \"space/c.hpp\"\n")};
+        return stays_outside("# a comment\nlib/a.hpp\n", all).size();
+    };
+    for (auto header : {"c.hpp", "sim/c.hpp", "store/store_error.hpp"}) EXPECT_EQ(through_b(header), 0u) << header;
+    for (auto header : {"space/c.hpp", "object/c.hpp", "store/store.hpp", "new_folder/c.hpp", "../net/gossip/c.hpp"})
+        EXPECT_EQ(through_b(header), 1u) << header;
+    EXPECT_EQ(stays_outside("lib/gone.hpp\n", {}).size(), 1u);
+    EXPECT_EQ(stays_outside("", {}).size(), 1u);
 }
 
 TEST(tidy_rules, a_function_that_is_gone_is_found_in_a_page) {

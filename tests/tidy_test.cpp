@@ -1,5 +1,6 @@
 // Checks the project's rules on all sources and pages. tidy_rules_test.cpp shows that each rule can fail.
 #include "source_dir.hpp"
+#include "tidy/boundary.hpp"
 #include "tidy/folders.hpp"
 #include "tidy/pages.hpp"
 #include "tidy/promised_includes.hpp"
@@ -52,19 +53,10 @@ TEST(tidy, dunlin_hpp_keeps_the_includes_that_programs_rely_on) {
         ADD_FAILURE() << complaint;
 }
 
-TEST(tidy, old_places_of_headers_lead_to_the_present_ones) {
-    auto root = std::filesystem::path(source_dir());
-    int found = 0;
-    for (auto const& entry : std::filesystem::recursive_directory_iterator(root / "compat")) {
-        if (!entry.is_regular_file()) continue;
-        std::ifstream file(entry.path());
-        source old(entry.path().lexically_relative(root).generic_string(), {std::istreambuf_iterator<char>(file), {}});
-        for (auto const& i : includes_of(old)) {
-            ++found;
-            EXPECT_TRUE(i.what.starts_with("dunlin/") && std::filesystem::exists(root / i.what.substr(7))) << old.path;
-        }
-    }
-    EXPECT_GT(found, 0);
+TEST(tidy, no_public_header_reaches_the_inside_of_a_space_or_of_the_store) {
+    std::ifstream file(std::filesystem::path(source_dir()) / "cmake/public_headers.txt");
+    std::string list{std::istreambuf_iterator<char>(file), {}};
+    for (auto const& complaint : stays_outside(list, tree())) ADD_FAILURE() << complaint;
 }
 
 TEST(tidy, the_life_of_a_change_names_functions_that_are_there) {

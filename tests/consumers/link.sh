@@ -2,6 +2,7 @@
 # Links dunlin as its users do, in projects outside of the source tree.
 #
 #   link.sh installed         static libraries in a prefix, a .tar.gz and a .deb; shared ones in a prefix and a .tar.gz
+#   link.sh headers           only the installed headers: the promised ones are there and compile, internal ones are not
 #   link.sh subproject        add_subdirectory: what it brings into a project and what it leaves as it was (`readme` builds one)
 #   link.sh readme            the README, step by step: FetchContent of a git URL, hello, and a cluster of two nodes
 #   link.sh readme PREFIX     the same with find_package, and the dunlin that is installed in PREFIX
@@ -15,6 +16,9 @@ jobs=${DUNLIN_JOBS:-2}
 work=$(mktemp -d "${TMPDIR:-/tmp}/dunlin-link-XXXXXX")
 trap 'kill $(jobs -p) 2>/dev/null || true; wait; rm -rf "$work"' EXIT
 cd "$work"
+
+# The public headers of 0.1 and 0.2. This list may only grow.
+promised=(dunlin lib/{sim/cluster,sim/check_type,any_objects,gateway/gateway} net/{error,key,system} crdt/counter)
 
 say() { printf '\n== %s\n' "$*"; }
 die() { printf '%s\n' "$*" >&2; exit 1; }
@@ -68,12 +72,29 @@ refuses_another_boost() { # PREFIX
     version=$("${CXX:-g++}" -E -P -include boost/version.hpp -x c++ - <<<BOOST_VERSION | tail -n 1)
     mkdir -p other/boost
     printf '#pragma once\n#define BOOST_VERSION %s\n#define BOOST_LIB_VERSION "other"\n' $((version + 100)) >other/boost/version.hpp
-    for header in dunlin lib/{sim/cluster,sim/check_type,any_objects,gateway/gateway} net/{error,key,system} crdt/counter; do
+    for header in "${promised[@]}"; do
         if "${CXX:-g++}" -std=c++20 -fsyntax-only -Wfatal-errors -Iother $flags -x c++ - <<<"#include <dunlin/$header.hpp>" 2>said; then
             die "$header.hpp compiles with another Boost"
         fi
         grep -oF "built with Boost 1_$((version / 100 % 1000)), but this program includes Boost other" said || die "$(cat said)"
     done
+}
+
+headers() {
+    say 'the installed headers'
+    cmake -S "$top" -B build -DDUNLIN_TESTS=OFF
+    cmake --install build --prefix "$work/prefix" --component dunlin_headers
+    local compile=("${CXX:-g++}" -std=c++20 -Iprefix/include) include=prefix/include/dunlin header program
+    for header in "${promised[@]}" crdt/codec; do # the manual of 0.1 names this old path
+        [ -f "$include/$header.hpp" ] || die "$header.hpp is not installed"
+    done
+    for header in lib/{space,object,store/store.hpp,store.hpp} net/gossip; do
+        [ ! -e "$include/$header" ] || die "$header is internal, but installed"
+    done
+    find "$include" -name '*.hpp' -printf '#include <dunlin/%P>\n' | sort >all.cpp
+    "${compile[@]}" -fsyntax-only all.cpp
+    # released_tests compiles these programs. Here it is enough that they find their headers.
+    for program in "$top"/tests/released/*/*.cpp; do "${compile[@]}" -M "$program" >/dev/null; done
 }
 
 # Every way that leads to the files has to find them by itself: find_package, and pkg-config with a plain compiler.
@@ -197,10 +218,11 @@ installed)
     debian_package
     installed ON
     ;;
+headers) headers ;;
 subproject) cmake -S "$top/tests/consumers/add_subdirectory" -B build -DDUNLIN_SOURCE_DIR="$top" ;;
 readme) readme "${2:-}" ;;
 gateway) gateway "$2" ;;
 boost) refuses_another_boost "$2" ;;
-*) die "link.sh installed, subproject, readme [PREFIX], gateway PREFIX or boost PREFIX" ;;
+*) die "link.sh installed, headers, subproject, readme [PREFIX], gateway PREFIX or boost PREFIX" ;;
 esac
 say ok

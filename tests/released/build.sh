@@ -15,7 +15,7 @@ git -C "$top" cat-file -e "$commit^{commit}" || exit 77
 
 rm -rf "$folder/source" "$folder/build"
 mkdir "$folder/source"
-git -C "$top" archive "$commit" CMakeLists.txt cmake crdt net lib | tar -x -C "$folder/source"
+git -C "$top" archive "$commit" CMakeLists.txt cmake cli crdt net lib | tar -x -C "$folder/source"
 launcher=${DUNLIN_LAUNCHER:-$(command -v ccache || true)}
 # Quick to compile: large units, nothing optimised, and only what the program needs.
 cmake -G Ninja -S "$top/tests/released" -B "$folder/build" ${launcher:+-DCMAKE_CXX_COMPILER_LAUNCHER="$launcher"} \

@@ -1,1 +1,0 @@
-#include <dunlin/crdt/causal/dot.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/crdt/json/json_text.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/crdt/type/later_kind.hpp>

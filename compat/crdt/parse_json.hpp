@@ -1,1 +1,0 @@
-#include <dunlin/crdt/json/parse_json.hpp>

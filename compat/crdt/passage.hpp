@@ -1,1 +1,0 @@
-#include <dunlin/crdt/type/ops_context.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/crdt/type/kind_registry.hpp>

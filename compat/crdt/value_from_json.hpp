@@ -1,1 +1,0 @@
-#include <dunlin/crdt/json/value_from_json.hpp>

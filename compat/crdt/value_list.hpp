@@ -1,1 +1,0 @@
-#include <dunlin/crdt/bytes/value_list.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/lib/figures/alarm_lines.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/lib/members/attendance.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/lib/object/pending_deltas.hpp>

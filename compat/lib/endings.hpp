@@ -1,1 +1,0 @@
-#include <dunlin/lib/expiry/expiry_sweeper.hpp>

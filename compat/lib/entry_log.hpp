@@ -1,1 +1,0 @@
-#include <dunlin/lib/entries/entry_log.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/lib/space/entry_maker.hpp>

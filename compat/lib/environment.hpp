@@ -1,1 +1,0 @@
-#include <dunlin/lib/node/environment.hpp>

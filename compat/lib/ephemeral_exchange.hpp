@@ -1,1 +1,0 @@
-#include <dunlin/lib/space/ephemeral_exchange.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/lib/state/first_state.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/lib/gateway/shown_text.hpp>

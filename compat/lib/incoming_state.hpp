@@ -1,1 +1,0 @@
-#include <dunlin/lib/state/incoming_state.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/lib/state/join_progress.hpp>

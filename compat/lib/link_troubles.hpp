@@ -1,1 +1,0 @@
-#include <dunlin/lib/node/link_troubles.hpp>

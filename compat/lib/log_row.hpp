@@ -1,1 +1,0 @@
-#include <dunlin/lib/entries/log_row.hpp>

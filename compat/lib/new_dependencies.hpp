@@ -1,1 +1,0 @@
-#include <dunlin/lib/entries/new_dependencies.hpp>

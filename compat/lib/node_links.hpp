@@ -1,1 +1,0 @@
-#include <dunlin/lib/node/node_links.hpp>

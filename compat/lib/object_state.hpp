@@ -1,1 +1,0 @@
-#include <dunlin/lib/object/object_state.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/lib/figures/recent_alarms.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/lib/escrow/rights.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/lib/store/row_filter.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/lib/object/row_writes.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/lib/sim/disk_model.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/lib/schema/space_schema.hpp>

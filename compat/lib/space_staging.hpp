@@ -1,1 +1,0 @@
-#include <dunlin/lib/space/state_joiner.hpp>

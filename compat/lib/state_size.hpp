@@ -1,1 +1,0 @@
-#include <dunlin/lib/state/state_size.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/lib/store/store_rows.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/lib/call/thread_check.hpp>

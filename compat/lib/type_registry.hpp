@@ -1,1 +1,0 @@
-#include <dunlin/lib/object/type_registry.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/lib/watch/watch_group.hpp>

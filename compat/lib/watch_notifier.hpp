@@ -1,1 +1,0 @@
-#include <dunlin/lib/space/watch_notifier.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/net/gossip/ephemeral_table.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/net/gossip/durable_copies.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/net/wire/entry.hpp>

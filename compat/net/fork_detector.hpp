@@ -1,1 +1,0 @@
-#include <dunlin/net/gossip/fork_detector.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/net/link/handshake_limiter.hpp>

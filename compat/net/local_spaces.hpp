@@ -1,1 +1,0 @@
-#include <dunlin/net/mesh/local_spaces.hpp>

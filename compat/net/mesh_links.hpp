@@ -1,1 +1,0 @@
-#include <dunlin/net/mesh/mesh_links.hpp>

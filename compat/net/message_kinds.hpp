@@ -1,1 +1,0 @@
-#include <dunlin/net/wire/message_kinds.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/net/mesh/remote_spaces.hpp>

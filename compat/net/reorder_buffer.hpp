@@ -1,1 +1,0 @@
-#include <dunlin/net/gossip/reorder_buffer.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/net/gossip/replication.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/net/system/stop_signal.hpp>

@@ -1,1 +1,0 @@
-#include <dunlin/net/mesh/twin_watch.hpp>
