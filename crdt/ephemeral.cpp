@@ -1,4 +1,5 @@
 #include "ephemeral.hpp"
+#include "causal/stamp.hpp"
 #include "type/applying.hpp"
 #include <boost/json/value.hpp>
 
@@ -50,7 +51,7 @@ bool ephemeral_ops::flush(void* v, delta_writer& f) const {
     auto what = std::exchange(x.change_, change::none);
     if (what == change::said || (what == change::dropped && !below.empty())) {
         x.stamp_ = std::max(f.stamp, x.stamp_ == ~std::uint64_t(0) ? x.stamp_ : x.stamp_ + 1);
-        x.told_ms_ = std::int64_t(f.stamp >> 16);
+        x.told_ms_ = hybrid_clock::time_of(f.stamp).count();
         encoder value;
         if (x.held_) access_.put(v, value);
         if (f.ephemerals) f.ephemerals->push_back({field, std::string(below), x.stamp_, x.held_, value.take()});

@@ -59,11 +59,9 @@ public:
     }
 };
 
-std::string hex(node_id const& node) { return to_hex(view_of(node)); }
-
 void add_node(exposition& out, node_stats const& s) {
     out.family("dunlin_node_info", "gauge", "Always 1; the labels say which node this is.");
-    out.add({{"id", hex(s.node)}, {"name", s.name}, {"address", s.address}}, std::uint64_t(1));
+    out.add({{"id", hex_of(s.node)}, {"name", s.name}, {"address", s.address}}, std::uint64_t(1));
     out.gauge("dunlin_ready", "Whether the node is ready, as /readyz says.", s.readiness == readiness::ready);
     out.gauge("dunlin_file_bytes", "Size of the data file with its WAL.", s.file_bytes);
     out.gauge("dunlin_log_bytes", "Size of the past changes that are kept for peers.", s.log_bytes);
@@ -103,7 +101,7 @@ void add_peers(exposition& out, std::vector<peer_stats> const& peers) {
     auto each = [&](char const* name, char const* help, auto value) {
         out.family(name, "gauge", help);
         for (auto& p : peers)
-            out.add({{"peer", hex(p.node)}, {"peer_name", p.name.empty() ? p.address : p.name}}, value(p));
+            out.add({{"peer", hex_of(p.node)}, {"peer_name", p.name.empty() ? p.address : p.name}}, value(p));
     };
     each("dunlin_peer_linked", "Whether the peer is linked to this node.",
          [](auto& p) { return std::uint64_t(p.linked); });

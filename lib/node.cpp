@@ -39,7 +39,7 @@ call_start<nothing> node::stopping() const {
 call_start<nothing> node::removing(std::string member) const {
     return [b = body(), member = std::move(member)](auto who) { b->remove(member, handler_of(std::move(who))); };
 }
-std::string node::id_text(node_id const& n) { return to_hex(view_of(n)); }
+std::string node::id_text(node_id const& n) { return hex_of(n); }
 
 dunlin::space node::space(std::string const& name) const { return body()->space_named(name, executor()); }
 dunlin::space node::space(std::string const& name, any_io_executor executor) const {

@@ -1,4 +1,5 @@
 #include "explain.hpp"
+#include "../crdt/bytes/digits.hpp"
 #include "../crdt/bytes/value.hpp"
 #include <cerrno>
 #include <filesystem>
@@ -47,12 +48,11 @@ std::string with_subject(system::error_code const& ec, std::string const& subjec
     return name_ends == text.npos ? subject + ": " + text : text.insert(name_ends, ": " + subject);
 }
 
-std::string escaped(unsigned char c) {
+std::string escaped(char c) {
     if (c == '\n') return "\\n";
     if (c == '\r') return "\\r";
     if (c == '\t') return "\\t";
-    constexpr char digits[] = "0123456789abcdef";
-    return {'\\', 'x', digits[c >> 4], digits[c & 15]};
+    return "\\x" + to_hex({&c, 1});
 }
 
 /// Whether the text begins with a character beyond ASCII that controls a terminal or changes the direction of text.
@@ -133,7 +133,7 @@ std::string printable(std::string_view text) {
             continue;
         }
         auto bytes = c < 0x80 || !utf8 ? 1 : c < 0xE0 ? 2 : 3;
-        for (int b = 0; b < bytes; ++b) out += escaped(static_cast<unsigned char>(text[k + std::size_t(b)]));
+        for (int b = 0; b < bytes; ++b) out += escaped(text[k + std::size_t(b)]);
         k += std::size_t(bytes - 1);
     }
     return cut ? out + "..." : out;

@@ -2,6 +2,7 @@
 #include "../json/json_text.hpp"
 #include "../type/ops_context.hpp"
 #include "../type/table.hpp"
+#include "digits.hpp"
 #include <bit>
 #include <boost/json/value.hpp>
 #include <charconv>
@@ -15,18 +16,6 @@ namespace dunlin {
 namespace {
 constexpr std::uint64_t sign = std::uint64_t(1) << 63;
 constexpr std::uint64_t one_nan = 0x7FF8000000000000u;
-
-std::string base64(bytes_view b) {
-    static constexpr char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    std::string out;
-    for (std::size_t k = 0; k < b.size(); k += 3) {
-        std::uint32_t n = 0;
-        for (std::size_t x = 0; x < 3; ++x) n = n << 8 | (k + x < b.size() ? std::uint8_t(b[k + x]) : 0);
-        for (int x = 3; x >= 0; --x) out.push_back(digits[n >> (6 * x) & 63]);
-        for (std::size_t x = b.size() - k; x < 3; ++x) out[out.size() - (3 - x)] = '=';
-    }
-    return out;
-}
 } // namespace
 
 bool is_utf8(bytes_view b) {
@@ -276,7 +265,7 @@ void value_to_json(char kind, bytes_view value, boost::json::value& out, unsigne
         [[fallthrough]];
     default:
         if (kind == 'y' && list_to_json(value, out, depth)) return;
-        out.emplace_object()["$bytes"] = base64(value);
+        out.emplace_object()["$bytes"] = to_base64(value);
         return;
     case 'a': {
         if (in.u() == 0) return void(out = nullptr);
@@ -309,14 +298,14 @@ std::string value_to_key(char kind, bytes_view value) {
     case 's':
         return json_name(value);
     }
-    return "$bytes:" + base64(value);
+    return "$bytes:" + to_base64(value);
 }
 
 /// A name that begins with "$bytes:" is encoded too, so that two names never become one in JSON.
 std::string json_name(bytes_view name) {
     constexpr bytes_view as_bytes = "$bytes:";
     bool plain = is_utf8(name) && !name.starts_with(as_bytes);
-    return plain ? std::string(name) : std::string(as_bytes) + base64(name);
+    return plain ? std::string(name) : std::string(as_bytes) + to_base64(name);
 }
 
 } // namespace dunlin

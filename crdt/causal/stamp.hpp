@@ -26,7 +26,8 @@ public:
         return std::min<std::uint64_t>(ms, (std::uint64_t(1) << 47) - 1) << 16;
     }
     /// The time of a stamp, since 1970.
-    static double seconds(std::uint64_t stamp) { return double(stamp >> 16) / 1000; }
+    static std::chrono::milliseconds time_of(std::uint64_t stamp) { return std::chrono::milliseconds(stamp >> 16); }
+    static double seconds(std::uint64_t stamp) { return double(time_of(stamp).count()) / 1000; }
     /// A new stamp, greater than all before.
     std::uint64_t next(std::chrono::milliseconds wall) {
         last_ = std::max(of(wall), last_ == ~std::uint64_t(0) ? last_ : last_ + 1);

@@ -1,6 +1,9 @@
 #include "writer.hpp"
+#include "../bytes/digits.hpp"
 
 namespace dunlin {
+
+std::string hex_of(node_id const& n) { return to_hex({reinterpret_cast<char const*>(n.data()), n.size()}); }
 
 std::uint32_t writers::intern(writer_id const& w) {
     if (auto it = slots_.find(w); it != slots_.end()) return it->second;

@@ -13,6 +13,7 @@
 #include <compare>
 #include <cstdint>
 #include <cstring>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -20,6 +21,8 @@
 namespace dunlin {
 
 using node_id = std::array<std::uint8_t, 16>;
+/// The id as 32 hex digits. People, JSON and the keys of the roster all name a node in this way.
+std::string hex_of(node_id const& n);
 
 struct writer_id {
     node_id node{};

@@ -1,5 +1,6 @@
 // length: one reader, whose functions call each other for the kinds of values
 #include "value_from_json.hpp"
+#include "../bytes/digits.hpp"
 #include "../type/ops_context.hpp"
 #include "json_text.hpp"
 #include "time_text.hpp"
@@ -17,26 +18,6 @@ namespace {
 constexpr std::string_view bytes_name = "$bytes", bytes_prefix = "$bytes:", all_kinds = "iubdsyva";
 constexpr std::uint64_t alternatives_max = 16;
 constexpr std::size_t tried_bytes_max = std::size_t(256) << 20;
-
-/// Accepts only what base64() in value.cpp writes.
-std::optional<std::string> from_base64(std::string_view text) {
-    static constexpr std::string_view digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    if (text.size() % 4) return std::nullopt;
-    std::string out;
-    for (std::size_t k = 0; k < text.size(); k += 4) {
-        auto four = text.substr(k, 4);
-        std::size_t filled = k + 4 < text.size() ? 4 : four.find_last_not_of('=') + 1;
-        std::uint32_t bits = 0;
-        for (std::size_t x = 0; x < 4; ++x) {
-            auto digit = x < filled ? digits.find(four[x]) : 0;
-            if (digit == digits.npos) return std::nullopt;
-            bits = bits << 6 | std::uint32_t(digit);
-        }
-        if (filled < 2 || (filled < 4 && (bits & ((1u << 8 * (4 - filled)) - 1)))) return std::nullopt;
-        for (std::size_t x = 0; x + 1 < filled; ++x) out.push_back(char(bits >> (16 - 8 * x)));
-    }
-    return out;
-}
 
 /// The bytes in {"$bytes":"base64"}.
 std::optional<std::string> plain_bytes(boost::json::value const& from) {

@@ -63,7 +63,7 @@ json::object space_json(space_stats const& s) {
 }
 
 json::object peer_json(peer_stats const& p) {
-    return {{"node", to_hex(view_of(p.node))}, {"name", json_name(p.name)},
+    return {{"node", hex_of(p.node)},          {"name", json_name(p.name)},
             {"address", json_name(p.address)}, {"linked", p.linked},
             {"lag_changes", p.lag_changes},    {"lag_seconds", p.lag_seconds},
             {"unsent_bytes", p.unsent_bytes}};
@@ -80,7 +80,7 @@ json::object alarm_json(recent_alarm const& a) {
 
 void write_node(node_body& node, response& a) {
     auto stats = node.stats();
-    json::object out{{"node", to_hex(view_of(stats.node))},
+    json::object out{{"node", hex_of(stats.node)},
                      {"name", json_name(stats.name)},
                      {"address", json_name(stats.address)},
                      {"state", name_of_state(stats.readiness)},

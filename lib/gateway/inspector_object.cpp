@@ -1,4 +1,5 @@
 // Watches an object for the inspector, and reports who wrote each of its values.
+#include "../../crdt/causal/stamp.hpp"
 #include "../../crdt/json/json_text.hpp"
 #include "../../crdt/written.hpp"
 #include "../../net/explain.hpp"
@@ -18,7 +19,7 @@ constexpr std::size_t writes_most = 1000; // at most this many writes are shown 
 class inspected_object final : public object_feed {
     json::object writer(std::uint32_t slot) const {
         auto& w = in_.space().body()->table().id(slot);
-        return {{"node", to_hex(view_of(w.node))}, {"run", w.run}};
+        return {{"node", hex_of(w.node)}, {"run", w.run}};
     }
 
     json::object write(written_value const& w) const {
@@ -27,7 +28,7 @@ class inspected_object final : public object_feed {
         for (auto& name : w.path) path.push_back(json::string(json_name(name)));
         value_to_json(w.kind, w.value, out["value"]);
         // A stamp without its low 16 bits is a time in milliseconds since 1970.
-        out["time"] = w.stamp ? json::value(w.stamp >> 16) : json::value();
+        out["time"] = w.stamp ? json::value(hybrid_clock::time_of(w.stamp).count()) : json::value();
         out["shown"] = w.is_shown;
         return out;
     }

@@ -7,6 +7,7 @@
 //
 // Both are plain values, so a test can call the function of a page without HTTP.
 #pragma once
+#include "../../crdt/bytes/digits.hpp"
 #include "../../net/system.hpp"
 #include <algorithm>
 #include <functional>
@@ -64,15 +65,9 @@ struct gateway_request {
 
 /// 32 hex digits that nobody can guess: the id of a session, for example.
 inline std::string random_id() {
-    constexpr char const* digits = "0123456789abcdef";
     std::uint8_t bytes[16];
     machine_chance().fill(bytes);
-    std::string id;
-    for (auto b : bytes) {
-        id += digits[b >> 4];
-        id += digits[b & 15];
-    }
-    return id;
+    return to_hex({reinterpret_cast<char const*>(bytes), sizeof bytes});
 }
 
 /// The response that the function of a page fills in.

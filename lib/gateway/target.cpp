@@ -1,6 +1,8 @@
 #include "target.hpp"
+#include "../../crdt/bytes/digits.hpp"
 #include "../../crdt/bytes/value.hpp"
 #include <algorithm>
+#include <cctype>
 #include <charconv>
 
 namespace dunlin::web {
@@ -37,15 +39,13 @@ bool append_decoded(std::string_view text, bool plus_is_space, std::string& out)
 }
 
 std::string percent_encoded(std::string_view text) {
-    constexpr char const* digits = "0123456789ABCDEF";
     std::string out;
     for (char c : text) {
         if (is_unreserved(c)) {
             out += c;
         } else {
             out += '%';
-            out += digits[std::uint8_t(c) >> 4];
-            out += digits[std::uint8_t(c) & 15];
+            for (char digit : to_hex({&c, 1})) out += char(std::toupper(digit));
         }
     }
     return out;

@@ -1,6 +1,6 @@
 #include "closing.hpp"
+#include "../../crdt/causal/stamp.hpp"
 #include "../../net/system/rare_path.hpp"
-#include "../object/object_state.hpp"
 #include <algorithm>
 
 namespace dunlin {
@@ -18,7 +18,6 @@ node_id read_node(decoder& in) {
     if (bytes.size() == n.size()) std::copy(bytes.begin(), bytes.end(), reinterpret_cast<char*>(n.data()));
     return n;
 }
-std::string name_of(node_id const& n) { return to_hex({reinterpret_cast<char const*>(n.data()), n.size()}); }
 std::string answer_to(closing_call const& c) {
     encoder out;
     out.u64(c.id);
@@ -127,7 +126,7 @@ std::optional<closing_call> open_call(closing_view const& v, closing_object cons
 std::set<node_id> not_answered(closing_call const& c, closing_object const& o) {
     std::set<node_id> all;
     for (auto& n : c.asked) {
-        auto reply = o.answers.find(name_of(n));
+        auto reply = o.answers.find(hex_of(n));
         if (n != c.caller && (!reply || reply->value() != answer_to(c))) all.insert(n);
     }
     return all;
@@ -185,7 +184,7 @@ bool closing::has_enough(closing_view const& v, id_vector const& ended) const {
     bool long_ago = closed.at() + pace_.every <= v.now;
     if (!closed.closing())
         long_ago = v.has_markers || std::any_of(ended.begin(), ended.end(), [&](auto& x) {
-                       return std::chrono::milliseconds(v.known.of(x.writer).stamp >> 16) + pace_.every <= v.now;
+                       return hybrid_clock::time_of(v.known.of(x.writer).stamp) + pace_.every <= v.now;
                    });
     bool alone = v.linked.empty() && v.cluster.members.size() + v.cluster.others.size() <= 1;
     if (alone && !closed.closing()) return ended.size() >= pace_.hurry;
@@ -267,13 +266,13 @@ void closing::take(step what, closing_view const& v, closing_object& o, std::uin
     case step::go_on:
         // Only the dependencies of this entry matter. No node reads the value, and the next proposal erases it.
         rare_path<"closing: a run with a low number says that it goes on">();
-        o.answers[name_of(v.own.node) + " goes on"] = std::to_string(id);
+        o.answers[hex_of(v.own.node) + " goes on"] = std::to_string(id);
         return;
     case step::withdraw:
         o.call = std::string();
         return;
     case step::answer:
-        o.answers[name_of(v.own.node)] = answer_to(*open);
+        o.answers[hex_of(v.own.node)] = answer_to(*open);
         return;
     case step::call: {
         closing_call c{id, v.known.closed().closing() + 1, v.now, v.own.node, v.linked, ended_runs(v), {}};

@@ -1,10 +1,7 @@
 #include "member_names.hpp"
-#include "../object/object_state.hpp"
 #include <algorithm>
 
 namespace dunlin {
-
-std::string hex_of(node_id const& n) { return to_hex({reinterpret_cast<char const*>(n.data()), n.size()}); }
 
 bool read_hex(std::string_view text, node_id& n) {
     if (text.size() != 32) return false;

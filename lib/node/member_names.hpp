@@ -8,7 +8,7 @@
 
 namespace dunlin {
 
-std::string hex_of(node_id const& n);
+/// The reverse of hex_of().
 bool read_hex(std::string_view text, node_id& n);
 
 struct member_match {

@@ -84,7 +84,7 @@ node_alarm link_alarm(std::string const& address, std::string const& setting, bo
 }
 
 node_alarm link_event(known_peer const& p, bool up) {
-    auto id = to_hex(view_of(p.node));
+    auto id = hex_of(p.node);
     node_alarm a{alarm_kind::event, (up ? "linked to node " : "the link has ended to node ") + id, severity::note};
     a.fields = {{"peer", id}, {"address", p.addresses.empty() ? std::string() : p.addresses.front()}};
     return a;
@@ -102,7 +102,7 @@ std::string node_body::own_place() const {
 std::string node_body::with_addresses(std::string text) const {
     if (!links_) return text;
     auto add = [&](node_id const& node, std::string const& address) {
-        auto id = to_hex(view_of(node));
+        auto id = hex_of(node);
         auto at = text.find(id);
         bool shown = at == text.npos || text.compare(at + id.size(), 4, " at ") == 0;
         if (!shown && !address.empty()) text.insert(at + id.size(), " at " + address);

@@ -17,7 +17,7 @@ namespace dunlin {
 std::string node_body::status() {
     thread_check::scope inside(*threads_);
     boost::json::object out;
-    out["node"] = to_hex(view_of(id_));
+    out["node"] = hex_of(id_);
     out["name"] = json_name(options_.name());
     out["address"] = address();
     out["run"] = writer_.run;
@@ -31,13 +31,13 @@ std::string node_body::status() {
         one["bytes_in_memory"] = s->resident_bytes();
         one["closings"] = s->known().closed().closing();
         auto& waits = one["closing_waits_for"].emplace_array();
-        for (auto& n : s->closer().waits_for()) waits.push_back(boost::json::string(to_hex(view_of(n))));
+        for (auto& n : s->closer().waits_for()) waits.push_back(boost::json::string(hex_of(n)));
         show_withheld(s->pockets().withheld(), one["withheld"].emplace_object());
         auto& vector = one["vector"].emplace_object();
         for (std::uint32_t k = 0; k < s->known().size(); ++k)
             if (auto n = s->known()[k].number) {
                 auto& w = s->table().id(k);
-                vector[to_hex(view_of(w.node)).substr(0, 8) + "/" + std::to_string(w.run)] = n;
+                vector[hex_of(w.node).substr(0, 8) + "/" + std::to_string(w.run)] = n;
             }
     }
     auto& roster = out["roster"].emplace_array();
@@ -45,14 +45,14 @@ std::string node_body::status() {
     if (!links_) return json_text(std::move(out));
     for (auto& p : links_->roster()) {
         auto& one = roster.emplace_back(boost::json::object()).as_object();
-        one["node"] = to_hex(view_of(p.node));
+        one["node"] = hex_of(p.node);
         one["name"] = json_name(p.name);
         one["address"] = p.addresses.empty() ? std::string() : json_name(p.addresses.front());
         one["member"] = links_->is_member(p.node);
     }
     for (auto& l : links_->links()) {
         auto& one = list.emplace_back(boost::json::object()).as_object();
-        one["node"] = to_hex(view_of(l.node));
+        one["node"] = hex_of(l.node);
         one["name"] = json_name(l.name);
         one["address"] = l.address;
         one["secure"] = l.secure;

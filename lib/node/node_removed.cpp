@@ -27,7 +27,7 @@ void node_body::remove(std::string const& member, done_handler handler) {
 }
 
 boost::system::error_code node_body::removed_error() const {
-    return explained(node_errc::removed, options_.data().empty() ? "node " + to_hex(view_of(id_)) : data_text());
+    return explained(node_errc::removed, options_.data().empty() ? "node " + hex_of(id_) : data_text());
 }
 
 /// Marks this node as removed by the node `by`. But if this node has also removed `by`, it only raises an alarm. Two
@@ -37,7 +37,7 @@ void node_body::was_removed(node_id const& by) {
     if (links_ && links_->departures().is_removed(by) && !links_->departures().is_removed(id_))
         return alarm(
             {alarm_kind::membership,
-             "this node and node " + to_hex(view_of(by)) +
+             "this node and node " + hex_of(by) +
                  " have removed each other from the cluster, and no longer exchange anything; decide which part of "
                  "the cluster goes on, and start the nodes of the other with new data files",
              severity::error});

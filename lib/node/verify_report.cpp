@@ -9,7 +9,7 @@ namespace {
 using results_by_space = std::map<std::string, std::vector<comparison_result>>;
 
 boost::json::object peer_in_report(peer_stats const& p) {
-    return {{"node", to_hex(view_of(p.node))}, {"name", json_name(p.name)}, {"address", json_name(p.address)}};
+    return {{"node", hex_of(p.node)}, {"name", json_name(p.name)}, {"address", json_name(p.address)}};
 }
 
 boost::json::object round_in_report(std::string const& space, comparison_result const& r, peer_stats const& peer) {

@@ -92,14 +92,4 @@ octets<32> digest_sum::finish() const {
     return hash256(out.view());
 }
 
-std::string to_hex(bytes_view bytes) {
-    static constexpr char digits[] = "0123456789abcdef";
-    std::string out;
-    for (char c : bytes) {
-        out.push_back(digits[std::uint8_t(c) >> 4]);
-        out.push_back(digits[std::uint8_t(c) & 15]);
-    }
-    return out;
-}
-
 } // namespace dunlin

@@ -44,6 +44,5 @@ public:
     void add(octets<32> const& d);
     octets<32> finish() const;
 };
-std::string to_hex(bytes_view bytes);
 
 } // namespace dunlin

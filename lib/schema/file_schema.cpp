@@ -114,7 +114,7 @@ public:
                 schema_line l;
                 if (read_line(line, l))
                     all[{std::string(l.type), std::string(l.name)}].emplace(
-                        l.kind, by ? to_hex(view_of(table_.id(by.slot()).node)) : "");
+                        l.kind, by ? hex_of(table_.id(by.slot()).node) : "");
             }
             auto& one = out[json_name(name)].emplace_object();
             kinds_json(all, one);

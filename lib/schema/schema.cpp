@@ -49,7 +49,7 @@ kinds_of_fields kinds_of(set<std::string> const& lines, writers const& table) {
         if (!read_line(text, l)) continue;
         auto by = lines.said_by(text);
         all[{std::string(l.type), std::string(l.name)}][std::string(l.kind)] =
-            by ? to_hex(view_of(table.id(by.slot()).node)) : "";
+            by ? hex_of(table.id(by.slot()).node) : "";
     }
     return all;
 }

@@ -23,7 +23,7 @@ void add_known(kind_registry const& kinds, std::string const& type, std::vector<
 }
 } // namespace
 
-void space_schema::own(node_id const& self) { self_ = to_hex(view_of(self)); }
+void space_schema::own(node_id const& self) { self_ = hex_of(self); }
 
 void space_schema::declare(struct_ops const& ops) {
     for (auto& l : schema_lines(ops)) note(l, {}, source::program);
@@ -37,7 +37,7 @@ void space_schema::take(object& o) {
 void space_schema::learn_all(object const& o) {
     for (auto l : lines_of(o)) {
         auto by = lines_of(o).said_by(l);
-        if (types_.add_line(l)) note(l, by ? to_hex(view_of(table_.id(by.slot()).node)) : "", source::stored_line);
+        if (types_.add_line(l)) note(l, by ? hex_of(table_.id(by.slot()).node) : "", source::stored_line);
     }
 }
 
@@ -53,7 +53,7 @@ bool space_schema::learn(bytes_view delta, node_id const& by) {
         for (auto k = set_head / 2; k && set.ok(); --k) {
             auto line = set.bytes();
             if (set.u() != 1) return false;
-            if (set.ok() && types_.add_line(line)) note(line, to_hex(view_of(by)), source::new_line);
+            if (set.ok() && types_.add_line(line)) note(line, hex_of(by), source::new_line);
         }
     }
     return true;
@@ -68,7 +68,7 @@ void space_schema::describe(object_type& type, node_id const& self) {
     add_known(types_.kinds(), type.name, all);
     for (auto& l : all) {
         if (lines.contains(l)) continue;
-        note(l, to_hex(view_of(self)), source::new_line);
+        note(l, hex_of(self), source::new_line);
         lines.insert(l);
         types_.add_line(l);
     }

@@ -18,12 +18,7 @@ std::optional<failure> play(subject p, checks const& with) {
     return play(p, with.first_seed, with.seed_count);
 }
 
-std::string hex(bytes_view bytes) {
-    static constexpr char digits[] = "0123456789abcdef";
-    std::string out;
-    for (unsigned char c : bytes.substr(0, 64)) out += {digits[c >> 4], digits[c & 15]};
-    return bytes.size() > 64 ? out + "..." : out;
-}
+std::string hex(bytes_view bytes) { return to_hex(bytes.substr(0, 64)) + (bytes.size() > 64 ? "..." : ""); }
 
 } // namespace sim::rig
 } // namespace dunlin

@@ -11,6 +11,7 @@
 //
 // A check that fails throws `broken`. The caller can then add the seed and the step.
 #pragma once
+#include "../../crdt/bytes/digits.hpp"
 #include "../../crdt/object.hpp"
 
 #include <boost/json/serialize.hpp>
@@ -88,8 +89,7 @@ struct state {
     }
     bool operator==(state const&) const = default;
     friend std::ostream& operator<<(std::ostream& out, state const& s) {
-        for (auto& o : s.objects)
-            for (char c : o) out << std::hex << ((c >> 4) & 15) << (c & 15) << std::dec;
+        for (auto& o : s.objects) out << to_hex(o);
         return out;
     }
 };

@@ -163,19 +163,4 @@ secret32 make_secret(chance& source) {
 
 void fill_random(std::span<std::uint8_t> bytes) { randombytes_buf(bytes.data(), bytes.size()); }
 
-constexpr int base64url = sodium_base64_VARIANT_URLSAFE_NO_PADDING;
-
-std::string to_base64url(bytes_view bytes) {
-    std::string out(sodium_base64_encoded_len(bytes.size(), base64url), '\0');
-    sodium_bin2base64(out.data(), out.size(), octet(bytes), bytes.size(), base64url);
-    out.pop_back(); // the zero at the end of a C string
-    return out;
-}
-
-bool from_base64url(bytes_view text, std::span<std::uint8_t> out) {
-    std::size_t size = 0;
-    int r = sodium_base642bin(out.data(), out.size(), text.data(), text.size(), nullptr, &size, nullptr, base64url);
-    return r == 0 && size == out.size();
-}
-
 } // namespace dunlin

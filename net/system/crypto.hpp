@@ -13,6 +13,7 @@
 // Source  RFC 7693 (BLAKE2b), RFC 2104 and 5869 (HMAC, HKDF), RFC 7748 (X25519), RFC 8439 (ChaCha20-Poly1305).
 #pragma once
 #include "../../crdt/bytes/codec.hpp"
+#include "../../crdt/bytes/digits.hpp"
 #include <array>
 #include <cstdint>
 #include <optional>
@@ -102,10 +103,5 @@ std::optional<secret32> x25519(secret32 const& secret_key, octets<32> const& pub
 secret32 make_secret(chance& source);
 /// Random bytes from the operating system. Only machine_chance calls this: all other code is given a `chance`.
 void fill_random(std::span<std::uint8_t> bytes);
-
-// Base64url (RFC 4648, section 5) without padding. from_base64url() returns false unless the text holds exactly
-// out.size() bytes and its unused bits are zero.
-std::string to_base64url(bytes_view bytes);
-[[nodiscard]] bool from_base64url(bytes_view text, std::span<std::uint8_t> out);
 
 } // namespace dunlin
