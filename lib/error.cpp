@@ -1,5 +1,4 @@
 #include "error.hpp"
-#include "../net/explain.hpp"
 #include <string>
 #include <utility>
 
@@ -66,9 +65,9 @@ constexpr std::pair<node_errc, char const*> messages[] = {
     {node_errc::forbidden, "dunlin.node.forbidden: you may not do this; sign in as a user who may"},
 };
 
-class category final : public explainable_category {
+class category final : public boost::system::error_category {
 public:
-    category() : explainable_category(0x93F06D2B8E41A75C) {}
+    category() : error_category(0x93F06D2B8E41A75C) {}
     char const* name() const noexcept override { return "dunlin.node"; }
     std::string message(int code) const override {
         for (auto [error, text] : messages)

@@ -1,5 +1,4 @@
 #include "error.hpp"
-#include "explain.hpp"
 #include <array>
 #include <new>
 
@@ -17,8 +16,8 @@ constexpr row rows[] = {{"dunlin.net.none", "no error"},
 #undef DUNLIN_NET_ERROR
 };
 
-struct net_category_type final : explainable_category {
-    net_category_type() : explainable_category(0xD7A1C94E5B2F6083) {}
+struct net_category_type final : boost::system::error_category {
+    net_category_type() : error_category(0xD7A1C94E5B2F6083) {}
     char const* name() const noexcept override { return "dunlin.net"; }
     std::string message(int code) const override {
         if (code < 0 || std::size_t(code) >= std::size(rows)) return "dunlin.net: unknown error";

@@ -14,14 +14,29 @@ namespace {
 
 namespace system = boost::system;
 
-class explained_category final : public explainable_category {
+/// Boost has no function that returns the id of a category. But it orders categories by their ids, so comparisons find
+/// the id bit by bit. Returns 0 if the category has none.
+std::uint64_t id_of(system::error_category const& c) {
+    struct probe final : system::error_category {
+        explicit probe(std::uint64_t id) : error_category(id) {}
+        char const* name() const noexcept override { return ""; }
+        std::string message(int) const override { return {}; }
+    };
+    std::uint64_t id = 0;
+    for (auto bit = std::uint64_t(1) << 63; bit; bit >>= 1)
+        if (!(c < probe(id | bit))) id |= bit;
+    return id;
+}
+
+/// Equals the category of `ec`, but has another message for that code.
+class explained_category final : public system::error_category {
     system::error_category const& plain_;
     int value_;
     std::string text_;
 
 public:
-    explained_category(std::uint64_t n, system::error_code ec, std::string text)
-        : explainable_category(n), plain_(ec.category()), value_(ec.value()), text_(std::move(text)) {}
+    explained_category(system::error_code ec, std::string text)
+        : error_category(id_of(ec.category())), plain_(ec.category()), value_(ec.value()), text_(std::move(text)) {}
     char const* name() const noexcept override { return plain_.name(); }
     std::string message(int code) const override { return code == value_ ? text_ : plain_.message(code); }
     system::error_condition default_error_condition(int code) const noexcept override {
@@ -29,11 +44,11 @@ public:
     }
 };
 
-/// The id of the category, or 0 if its codes cannot be explained.
-std::uint64_t id_of(system::error_category const& c) {
-    if (c == system::system_category()) return system::detail::system_category_id; // Boost has no public name for it
-    auto own = dynamic_cast<explainable_category const*>(&c);
-    return own ? own->id : 0;
+/// True for an error of dunlin or of the operating system that is not explained yet, if its category has an id.
+bool can_be_explained(system::error_code const& ec) {
+    auto& c = ec.category();
+    bool is_known = c == system::system_category() || std::string_view(c.name()).starts_with("dunlin.");
+    return ec && is_known && id_of(c) && !dynamic_cast<explained_category const*>(&c);
 }
 
 /// Inserts `subject` into the message of `ec`. In an error of dunlin it goes after the error's name. A system error has
@@ -63,10 +78,8 @@ bool controls(std::string_view from) {
     return (second == 0x80 && third >= 0xA8 && third <= 0xAE) || (second == 0x81 && third >= 0xA6 && third <= 0xA9);
 }
 
-} // namespace
-
-namespace {
-system::error_code with_text(system::error_code ec, std::uint64_t id, std::string const& text, std::size_t most) {
+system::error_code with_text(system::error_code ec, std::string const& text, std::size_t most) {
+    if (!can_be_explained(ec)) return ec;
     static std::mutex one_at_a_time;
     // Never destroyed: a code may still be used while the program ends.
     static auto& known = *new std::map<std::string, explained_category const*>;
@@ -74,26 +87,20 @@ system::error_code with_text(system::error_code ec, std::uint64_t id, std::strin
     auto it = known.find(text);
     if (it == known.end()) {
         if (known.size() >= most) return ec;
-        it = known.emplace(text, new explained_category(id, ec, text)).first;
+        it = known.emplace(text, new explained_category(ec, text)).first;
     }
     return {ec.value(), *it->second};
 }
-/// The id of the code's category. 0 if the code cannot be explained, or is explained already.
-std::uint64_t plain_id(system::error_code const& ec) {
-    bool is = dynamic_cast<explained_category const*>(&ec.category());
-    return ec && !is ? id_of(ec.category()) : 0;
-}
+
 } // namespace
 
 system::error_code explained(system::error_code ec, std::string const& subject, std::size_t most) {
-    auto id = plain_id(ec);
-    return id ? with_text(ec, id, with_subject(ec, subject), most) : ec;
+    return with_text(ec, with_subject(ec, subject), most);
 }
 
 system::error_code reworded(system::error_code ec, std::string const& text, std::size_t most) {
-    auto id = plain_id(ec);
     auto usual = ec.message();
-    return id ? with_text(ec, id, usual.substr(0, usual.find(": ")) + ": " + text, most) : ec;
+    return with_text(ec, usual.substr(0, usual.find(": ")) + ": " + text, most);
 }
 
 std::string subject_of(system::error_code const& ec, std::string_view what) {

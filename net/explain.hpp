@@ -7,6 +7,10 @@
 // An explained code equals the plain one, so `ec == net_error::bad_address` still holds, thrown or with as_tuple. Codes
 // are copied freely and may outlive everything, so their texts are never freed. There is room for 256 texts. After
 // that, codes stay plain. Explain only values that the user has set, not values that peers send.
+//
+// Each text needs an error category of its own. A code consists of a number and a category, and message() sees nothing
+// else. The number must stay the same, or the code would not equal the plain one. So only the category can hold the
+// text. It has the id of the plain category, because Boost treats categories with the same id as equal.
 // Threads Any thread may use it.
 #pragma once
 #include <boost/system/error_code.hpp>
@@ -16,16 +20,6 @@
 #include <string_view>
 
 namespace dunlin {
-
-/// An error category whose codes explained() can give a longer message. Categories with the same id are equal.
-class explainable_category : public boost::system::error_category {
-public:
-    explicit explainable_category(std::uint64_t n) noexcept : error_category(n), id(n) {}
-    std::uint64_t const id;
-
-protected:
-    ~explainable_category() = default;
-};
 
 constexpr std::size_t explained_most = 256;
 // Pass this as `most` if the subject may come from a client, such as the key of an object. Such subjects then cannot

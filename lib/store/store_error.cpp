@@ -1,5 +1,4 @@
 #include "store_error.hpp"
-#include "../../net/explain.hpp"
 #include <string>
 
 namespace dunlin {
@@ -56,9 +55,9 @@ row const* find(int code) {
     return nullptr;
 }
 
-class store_category_type final : public explainable_category {
+class store_category_type final : public boost::system::error_category {
 public:
-    store_category_type() : explainable_category(0x5E8B2C17F9D3406A) {}
+    store_category_type() : error_category(0x5E8B2C17F9D3406A) {}
     char const* name() const noexcept override { return "dunlin.store"; }
     std::string message(int code) const override {
         auto r = find(code);
