@@ -2,7 +2,6 @@
 #include "../error.hpp"
 #include "delta.hpp"
 #include "delta_reader.hpp"
-#include "earlier_state.hpp"
 #include "freed.hpp"
 #include "integrate.hpp"
 #include "join.hpp"
@@ -173,14 +172,7 @@ template <class C> void body<C>::note_erased(std::uint32_t slot, erasure const& 
     while (all.size() > 1 && all[all.size() - 2].join(all.back())) all.pop_back();
 }
 
-template <class C> void body<C>::decode(dunlin::state_reader& l, char kind) {
-    auto ahead = l.in;
-    ahead.bytes();
-    if (ahead.left() && ahead.u8() == state_mark)
-        state_reader{*this, l, kind}.read();
-    else
-        earlier_state_reader{{*this, l, kind}}.read();
-}
+template <class C> void body<C>::decode(dunlin::state_reader& l, char kind) { state_reader{*this, l, kind}.read(); }
 
 template <class C> void body<C>::each_slot(slot_set& s) const {
     for (auto& a : authors_)

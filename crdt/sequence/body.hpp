@@ -213,7 +213,6 @@ private:
     class guess;
     class joiner;
     struct state_reader;
-    struct earlier_state_reader;
 
     void begin_turn();
     void note_typed(piece const* from, std::uint32_t pieces);

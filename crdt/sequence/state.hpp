@@ -20,8 +20,7 @@
 //
 // The content comes first, and can be read alone. Numbers of one sort stand together, so they compress well. The
 // original neighbours of an insertion are usually the nearest older units on its left and right. In that case the
-// insertion takes one byte (see `guess`). A state without the byte 255 has an earlier form (earlier_state.hpp). The
-// state of an empty sequence is still written in that form, as four zeros.
+// insertion takes one byte (see `guess`). The state of a sequence without authors is four zeros.
 //
 // A state for digests has only the shown units (ops_context.hpp):
 //   digest     := bytes content | {writer, u number, u n, u units} for each range of consecutive ids

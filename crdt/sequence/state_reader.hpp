@@ -166,15 +166,16 @@ template <class C> struct body<C>::state_reader {
         }
         return all;
     }
-    template <class F> void read_erased(F erasures) {
+    void read_erased() {
+        inserting_entries const inserting(to.authors_);
         auto const count = in.count(3);
         for (std::uint64_t k = 0, last_index = 0; k < count && in.ok(); ++k) {
             auto index = in.u();
             if (index >= l.slots.size() || (k && index <= last_index)) return in.fail();
             last_index = index;
             eraser e{l.slots[index]};
-            e.obsolete = erasures(e.slot);
-            e.fresh = erasures(e.slot);
+            e.obsolete = read_erasures(free_entry(inserting.of(e.slot)));
+            e.fresh = read_erasures(free_entry(inserting.of(e.slot)));
             if (e.obsolete.empty() && e.fresh.empty()) in.fail();
             to.eraser_of(e.slot) = std::move(e);
         }
@@ -206,7 +207,11 @@ template <class C> struct body<C>::state_reader {
     }
     void read() {
         decoder text(in.bytes());
-        in.u8(); // state_mark
+        if (auto mark = in.u8(); mark != state_mark) {
+            bool is_empty = text.finished() && mark == 0 && in.u8() == 0 && in.u8() == 0;
+            if (!is_empty) in.fail();
+            return;
+        }
         read_authors();
         if (authors == 0) in.fail();
         if (!in.ok()) return;
@@ -215,8 +220,7 @@ template <class C> struct body<C>::state_reader {
         auto spans = read_spans();
         auto content = read_content(text, spans);
         read_insertions(spans);
-        inserting_entries const inserting(to.authors_);
-        read_erased([&](std::uint32_t slot) { return read_erasures(free_entry(inserting.of(slot))); });
+        read_erased();
         if (in.ok()) build(spans, content);
     }
 };

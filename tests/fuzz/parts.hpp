@@ -72,23 +72,11 @@ inline void stays(type_ops const& p, held& value, kind_registry const& kinds_kno
     must(value.bytes() == once, "a join with itself changed it");
 }
 
-/// True if `bytes` may be in the earlier format of texts and lists, which has no byte 255 after the content. dunlin
-/// still reads that format, but no longer writes it.
-inline bool may_be_earlier(type_ops const& p, bytes_view bytes) {
-    if (!p.may_forget()) return false;
-    std::string_view kind = p.kind();
-    // The byte 255 is checked only for a text (kind A) or a flat list. Other kinds may have a text nested inside.
-    if (kind != "A" && (kind.size() != 2 || kind == "LA")) return true;
-    decoder in(bytes);
-    in.bytes();
-    return in.u8() != 255;
-}
-
 /// Decodes and checks the state of one field. Returns 0 if it is accepted, -1 if it is refused.
 inline int state_of_part(type_ops const& p, bytes_view bytes, kind_registry const& kinds_known) {
     held value(p);
     if (!value.load(bytes, kinds_known)) return -1;
-    must(may_be_earlier(p, bytes) || value.bytes() == bytes, "a state is accepted that would be written otherwise");
+    must(value.bytes() == bytes, "a state is accepted that would be written otherwise");
     stays(p, value, kinds_known);
     return 0;
 }

@@ -46,12 +46,7 @@ template <class Content> int state_of(std::string_view bytes) {
     for (std::uint32_t k = 0; k < writers.size(); ++k) indices.emplace(r.table.find(writers[k]), k);
     dunlin::state_writer s{out, indices};
     r.body.encode(s);
-    // A state in the earlier format has no byte 255 after the content. It is encoded again in the current format, so
-    // its bytes may differ.
-    dunlin::decoder in(bytes);
-    in.bytes();
-    bool is_earlier = in.u8() != 255;
-    must(is_earlier || out.view() == bytes, "a state is accepted that would be written otherwise");
+    must(out.view() == bytes, "a state is accepted that would be written otherwise");
     rig::replica<Content> other(5);
     typename Content::piece some[3] = {};
     other.body.insert(0, some, 3);

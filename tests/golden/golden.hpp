@@ -88,12 +88,6 @@ public:
         if (writing()) return;
         EXPECT_EQ(made, held_.contains(name) ? held_[name] : "no such line") << name;
     }
-    /// Returns the bytes stored under `name`. An earlier version of dunlin wrote them, so they are never written anew.
-    std::string earlier_bytes(std::string const& name, std::string const& what) {
-        asked_.insert(name);
-        put(name, what, held_[name]);
-        return from_hex(held_[name]);
-    }
     /// Returns the bytes stored under `name`, and expects that they equal `made`. `what` describes them in the file.
     std::string bytes(std::string const& name, std::string_view made, std::string const& what) {
         EXPECT_TRUE(asked_.insert(name).second) << name << " is asked for twice";

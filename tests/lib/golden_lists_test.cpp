@@ -29,20 +29,3 @@ TEST(golden, has_lists) {
     see(end);
     see(rows);
 }
-
-TEST(golden, has_lists_in_their_earlier_form) {
-    golden::file file("earlier_lists.txt");
-    lone::space s(3);
-    auto& type = *s.of<lists::tour>().type;
-    auto full = full_names(s.body->table()), by_number = row_names(s.body->table());
-    read_objects state, row, again;
-    state.all[type.name] = read_state(s, type, file.earlier_bytes("state", "the state of tour as a peer got it"), full);
-    see(state);
-    auto bytes = file.earlier_bytes("row", "the same in a row of a file: writers by number");
-    row.all[type.name] = read_state(s, type, bytes, by_number);
-    see(row);
-    auto now = s.state(*row.all[type.name]);
-    EXPECT_EQ(hex(now), hex(s.state(*state.all[type.name])));
-    again.all[type.name] = read_state(s, type, now, full);
-    see(again);
-}
