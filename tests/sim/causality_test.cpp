@@ -68,3 +68,61 @@ TEST(cluster, makes_one_entry_of_an_atomic) {
         EXPECT_EQ(made(), before + 1);
     });
 }
+
+// A turn has not seen the entries that are absorbed after it began. So a clear removes only the elements
+// that it saw.
+TEST(cluster, a_clear_removes_what_it_saw_and_nothing_that_came_later) {
+    for (std::uint64_t s = 90; s < 100; ++s) {
+        cluster c(2, seed(s));
+        ASSERT_SETTLES(c);
+        std::set<std::string> inserted, cleared;
+        c.spawn(1, [&](dunlin::node& n) -> awaitable<void> {
+            dunlin::ref<player> p = co_await n.open<player>("p");
+            for (int k = 0; k < 300; ++k) {
+                auto e = std::to_string(k);
+                p->friends.insert(e);
+                inserted.insert(e);
+                co_await c.time().sleep(1ms);
+            }
+        });
+        c.run(0, [&](dunlin::node& n) -> awaitable<void> {
+            dunlin::ref<player> p = co_await n.open<player>("p");
+            for (int k = 0; k < 100; ++k) {
+                for (auto& e : inserted)
+                    if (p->friends.contains(e)) cleared.insert(e);
+                p->friends.clear();
+                co_await c.time().sleep(3ms); // entries arrive before the turn is sealed, or after
+            }
+        });
+        ASSERT_SETTLES(c);
+        for (std::size_t i : {0, 1})
+            for (auto& e : inserted)
+                EXPECT_EQ(look(c, i, "p", [&](player& p) { return p.friends.contains(e); }), !cleared.contains(e)) << e;
+        EXPECT_GT(cleared.size(), 100u);
+    }
+}
+
+// An atomic may change only one space. Changing two is a programming error, whose message names both.
+TEST(cluster, an_atomic_over_two_spaces_is_refused_by_the_names_of_both) {
+    cluster c(1, seed(101));
+    auto work = [](dunlin::node& n) -> awaitable<void> {
+        auto shop = n.space("shop");
+        dunlin::ref<player> here = co_await n.open<player>("p");
+        dunlin::ref<player> there = co_await shop.open<player>("p");
+        auto refused = [&](auto f, char const* text) {
+            try {
+                n.atomic(f);
+            } catch (boost::system::system_error const& e) { return std::strstr(e.what(), text) && !here.exists(); }
+            return false;
+        };
+        EXPECT_TRUE(refused([&] { here->score -= 1, there->score += 1; }, "main changes the space shop"));
+        EXPECT_TRUE(refused([&] { shop.atomic([&] { there->score += 1; }); }, "main changes the space shop"));
+        try {
+            n.atomic([&] { throw 1; });
+        } catch (int) {}
+        there->score += 1; // the atomic has ended by an exception, so the other space can be changed again
+        shop.atomic([&] { there->score += 1; });
+        EXPECT_EQ(long(there->score), 2);
+    };
+    c.run(0, work);
+}

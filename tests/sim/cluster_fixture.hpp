@@ -77,6 +77,13 @@ inline void fill_log(cluster& c, std::size_t i, int turns = 400) {
         change(c, i, "filler" + std::to_string(k % 20), write, true);
     }
 }
+/// Writes until the log of node i has dropped its present entries.
+inline void cut_log(cluster& c, std::size_t i) {
+    auto before = cut_entries(c, i);
+    fill_log(c, i);
+    c.advance(5s);
+    EXPECT_GT(cut_entries(c, i), before + 100);
+}
 
 /// The total number of entries that node i has seen.
 inline std::uint64_t entries(cluster& c, std::size_t i) {

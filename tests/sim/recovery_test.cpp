@@ -246,3 +246,47 @@ TEST(recovery, writes_again_the_states_that_a_failed_commit_held) {
         }
     EXPECT_GT(failed, 80u);
 }
+
+// A node with a restored backup starts a new run. So no dot gets a second content, and the lost changes
+// come back from peers.
+TEST(recovery, a_restored_backup_takes_back_from_others_what_it_had_written) {
+    cluster c(3, seed(102));
+    change(
+        c, 0, "alice",
+        [](player& p) {
+            p.score += 1;
+            p.friends.insert("early");
+        },
+        true);
+    ASSERT_SETTLES(c);
+    c.advance(2s);
+    auto backup = c.disk(0).contents();
+    for (int k = 0; k < 20; ++k)
+        change(
+            c, 0, "alice",
+            [&](player& p) {
+                p.score += 10;
+                p.friends.insert("f" + std::to_string(k));
+            },
+            true);
+    change(
+        c, 0, "alice", [](player& p) { p.friends.erase("early"); }, true);
+    ASSERT_SETTLES(c);
+    c.kill(0);
+    c.disk(0).load(backup);
+    c.partition({0}, {1, 2});
+    c.restart(0);
+    EXPECT_EQ(score(c, 0, "alice"), 1);
+    change(c, 0, "alice", [](player& p) {
+        p.score += 1000;
+        p.friends.insert("after");
+    });
+    c.heal();
+    ASSERT_SETTLES(c);
+    for (std::size_t i : {0, 1, 2}) {
+        EXPECT_EQ(score(c, i, "alice"), 1201);
+        EXPECT_EQ(look(c, i, "alice", [](player& p) { return p.friends.size(); }), 21u);
+        EXPECT_FALSE(look(c, i, "alice", [](player& p) { return p.friends.contains("early"); }));
+        for (auto& a : c.alarms(i)) EXPECT_EQ(a.find("clone"), std::string::npos) << a;
+    }
+}

@@ -285,3 +285,70 @@ TEST(state, is_whole_when_an_object_comes_back_as_its_row_is_being_written) {
         EXPECT_FALSE(wrong);
     }
 }
+
+// While a state is being sent, a third node delivers an insertion that the state has already removed.
+TEST(state, an_entry_that_overtakes_a_state_does_not_bring_back_what_the_state_removed) {
+    for (std::uint64_t s = 80; s < 86; ++s) {
+        SCOPED_TRACE(s);
+        cluster c(3, seed(s), [](std::size_t i, dunlin::options& o) {
+            if (i != 2) o.log_budget(64 << 10);
+        });
+        ASSERT_SETTLES(c);
+        c.crash(1);
+        change(c, 2, "alice", [](player& p) {
+            p.friends.insert("x");
+            p.bag["x"] += 1;
+            p.score += 1;
+        });
+        ASSERT_SETTLES(c);
+        c.partition({0}, {2});
+        change(c, 0, "alice", [](player& p) {
+            p.friends.erase("x");
+            p.bag.erase("x");
+        });
+        cut_log(c, 0);
+        // Node 1 gets the state of node 0 slowly, and the entries of node 2 at once.
+        dunlin::sim::faults slow;
+        slow.bandwidth_bytes_per_s = 20'000;
+        c.heal();
+        c.wire().block("n0", "n2");
+        c.wire().block("n2", "n0");
+        c.wire().set_faults("n0", "n1", slow);
+        c.restart(1);
+        c.advance(60s);
+        c.wire().heal();
+        c.wire().set_faults(dunlin::sim::faults());
+        ASSERT_SETTLES(c);
+        for (std::size_t i : {0, 1, 2}) {
+            EXPECT_FALSE(look(c, i, "alice", [](player& p) { return p.friends.contains("x") || p.bag.contains("x"); }));
+            EXPECT_EQ(score(c, i, "alice"), 1);
+        }
+    }
+}
+
+// Node 1 erases a key of a map while node 0 adds 1 to its counter. The counter must end as 1 on every node, whether the
+// node gets entries or a state.
+TEST(state, a_counter_under_an_erased_key_is_the_same_by_entries_and_by_state) {
+    cluster c(4, seed(87), [](std::size_t i, dunlin::options& o) {
+        if (i != 3) o.log_budget(64 << 10);
+    });
+    ASSERT_SETTLES(c);
+    c.crash(2);
+    change(c, 0, "alice", [](player& p) { p.bag["sword"] += 10; });
+    ASSERT_SETTLES(c);
+    c.partition({0}, {1, 3});
+    change(c, 1, "alice", [](player& p) { p.bag.erase("sword"); });
+    change(c, 0, "alice", [](player& p) { p.bag["sword"] += 1; });
+    c.advance(2s);
+    c.heal();
+    ASSERT_SETTLES(c);
+    cut_log(c, 0);
+    cut_log(c, 1);
+    ASSERT_SETTLES(c);
+    c.crash(3);
+    c.restart(2); // gets a state from node 0 or 1
+    c.restart(3);
+    ASSERT_SETTLES(c);
+    for (std::size_t i : {0, 1, 2, 3})
+        EXPECT_EQ(look(c, i, "alice", [](player& p) -> long { return p.bag["sword"]; }), 1) << i;
+}
