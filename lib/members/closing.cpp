@@ -1,5 +1,6 @@
 #include "closing.hpp"
 #include "../../crdt/causal/stamp.hpp"
+#include "../../crdt/error.hpp"
 #include "../../net/system/rare_path.hpp"
 #include <algorithm>
 
@@ -272,16 +273,19 @@ void closing::take(step what, closing_view const& v, closing_object& o, std::uin
         o.call = std::string();
         return;
     case step::answer:
+        require(open && open->caller != v.own.node, "closing: there is no proposal of another node to answer");
         o.answers[hex_of(v.own.node)] = answer_to(*open);
         return;
     case step::call: {
         closing_call c{id, v.known.closed().closing() + 1, v.now, v.own.node, v.linked, ended_runs(v), {}};
+        require(!number_in(c.runs, v.own), "closing: a run proposes to close itself");
         c.asked.insert(v.own.node);
         o.answers.clear();
         o.call = c.write();
         return;
     }
     case step::close:
+        require(open && open->caller == v.own.node, "closing: only the node that proposed a closing may end it");
         rare_path<"closing: the fourth or a later one ends">(open->closing > 3);
         if (open->closing > 3) drop_closing(o, std::to_string(open->closing - 3));
         o.closings[std::to_string(open->closing)] = open->write();

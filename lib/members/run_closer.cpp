@@ -1,4 +1,5 @@
 #include "run_closer.hpp"
+#include "../../crdt/error.hpp"
 
 namespace dunlin {
 
@@ -65,6 +66,7 @@ void run_closer::apply() {
         auto then = known_.closed();
         then.close(c.runs, c.at);
         host_.close_runs(then);
+        require(known_.closed().closing() >= then.closing(), "closing: close_runs() did not adopt the closing");
     }
     if (known_.closed().closing() != before) {
         host_.runs_are_closed();

@@ -1,5 +1,6 @@
 #include "ephemeral_table.hpp"
 #include "../../crdt/causal/stamp.hpp"
+#include "../../crdt/error.hpp"
 #include <algorithm>
 
 namespace dunlin {
@@ -129,6 +130,7 @@ std::uint64_t ephemeral_table::put(place&& at, value&& v, peer_number from) {
     r.known = std::move(v);
     by_age_.insert(age(r));
     bytes_ += size_of(it->first, r.known);
+    require(by_id_.size() == rows_.size() && by_age_.size() == rows_.size(), "ephemeral table: an index is wrong");
     pass_on(r.id, from);
     return r.id;
 }
@@ -167,6 +169,8 @@ void ephemeral_table::drop(table::iterator it) {
     by_id_.erase(id);
     bytes_ -= size_of(it->first, it->second.known);
     rows_.erase(it);
+    require(by_id_.size() == rows_.size() && by_age_.size() == rows_.size(), "ephemeral table: an index is wrong");
+    require(rows_.empty() == (bytes_ == 0), "ephemeral table: the total of bytes is wrong");
 }
 
 void ephemeral_table::tick() {

@@ -1,4 +1,5 @@
 #include "heads.hpp"
+#include "../../crdt/error.hpp"
 #include <algorithm>
 #include <numeric>
 
@@ -108,6 +109,16 @@ void heads::adopt(closed_runs const& c) {
             heads_[s] = {};
         }
     for (auto& h : heads_) h.dependencies.drop_if([&](auto s) { return is_closed(s); });
+}
+
+void heads::check_invariants() const {
+    auto sum = closed_.mark();
+    for (std::uint32_t s = 0; s < heads_.size(); ++s) {
+        sum += heads_[s].prior();
+        // The vector keeps the numbers of closed runs, which have no head any more.
+        require(heads_[s].number <= applied_[s], "heads: a head is ahead of the applied vector");
+    }
+    require(sum == digest_, "heads: the digest is not that of the heads");
 }
 
 version_vector heads::seen() const {

@@ -120,6 +120,8 @@ public:
     std::vector<std::uint32_t> latest() const;
     /// Adopts `c` if it has more closings than ours, and removes the heads of the runs that it closes.
     void adopt(closed_runs const& c);
+    /// For tests: aborts if the digest or the applied vector does not match the heads.
+    void check_invariants() const;
 
     /// All heads, sorted by writer: equal heads give equal bytes.
     void write(encoder& out) const;

@@ -1,4 +1,5 @@
 #include "reorder_buffer.hpp"
+#include "../../crdt/error.hpp"
 
 namespace dunlin {
 
@@ -23,6 +24,7 @@ std::optional<series> reorder_buffer::take_next(place const& after, heads const&
     if (it == waiting_.end()) return {};
     auto s = std::move(it->second);
     waiting_.erase(it);
+    require(s.count <= entries_ && s.size() <= bytes_, "reorder buffer: a series was not counted");
     entries_ -= s.count;
     bytes_ -= s.size();
     return s;
@@ -32,6 +34,17 @@ void reorder_buffer::clear() {
     waiting_.clear();
     entries_ = 0;
     bytes_ = 0;
+}
+
+void reorder_buffer::check_invariants() const {
+    std::size_t entries = 0, bytes = 0;
+    for (auto& [at, s] : waiting_) {
+        require(at == place(s.writer, s.first), "reorder buffer: a series is in the wrong place");
+        entries += s.count;
+        bytes += s.size();
+    }
+    require(entries == entries_ && bytes == bytes_, "reorder buffer: the totals are wrong");
+    require(entries <= entries_max_ && bytes <= bytes_max_, "reorder buffer: it is above its bounds");
 }
 
 } // namespace dunlin

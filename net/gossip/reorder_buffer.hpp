@@ -20,6 +20,8 @@ public:
     /// Removes and returns the first series after the place `after` whose preceding entries are all applied.
     std::optional<series> take_next(place const& after, heads const& applied);
     void clear();
+    /// For tests: aborts if the buffer is inconsistent or above its bounds.
+    void check_invariants() const;
 
     bool empty() const { return waiting_.empty(); }
     std::size_t entries() const { return entries_; }

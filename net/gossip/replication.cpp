@@ -1,4 +1,5 @@
 #include "replication.hpp"
+#include "../../crdt/error.hpp"
 #include <algorithm>
 
 namespace dunlin {
@@ -120,6 +121,7 @@ bool replication::is_linked(node_id const& node) const {
 bool replication::is_near(node_id const& node) const { return copies_.is_counted(node) || is_linked(node); }
 
 void replication::sealed(series const& s, bool hold, actions& out) {
+    require(s.writer == own_ && s.count > 0, "replication: sealed() takes entries of this run only");
     if (hold) held_until_ = s.last();
     if (holding()) {
         held_bytes_ += s.size();
@@ -304,6 +306,37 @@ instant replication::next_tick() const {
     for (auto& p : peers_)
         if (p.catching_until != instant{}) sooner(p.catching_until);
     return next;
+}
+
+void replication::check_peer(peer const& p) const {
+    auto same_link = [&](auto& q) { return q.number == p.number; };
+    auto to_it = [&](auto& t) { return t.to == p.number; };
+    require(std::ranges::count_if(peers_, same_link) == 1, "replication: two peers have one number");
+    require(std::ranges::count_if(serving_, to_it) <= 1, "replication: two states are sent to one peer");
+    require(p.apart || !p.foreign, "replication: entries are taken from another cluster");
+    auto is_marked = [&](auto slot) { return slot < p.owes.size() && p.owes[slot]; };
+    auto marks = std::size_t(std::count(p.owes.begin(), p.owes.end(), true));
+    require(marks == p.owed.size() && std::ranges::all_of(p.owed, is_marked), "replication: `owed` and `owes` differ");
+}
+
+void replication::check_invariants() const {
+    space_.known().check_invariants();
+    waiting_.check_invariants();
+    for (auto& p : peers_) check_peer(p);
+    auto reads = std::size_t(std::ranges::count_if(peers_, [](auto& p) { return p.reading != 0; }));
+    require(peers_.size() <= bounds_.peers, "replication: too many peers");
+    require(reads <= bounds_.reads, "replication: too many reads of the log");
+    require(serving_.size() <= bounds_.transfers, "replication: too many states are sent");
+
+    auto is_up = [&](peer_number n) { return std::ranges::any_of(peers_, [&](auto& p) { return p.number == n; }); };
+    require(!pull_.ticket || is_up(pull_.from), "replication: a pull outlives its link");
+    require(!in_.active || is_up(in_.from), "replication: an incoming state outlives its link");
+    for (auto& t : serving_) require(is_up(t.to), "replication: an outgoing state outlives its link");
+
+    require(in_.active || (!in_.asked && !in_.staging), "replication: pieces are under way without a transfer");
+    require(!in_.last || !in_.asked, "replication: a piece is awaited after the last one");
+    require(!in_.active || !is_sealed_off(), "replication: a state is taken after the last round of a handover");
+    require(holding() || (held_.empty() && !held_bytes_), "replication: entries are held back without a reason");
 }
 
 } // namespace dunlin

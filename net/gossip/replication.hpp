@@ -345,6 +345,9 @@ public:
 
     std::size_t waiting_entries() const { return waiting_.entries(); }
     std::size_t waiting_bytes() const { return waiting_.bytes(); }
+    /// For tests: aborts if the state of the machine or the heads of the space are inconsistent. Call it between two
+    /// calls of the machine, not from a function of `replica`. It visits all peers, writers and waiting entries.
+    void check_invariants() const;
 
 private:
     peer* find(peer_number p);
@@ -377,6 +380,7 @@ private:
     void expire(instant now, actions& out);
     std::uint64_t durable_digest() const { return copies_.digest(space_.durable()); }
     static void sort(id_vector& v);
+    void check_peer(peer const& p) const;
 
     // Message handlers. digest, same and heads are in replication_heads.cpp. pull and state_pull are in
     // replication_serve.cpp. behind, state_chunk and busy are in replication_absorb.cpp. closed is in

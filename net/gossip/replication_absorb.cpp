@@ -1,4 +1,5 @@
 // Handles the series of entries and the whole states that peers send. Each entry is applied, buffered or refused.
+#include "../../crdt/error.hpp"
 #include "replication.hpp"
 #include <algorithm>
 
@@ -62,6 +63,7 @@ replication::absorbed replication::walk(peer* from, series const& s, instant now
         }
         if (!space_.absorb(e, body_)) return refuse(from, e.writer, e.number, out), done;
         auto slot = known.table().find(e.writer);
+        require(known.applied()[slot] >= e.number, "replication: absorb() accepted an entry, but did not apply it");
         applied(from, slot, e, now);
         ++done.applied;
         prior = known[slot].prior();
@@ -160,6 +162,8 @@ void replication::take_state_from(peer& p, instant now, actions& out) {
 }
 
 void replication::ask_for_piece(peer& p, actions& out) {
+    require(in_.active && in_.from == p.number, "replication: a piece is requested outside its transfer");
+    require(!in_.asked && !in_.last, "replication: a piece is requested twice, or after the last one");
     in_.asked = true;
     send(p, word::state_pull{in_.token, in_.next}, out);
 }
@@ -170,6 +174,7 @@ void replication::on(peer& p, word::state_chunk& w, instant now, actions& out) {
     if ((in_.token && in_.token != w.token) || in_.next != w.cursor) return;
     in_.asked = false;
     ++in_.staging;
+    require(in_.staging <= pieces_max, "replication: too many pieces of a state wait for the disk");
     in_.token = w.token;
     in_.next = std::move(w.next);
     in_.last = w.last;

@@ -84,8 +84,10 @@ struct world {
     }
     bool link_of(flight const& f) { return link_between(f.from, f.to) == f.link; }
 
+    /// Ends each step: checks the machines, and puts what they have sent on the wire.
     void collect() {
         for (std::size_t i = 0; i < nodes.size(); ++i) {
+            nodes[i]->machine.check_invariants();
             auto said = std::exchange(nodes[i]->out, {});
             for (auto& a : said) {
                 if (auto s = std::get_if<event::send>(&a)) {

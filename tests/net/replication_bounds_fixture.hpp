@@ -33,7 +33,10 @@ struct bound : testing::Test {
     std::size_t busy = 0, chunks = 0, pulls = 0;
     void SetUp() override { violations().clear(); }
     void peer(peer_number n, bool counted = true) { t.machine.peer_up(n, node_named(n), counted, now, t.out); }
-    void hear(peer_number from, space_message m) { t.machine.receive(from, std::move(m), now, t.out); }
+    void hear(peer_number from, space_message m) {
+        t.machine.receive(from, std::move(m), now, t.out);
+        t.machine.check_invariants();
+    }
     void sort_out() {
         for (auto& a : std::exchange(t.out, {}))
             if (auto s = std::get_if<event::send>(&a)) {
