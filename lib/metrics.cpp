@@ -1,7 +1,6 @@
 #include "metrics.hpp"
 #include "../crdt/bytes/value.hpp"
 #include "../crdt/json/json_text.hpp"
-#include "object/object_state.hpp"
 
 namespace dunlin {
 

@@ -1,6 +1,5 @@
 #include "schema.hpp"
 #include "../../net/system/crypto.hpp"
-#include "../object/object_state.hpp"
 #include <boost/json/object.hpp>
 
 namespace dunlin {

@@ -1,7 +1,6 @@
 #include "space_schema.hpp"
 #include "../../crdt/type/struct.hpp"
 #include "../../net/explain.hpp"
-#include "../object/object_state.hpp"
 #include "schema.hpp"
 #include <boost/json/object.hpp>
 
