@@ -1,10 +1,11 @@
 // Measures dunlin and other libraries in turn, and prints a table of medians. See `./run bench peers`.
 import { execFileSync } from "node:child_process"
-import { readFileSync } from "node:fs"
+import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import { cpus, loadavg } from "node:os"
 import { dirname, join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { parseArgs } from "node:util"
+import { generateSessions, sessionFiles } from "./generated.mjs"
 
 const here = dirname(fileURLToPath(import.meta.url))
 const installed = process.env.DUNLIN_PEERS
@@ -27,11 +28,14 @@ const rows = [ // title, name of the figure, and how many of the title's units i
     ["Memory of an open document, kB", "memory", 1e-3],
     ["Insert into a list with a million elements, µs", "list", 1e3],
 ]
-const usage = `./run bench peers [--rounds N] [--limit SECONDS]
+const usage = `./run bench peers [--rounds N] [--limit SECONDS] [--generate EDITS] [--table FILE]
 
 Replays recorded editing sessions with dunlin and with ${Object.keys(libraries).join(", ")}.
---rounds N       how often each library is measured (3); the table has the medians
---limit SECONDS  CPU time after which a library is too slow for a measure (30)`
+Without the recorded sessions (docs/conformance.md), it generates sessions.
+--rounds N        how often each library is measured (3); the table has the medians
+--limit SECONDS   CPU time after which a library is too slow for a measure (30)
+--generate EDITS  uses a generated session of this length, even if the recorded ones are there
+--table FILE      writes the table to this file too, after each round`
 
 class Failed extends Error {}
 
@@ -39,15 +43,32 @@ function readArguments() {
     const options = {
         rounds: { type: "string", default: "3" },
         limit: { type: "string", default: "30" },
+        generate: { type: "string" },
+        table: { type: "string" },
         help: { type: "boolean", short: "h" },
     }
     const { values } = parseArgs({ options })
-    for (const name of ["rounds", "limit"]) {
-        if (!/^[1-9]\d{0,3}$/.test(values[name])) {
-            throw new Failed(`--${name} needs a whole number from 1 to 9999, not "${values[name]}"`)
+    for (const name of ["rounds", "limit", "generate"]) {
+        if (name in values && !/^[1-9]\d{0,5}$/.test(values[name])) {
+            throw new Failed(`--${name} needs a whole number from 1 to 999999, not "${values[name]}"`)
         }
     }
     return values
+}
+
+/**
+ * Generates the sessions if they are asked for, or if the recorded ones are missing.
+ * @param {string | undefined} edits
+ * @returns {string} a sentence that says which sessions are replayed
+ */
+function chooseSessions(edits) {
+    const isRecorded = sessionFiles.every((name) => existsSync(join(process.env.DUNLIN_CONFORMANCE, "text", name)))
+    if (isRecorded && !edits) return "The editing sessions are recorded ones."
+    if (!isRecorded) console.error(`No recorded sessions in ${process.env.DUNLIN_CONFORMANCE}: see docs/conformance.md`)
+    const count = Number(edits ?? 260_000)
+    process.env.DUNLIN_CONFORMANCE = join(installed, "generated")
+    generateSessions(process.env.DUNLIN_CONFORMANCE, count)
+    return `The editing sessions are generated, not recorded: ${count} edits of one person, and a tenth as many of two.`
 }
 
 function run(library, program, args) {
@@ -70,27 +91,28 @@ function measureDunlin() {
     return figures
 }
 
-function measureLibrary(name, tooSlow) {
+function measureLibrary(name, tooSlow, withMemory) {
     const measure = (what, ...more) => {
         const file = join(installed, `${libraries[name]}.saved`)
         const args = ["--expose-gc", join(here, "measure.mjs"), what, libraries[name], file, ...more]
         return run(name, process.execPath, args)
     }
     const edits = measure("edits", ...tooSlow)
-    return edits.file ? { ...edits, ...measure("memory") } : edits
+    return edits.file && withMemory ? { ...edits, ...measure("memory") } : edits
 }
 
-/// For each library a list with the figures of each round.
-function measureInTurn(names, rounds) {
+/// For each library a list with the figures of each round; yields after every round. Memory is measured only in the
+/// first round, because it hardly varies and takes long.
+function* measureInTurn(names, rounds) {
     const results = new Map(["dunlin", ...names].map((name) => [name, []]))
     for (let round = 1; round <= rounds; ++round) {
         for (const [name, found] of results) {
             console.error(`round ${round} of ${rounds}: ${name}`)
             const tooSlow = Object.keys(found[0] ?? {}).filter((figure) => found[0][figure] === "too slow")
-            found.push(name === "dunlin" ? measureDunlin() : measureLibrary(name, tooSlow))
+            found.push(name === "dunlin" ? measureDunlin() : measureLibrary(name, tooSlow, round === 1))
         }
+        yield results
     }
-    return results
 }
 
 /// Of the rounds that have the figure; undefined if none has it.
@@ -105,18 +127,18 @@ function median(found, figure) {
 
 const shown = (number) => Number(number.toPrecision(3)).toLocaleString("en", { maximumFractionDigits: 6 })
 
-function printTable(results) {
-    console.log(`| | ${[...results.keys()].join(" | ")} |`)
-    console.log("|---".repeat(results.size + 1) + "|")
+function tableOf(results) {
+    const lines = [`| | ${[...results.keys()].join(" | ")} |`, "|---".repeat(results.size + 1) + "|"]
     for (const [title, figure, unit] of rows) {
         const own = median(results.get("dunlin"), figure)
         const cells = [...results].map(([name, found]) => {
             const value = median(found, figure)
             if (typeof value !== "number") return value ?? "–"
-            return shown(value * unit) + (name === "dunlin" ? "" : ` (${shown(value / own)})`)
+            return shown(value * unit) + (name === "dunlin" || !own ? "" : ` (${shown(value / own)})`)
         })
-        console.log(`| ${title} | ${cells.join(" | ")} |`)
+        lines.push(`| ${title} | ${cells.join(" | ")} |`)
     }
+    return lines.join("\n")
 }
 
 function versionOf(name) {
@@ -128,7 +150,7 @@ function versionOf(name) {
 }
 
 function main() {
-    const { rounds, limit, help } = readArguments()
+    const { rounds, limit, generate, table, help } = readArguments()
     if (help) return console.log(usage)
     process.env.DUNLIN_PEERS_LIMIT = limit
     const names = Object.keys(libraries).filter(versionOf)
@@ -137,13 +159,20 @@ function main() {
     }
     if (!names.length) throw new Failed("There is no other library to compare with")
 
+    const sessions = chooseSessions(generate)
+    console.error(sessions)
+    const versions = names.map((name) => `${name} ${versionOf(name)}`).join(", ")
     const busy = [loadavg()[0]]
-    const results = measureInTurn(names, Number(rounds))
+    let report
+    for (const results of measureInTurn(names, Number(rounds))) {
+        report = `${tableOf(results)}
+
+${sessions} Rounds: ${results.get("dunlin").length}. "Too slow" is more than ${limit} s of CPU time.
+Versions: Node.js ${process.versions.node}, ${versions}.`
+        if (table) writeFileSync(table, report)
+    }
     busy.push(loadavg()[0])
-    console.log("In brackets: how many times the figure of dunlin. Times are CPU time.\n")
-    printTable(results)
-    console.log(`\n"too slow": more than ${limit} s of CPU time. Rounds: ${rounds}.`)
-    console.log(`node ${process.versions.node}, ${names.map((name) => `${name} ${versionOf(name)}`).join(", ")}`)
+    console.log(`In brackets: how many times the figure of dunlin. Times are CPU time.\n\n${report}`)
     console.log(`${cpus().length} cores; load average before and after: ${busy.map(shown).join(", ")}`)
 }
 

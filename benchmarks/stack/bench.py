@@ -207,6 +207,7 @@ def main():
     parser.add_argument("program", help="the service with dunlin, compiled from service.cpp")
     parser.add_argument("--seconds", type=int, default=3, help="for each load, side and round")
     parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--folder", help="where the servers keep their data (default: beside the program)")
     wanted = parser.parse_args()
     if missing():
         print("skipped stack: not installed:", *missing())
@@ -214,7 +215,7 @@ def main():
     for one in (signal.SIGINT, signal.SIGTERM):
         signal.signal(one, end)
     program = os.path.abspath(wanted.program)
-    folder = tempfile.mkdtemp(prefix="stack-", dir=os.path.dirname(program))
+    folder = tempfile.mkdtemp(prefix="stack-", dir=os.path.abspath(wanted.folder or os.path.dirname(program)))
     try:
         run(folder, program, wanted.seconds, wanted.rounds)
     except servers.Failed as problem:
