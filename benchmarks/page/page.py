@@ -23,8 +23,8 @@ OUTPUT = TOP / "build" / "page"
 DATA = OUTPUT / "data"  # the files of nodes and servers
 IDLE_CORES = 0.15  # a machine on which more cores work is not idle
 WHOLE_SECONDS = 580
-PART_SECONDS = {"stack": 150, "peers": 250, "dunlin": WHOLE_SECONDS}  # in order; the last part gets the rest
-ROUND_SECONDS = 30  # for one run of a benchmark that is not long
+PART_SECONDS = {"stack": 150, "peers": 270, "dunlin": WHOLE_SECONDS}  # in order; the last part gets the rest
+QUICK_SECONDS = 30  # for one run of a benchmark that is not long
 STACK_PACKAGES = {"python3-fastapi": "FastAPI", "python3-uvicorn": "uvicorn", "postgresql": "PostgreSQL",
                   "redis-tools": "Redis", "wrk": "wrk"}
 
@@ -84,7 +84,7 @@ class Run:
         self.problems.append(problem)
 
     def stack(self, deadline: float) -> str:
-        rounds = 1 if self.is_short else 5
+        rounds = 1 if self.is_short else 3
         printed = execute("stack", [sys.executable, "-B", TOP / "benchmarks/stack/bench.py",
                                     self.programs / "stack_service", "--seconds=1", f"--rounds={rounds}",
                                     f"--folder={DATA}"], deadline)
@@ -95,7 +95,7 @@ class Run:
     def peers(self, deadline: float) -> str:
         table = OUTPUT / "peers.md"
         table.unlink(missing_ok=True)
-        size = ["--rounds=1", "--limit=1", "--generate=2000"] if self.is_short else ["--rounds=3", "--limit=10"]
+        size = ["--rounds=1", "--limit=1", "--generate=2000"] if self.is_short else ["--rounds=3", "--limit=15"]
         try:
             execute("peers", ["node", TOP / "benchmarks/peers/bench.mjs", f"--table={table}", *size], deadline)
         except Failed as problem:
@@ -106,9 +106,9 @@ class Run:
         return table.read_text()
 
     def benchmark(self, row: Row, deadline: float) -> Counters:
-        command: list[str | Path] = [self.programs / row.program, f"--benchmark_filter=^{row.benchmark}(/|$)",
-                                     "--benchmark_format=json", f"--benchmark_min_time={0.01 if self.is_short else 0.2}"]
-        printed = execute(row.benchmark, command, deadline)
+        seconds = 0.01 if self.is_short else 0.2
+        printed = execute(row.benchmark, [self.programs / row.program, f"--benchmark_filter=^{row.benchmark}(/|$)",
+                                          "--benchmark_format=json", f"--benchmark_min_time={seconds}"], deadline)
         try:
             (result,) = json.loads(printed)["benchmarks"]
         except (ValueError, KeyError):
@@ -130,7 +130,7 @@ class Run:
             begun = time.monotonic()
             try:
                 results[row.benchmark].append(
-                    self.benchmark(row, deadline if row.is_long else min(deadline, begun + ROUND_SECONDS)))
+                    self.benchmark(row, deadline if row.is_long else min(deadline, begun + QUICK_SECONDS)))
                 say(f"  {row.benchmark}: {time.monotonic() - begun:.1f} s")
             except (Failed, OSError) as problem:
                 failed.add(row.benchmark)

@@ -56,6 +56,7 @@ TABLES = {
         Row("the same: read the top ten", LIB, "leaderboard_of_1M/score_top_rank:1", "cpu_time", S, is_long=True),
         Row("a request of the [web service](recipes/web_service.md), without HTTP, with one peer", LIB,
             "web_service_request/linked:1", "p50_us", US),
+        Row("the same, after the peer has gone", LIB, "web_service_request/linked:0", "p50_us", US),
     ],
     "Saves": [
         Row("the disk alone: write 4 KiB and `fdatasync`", LIB, "saved_through_a_node/1", "sync_p50_us", US),
@@ -74,13 +75,15 @@ TABLES = {
         Row("apply a peer's delta, one in each entry", LIB, "remote_delta_through_a_space/1", "p50_ns", NS),
         Row("the same, 100 in each entry", LIB, "remote_delta_through_a_space/100", "p50_ns", NS),
         Row("a small delta on the wire, 100 in each entry", LIB, "bytes_of_a_delta", "of_100", BYTES),
+        Row("an `ephemeral` of two doubles on the wire", LIB, "ephemeral_bytes/1", "bytes_each", BYTES),
     ],
-    "Memory": [
+    "Memory and disk": [
         Row("an object with ten small fields", LIB, "bytes_of_an_object", "malloc", BYTES),
         Row("a number in a `set`", CRDT, "set_insert_100k_numbers", "memory", BYTES),
         Row("a key in a `map` of counters", CRDT, "map_add_random_of_100k/100", "memory", BYTES),
         Row("peak of a process with a million objects and a limit of 64 MiB, while a peer changes them", LIB,
             "memory_under_a_ceiling/1000000", "change_peak_MiB", amount("MiB"), is_long=True),
+        Row("file of a new node with 100,000 objects", LIB, "first_open_of_a_newcomer/100000", "file_MB", amount("MB")),
     ],
     "Start": [
         Row("start with one object, after 1,000 restarts", LIB, "restarts_of_a_node/1000", "p50_us", US, is_long=True),

@@ -35,7 +35,7 @@ function timed(work) {
 }
 function each(items, visit) {
     items.forEach((item, n) => {
-        if (n % 10 === 0 && cpuMs() > deadline) throw new TooSlow()
+        if ((n % 10 === 0 || items.length <= 100) && cpuMs() > deadline) throw new TooSlow()
         visit(item, n)
     })
 }
@@ -132,13 +132,13 @@ function measureFile(document, trace) {
     figures.file = saved.length
     if (document.collect) figures.collected = document.collect().length
     measure("load", () => {
-        const times = Array.from({ length: 11 }, () => {
+        const times = []
+        while (times.length < (Math.min(...times) > 500 ? 3 : 11)) { // long times vary little
             let opened
-            const ms = timed(() => (opened = new Document(2, saved)).read())
+            times.push(timed(() => (opened = new Document(2, saved)).read()))
             check(opened, trace, "load")
-            return ms
-        })
-        return times.sort((x, y) => x - y)[5]
+        }
+        return times.sort((x, y) => x - y)[times.length >> 1]
     })
 }
 
