@@ -24,7 +24,7 @@ DATA = OUTPUT / "data"  # the files of nodes and servers
 IDLE_CORES = 0.15  # a machine on which more cores work is not idle
 WHOLE_SECONDS = 580
 PART_SECONDS = {"stack": 150, "peers": 270, "dunlin": WHOLE_SECONDS}  # in order; the last part gets the rest
-QUICK_SECONDS = 30  # for one run of a benchmark that is not long
+QUICK_SECONDS = 45  # for one run of a benchmark that is not long
 STACK_PACKAGES = {"python3-fastapi": "FastAPI", "python3-uvicorn": "uvicorn", "postgresql": "PostgreSQL",
                   "redis-tools": "Redis", "wrk": "wrk"}
 

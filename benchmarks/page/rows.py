@@ -55,8 +55,8 @@ TABLES = {
             "cpu_time", S, is_long=True),
         Row("the same: read the top ten", LIB, "leaderboard_of_1M/score_top_rank:1", "cpu_time", S, is_long=True),
         Row("a request of the [web service](recipes/web_service.md), without HTTP, with one peer", LIB,
-            "web_service_request/linked:1", "p50_us", US),
-        Row("the same, after the peer has gone", LIB, "web_service_request/linked:0", "p50_us", US),
+            "web_service_request/linked:1", "p50_us", US, is_long=True),
+        Row("the same, after the peer has gone", LIB, "web_service_request/linked:0", "p50_us", US, is_long=True),
     ],
     "Saves": [
         Row("the disk alone: write 4 KiB and `fdatasync`", LIB, "saved_through_a_node/1", "sync_p50_us", US),
@@ -89,7 +89,6 @@ TABLES = {
         Row("start with one object, after 1,000 restarts", LIB, "restarts_of_a_node/1000", "p50_us", US, is_long=True),
         Row("start after a crash, with 100,000 objects and as many entries to replay", LIB, "start_of_a_node/100000",
             "real_time", S),
-        Row("the same with a million", LIB, "start_of_a_node/1000000", "real_time", S, is_long=True),
         Row("first `open` of a new node that joins 100,000 objects", LIB, "first_open_of_a_newcomer/100000",
             "open_s", S),
         Row("the same with a million", LIB, "first_open_of_a_newcomer/1000000", "open_s", S, is_long=True),
