@@ -104,7 +104,7 @@ public:
     }
 };
 
-/// A field of a type: the name by which operations find it, and its kind (docs/types.md).
+/// A field of a type: the name by which operations find it, and its kind (docs/formats.md).
 struct any_field {
     std::string name, kind;
 };
