@@ -16,7 +16,7 @@ public:
     gateway_options() {}
 
     /// The address "host:port" on which the gateway listens. Port 0 takes a free one. Default 127.0.0.1:8080. An
-    /// address that other machines can reach needs a token, and tls() or behind_tls_proxy().
+    /// address that other machines can reach needs a token or anonymous(), and tls() or behind_tls_proxy().
     gateway_options& listen(std::string address) {
         listen_ = std::move(address);
         return *this;
@@ -24,7 +24,8 @@ public:
     ///@{
     /// A secret of at least 16 characters that clients send as `Authorization: Bearer SECRET`. A token from
     /// read_token() allows only reading. Each call adds a token. Once a token is set, every request needs one, except
-    /// OPTIONS and requests for public pages such as /livez.
+    /// OPTIONS and requests for public pages such as /livez. With anonymous(), requests for objects and for the
+    /// inspector's figures need none either: gateway::authorize() alone decides about them.
     gateway_options& token(std::string secret) {
         tokens_.push_back(std::move(secret));
         return *this;
