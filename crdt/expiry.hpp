@@ -15,7 +15,7 @@
 //             erase of an expired element does not, so it cannot undo an earlier deadline that another node has set.
 //
 // Nothing is sent at the deadline. Each node stops showing the struct by its own clock. About a minute later, the node
-// that set the deadline erases the struct by an ordinary erase (lib/expiry/expiry_sweeper.hpp). It waits because clocks
+// that set the deadline erases the struct by an ordinary erase (expiry_sweeper.hpp). It waits because clocks
 // may differ by that much. A write after the deadline begins with an empty struct that has no deadline. A struct that
 // holds only a deadline does not exist. In a struct that belongs to no space, the time is always 0. An expired element
 // of a list is still shown, unchanged, until it is erased (list.hpp).

@@ -12,7 +12,7 @@ namespace dunlin {
 
 any_ref::any_ref(std::shared_ptr<space_body> space, object& o) : space_(std::move(space)), type_(o.type), key_(o.key) {}
 any_ref::any_ref(any_ref const& other) : space_(other.space_), type_(other.type_), key_(other.key_) {
-    if (type_) space_->pin(get());
+    if (type_) space_->objects().pin(get());
 }
 any_ref::any_ref(any_ref&& other) noexcept
     : space_(std::move(other.space_)), type_(std::exchange(other.type_, nullptr)), key_(std::move(other.key_)) {}
@@ -57,12 +57,12 @@ void any_ref::change(operation const& one) const {
     // The change may use a field that the program does not declare. Clearing this flag makes the space describe the
     // type in the schema again when the turn is sealed.
     type_->described = false;
-    dunlin::apply(o.fields(), o.value(), one, &space_->kinds());
+    dunlin::apply(o.fields(), o.value(), one, &space_->types().registry.kinds());
 }
 
 void any_ref::erase() const {
     check_writable();
-    space_->erase(get());
+    space_->turns().erase(get());
 }
 
 // ---- any_watch
@@ -129,7 +129,7 @@ std::vector<std::string> any_objects::spaces(node const& n) {
 namespace {
 /// Returns the type, even if only the schema knows it. If the type is unknown, returns null and sets `ec`.
 object_type* known_type(space_body& in, std::string const& name, boost::system::error_code& ec) {
-    auto& types = in.types();
+    auto& types = in.types().registry;
     if (types.find(name) || types.kinds().knows(name)) return &types.named(name);
     ec = explained(node_errc::unknown_type, "'" + printable(name) + "'", explained_by_others);
     return nullptr;
@@ -162,7 +162,7 @@ any_ref any_objects::local(std::string_view type, std::string_view key) const {
     auto t = body->find_type(type);
     auto o = t ? body->find(*t, key) : nullptr;
     if (!o) return {};
-    body->pin(*o);
+    body->objects().pin(*o);
     return any_ref(body, *o);
 }
 
@@ -175,7 +175,7 @@ any_type_watch any_objects::watch(std::string const& type, object_watch::when w)
 
 std::vector<any_field> any_objects::fields(std::string const& type) const {
     std::map<std::string, std::set<std::string>> kinds; // for each field name: the kinds that it was declared with
-    auto& types = space_.body()->types();
+    auto& types = space_.body()->types().registry;
     types.kinds().each_field(type, [&](auto, kind_registry::line const& l) { kinds[l.name].insert(l.type->kind()); });
     if (auto t = types.find(type))
         for (auto& m : t->ops->members()) kinds[m.name].insert(m.type->kind());
@@ -222,15 +222,16 @@ call_start<listed_keys> any_objects::ranking(std::string type, std::string field
         auto h = std::make_shared<any_handler_of<listed_keys>::type>(handler_of(std::move(who)));
         when_ready(s, [body = s.body(), type, field, cursor, range, h](boost::system::error_code ec) {
             auto t = ec ? nullptr : known_type(*body, type, ec);
-            auto index = t ? body->orders().find(*t, field) : nullptr;
+            auto index = t ? body->features().indexes.find(*t, field) : nullptr;
             if (t && !index) ec = explained(node_errc::not_indexed, "'" + printable(field) + "'", explained_by_others);
             if (!index) return std::move(*h)(ec, listed_keys({}, cursor));
-            body->orders().read(*index, range, 0, [range, h](boost::system::error_code failed, index_page page) {
-                std::vector<std::string> keys;
-                for (auto& row : page.rows) keys.push_back(std::move(row.key));
-                auto next = range.skip + keys.size();
-                std::move (*h)(failed, listed_keys(std::move(keys), {std::int64_t(next - 1), next >= page.total}));
-            });
+            body->features().indexes.read(
+                *index, range, 0, [range, h](boost::system::error_code failed, index_page page) {
+                    std::vector<std::string> keys;
+                    for (auto& row : page.rows) keys.push_back(std::move(row.key));
+                    auto next = range.skip + keys.size();
+                    std::move (*h)(failed, listed_keys(std::move(keys), {std::int64_t(next - 1), next >= page.total}));
+                });
         });
     };
 }
@@ -240,7 +241,7 @@ call_start<std::vector<std::string>> any_objects::naming() const {
         using names = std::vector<std::string>;
         auto h = std::make_shared<any_handler_of<names>::type>(handler_of(std::move(who)));
         when_ready(s, [body = s.body(), h](boost::system::error_code ec) {
-            std::move (*h)(ec, ec ? names() : names_of(body->types()));
+            std::move (*h)(ec, ec ? names() : names_of(body->types().registry));
         });
     };
 }

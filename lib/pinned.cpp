@@ -50,7 +50,7 @@ void copy_fields(struct_ops const& type, void const* from, void* to) {
 }
 
 pinned::pinned(pinned const& other) : space_(other.space_), object_(other.object_) {
-    if (object_) space_->pin(*object_);
+    if (object_) space_->objects().pin(*object_);
 }
 pinned::~pinned() {
     if (object_) space_->unpin(*object_);
@@ -69,11 +69,11 @@ bool pinned::synced() const { return not_empty(space_, "ref")->synced(); }
 std::string pinned::json() const { return object_json(held()); }
 void pinned::erase() const {
     auto& o = held();
-    space_->erase(o);
+    space_->turns().erase(o);
 }
 std::int64_t pinned::stranded(bounded_counter const& c) const {
     auto& o = held();
-    return space_->moves().stranded(o, c);
+    return space_->features().rights.stranded(o, c);
 }
 
 void pinned::copy_to(struct_ops const& type, void* to) const {
@@ -91,8 +91,8 @@ call_start<receipt> pinned::spending(bounded_counter& from, std::int64_t n, std:
                                                                                   dot at) mutable {
             std::move(h)(ec, at ? receipt(space.lock(), at) : receipt::undone(space.lock()));
         };
-        self.space_->moves().spend(*self.object_, from, n, deadline,
-                                   boost::asio::bind_cancellation_slot(slot, std::move(spent)));
+        self.space_->features().rights.spend(*self.object_, from, n, deadline,
+                                             boost::asio::bind_cancellation_slot(slot, std::move(spent)));
     };
 }
 

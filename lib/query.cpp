@@ -23,11 +23,11 @@ std::shared_ptr<page_handler> asked_by(page_handler handler, any_io_executor to)
 } // namespace
 
 query_body::query_body(dunlin::space s, struct_ops const& type, indexed_field const& field)
-    : space_(std::move(s)), index_(&body().orders().of(body().type_of(type), field)) {}
+    : space_(std::move(s)), index_(&body().features().indexes.of(body().type_of(type), field)) {}
 
-std::optional<index_page> query_body::local() const { return body().orders().page(*index_, range_); }
+std::optional<index_page> query_body::local() const { return body().features().indexes.page(*index_, range_); }
 std::optional<std::size_t> query_body::rank(std::string_view key) const {
-    return body().orders().rank(*index_, key, range_);
+    return body().features().indexes.rank(*index_, key, range_);
 }
 
 call_start<index_page> query_body::reading() const {
@@ -56,7 +56,7 @@ void query_body::read(page_handler handler) const {
     space_.when_synced([what = *this, asked](boost::system::error_code failed) {
         if (!*asked) return;
         if (failed) return std::move(*asked)(failed, index_page());
-        what.body().orders().read(*what.index_, what.range_, 0, std::move(*asked));
+        what.body().features().indexes.read(*what.index_, what.range_, 0, std::move(*asked));
     });
 }
 
@@ -75,8 +75,8 @@ void query_body::read_others(std::shared_ptr<index_page> last, page_handler hand
             if (!ec && same) return what.read_others(last, std::move(*asked));
             std::move (*asked)(ec, ec ? index_page() : *last);
         };
-        what.body().orders().read(*what.index_, what.range_, last->version,
-                                  boost::asio::bind_cancellation_slot(slot, std::move(looked)));
+        what.body().features().indexes.read(*what.index_, what.range_, last->version,
+                                            boost::asio::bind_cancellation_slot(slot, std::move(looked)));
     });
 }
 

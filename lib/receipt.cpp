@@ -14,8 +14,8 @@ boost::system::error_code nothing_to_wait_for() {
 }
 } // namespace
 
-bool receipt::is_saved() const { return !at_ || not_empty(space_, "receipt")->is_saved(at_); }
-bool receipt::durable() const { return made_ && space_ && space_->has_file(); }
+bool receipt::is_saved() const { return !at_ || not_empty(space_, "receipt")->log().is_saved(at_); }
+bool receipt::durable() const { return made_ && space_ && space_->file().exists(); }
 
 /// A receipt has no entry if an earlier receipt has taken its changes. The last entry of this run covers them too.
 std::string receipt::token() const {

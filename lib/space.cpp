@@ -17,20 +17,20 @@ receipt space::seal() const {
     // The caller's changes may be in an entry that was sealed earlier. So the receipt covers all our entries since the
     // last receipt.
     body()->seal();
-    return {body_, body_->waits().take_receipt(body_->applied()[body_->self()])};
+    return {body_, body_->waits().take_receipt(body_->known().applied()[body_->self()])};
 }
 
-space::atomic_scope::atomic_scope(std::shared_ptr<space_body> const& b) : body_(b) { body_->begin_atomic(); }
+space::atomic_scope::atomic_scope(std::shared_ptr<space_body> const& b) : body_(b) { body_->turns().begin_atomic(); }
 space::atomic_scope::~atomic_scope() {
-    if (open_) body_->roll_back();
+    if (open_) body_->turns().roll_back();
 }
 dot space::atomic_scope::commit() {
     open_ = false;
-    return body_->waits().take_receipt(body_->commit_atomic());
+    return body_->waits().take_receipt(body_->turns().commit_atomic());
 }
 
 pinned space::find(struct_ops const& type, std::string_view key) const {
-    return {body_, body()->local(body()->type_of(type), key)};
+    return {body_, body()->objects().local(body()->type_of(type), key)};
 }
 std::unique_ptr<object_watch> space::watching(struct_ops const& type, object_watch::when w) const {
     return std::make_unique<object_watch>(body_, nullptr, &body()->type_of(type), w);

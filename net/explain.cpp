@@ -198,7 +198,8 @@ std::string path_problem(std::string const& path, file_use use) {
 }
 
 bool is_mounted_alone(std::string const& path) {
-    struct stat file{}, folder{};
+    struct stat file {
+    }, folder{};
     return ::lstat(path.c_str(), &file) == 0 && ::stat(folder_of(path).c_str(), &folder) == 0 &&
            file.st_dev != folder.st_dev;
 }

@@ -57,7 +57,7 @@ void restarts_of_a_cluster(benchmark::State& state) {
         }
         auto& main = *c.node(4).space("main").body();
         auto& counted = *main.find(*main.find_type("player"), "p");
-        main.trimmer().fold(counted);
+        main.objects().fold(counted);
         auto bytes = dunlin::encode_object(counted, main.table(), dunlin::full_names(main.table())).size();
         state.counters["counter_bytes"] = double(bytes);
         state.counters["writers"] = double(c.vector(4).size());

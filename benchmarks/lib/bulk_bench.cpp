@@ -55,7 +55,7 @@ write_figures write_parcels(folder const& f, std::uint64_t count) {
             if (k % 200 == 0) co_await r.saved();
             if (k % 10'000 == 0) figures.largest_size = std::max(figures.largest_size, size_per_payload(f, count));
         }
-        figures.resident = double(node.space("main").body()->resident()) / double(count);
+        figures.resident = double(node.space("main").body()->objects().cache().size()) / double(count);
         co_await node.stop();
     });
     return figures;

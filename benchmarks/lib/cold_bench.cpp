@@ -82,12 +82,12 @@ public:
         body_->own(me);
         auto other = me.node;
         other[0] = 2;
-        body_->peer_up(1, other, false);
+        body_->gossip().peer_up(1, other, false);
         type_ = &body_->type_of(dunlin::struct_of<thing>());
     }
     /// Creates the first thing, and returns its state. Its entry is dropped, because the state includes it.
     std::string create_first() {
-        dunlin::object* o = body_->local(*type_, key_of(0));
+        dunlin::object* o = body_->objects().local(*type_, key_of(0));
         auto& t = *static_cast<thing*>(o->value());
         t.what = std::string(160, 'w');
         t.n += 1;
@@ -100,7 +100,7 @@ public:
         return state;
     }
     void add_one_to(std::uint64_t k) {
-        dunlin::object* o = body_->local(*type_, key_of(k));
+        dunlin::object* o = body_->objects().local(*type_, key_of(k));
         static_cast<thing*>(o->value())->n += 1;
         body_->seal();
         body_->unpin(*o);

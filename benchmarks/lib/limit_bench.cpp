@@ -70,7 +70,7 @@ void reaching_the_limit(benchmark::State& state) {
                 }
                 longest_pause_ms = std::max(longest_pause_ms, us_since(written) / 1000);
                 written = steady::now();
-                most = std::max<std::uint64_t>(most, node.space("main").body()->resident_bytes());
+                most = std::max<std::uint64_t>(most, node.space("main").body()->objects().cache().bytes());
             }
             --writers;
         };

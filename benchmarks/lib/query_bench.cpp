@@ -38,7 +38,7 @@ struct board {
             auto before = ::mallinfo2().uordblks;
             co_await top().read();
             heap_bytes = ::mallinfo2().uordblks - before;
-            index_bytes = node.space("main").body()->orders().bytes();
+            index_bytes = node.space("main").body()->features().indexes.bytes();
         });
     }
 };
@@ -104,7 +104,7 @@ void query_of_cold_objects(benchmark::State& state) {
                        dunlin::options().data(f.file("b.db")).memory(objects * 400).join(a.address()).key_file(key)};
         co_await b.start();
         co_await until_caught_up(io, b, a);
-        resident = double(b.space("main").body()->resident()) / double(objects);
+        resident = double(b.space("main").body()->objects().cache().size()) / double(objects);
         auto top = b.all<scorer>().order_by(&scorer::score, dunlin::descending).limit(10);
         auto begun = steady::now();
         co_await top.read();

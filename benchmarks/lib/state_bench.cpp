@@ -125,7 +125,7 @@ void state_of_a_space(benchmark::State& state) {
                 asio::steady_timer timer(io, due);
                 co_await timer.async_wait(asio::use_awaitable);
                 stall = std::max(stall, us_since(due));
-                staged += !body->staging_is_empty();
+                staged += !body->intake().is_idle();
             }
             began = us_since(begun);
             done = true;

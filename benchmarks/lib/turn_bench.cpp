@@ -161,7 +161,7 @@ void bytes_of_an_object(benchmark::State& state) {
                 node.seal();
             }
             state.counters["malloc"] = (in_use() - before) / count;
-            state.counters["counted"] = double(node.space("main").body()->resident_bytes()) / (count + 1);
+            state.counters["counted"] = double(node.space("main").body()->objects().cache().bytes()) / (count + 1);
         });
     }
 }

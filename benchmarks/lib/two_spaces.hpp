@@ -25,14 +25,14 @@ template <class Word> struct two_spaces {
             if (auto word = std::get_if<Word>(&said)) told.push_back(std::move(*word));
         });
         to = make(2, log_bytes, [](dunlin::space_message&&) {});
-        from->peer_up(1, node(2), false), to->peer_up(1, node(1), false);
+        from->gossip().peer_up(1, node(2), false), to->gossip().peer_up(1, node(1), false);
     }
     two_spaces(two_spaces const&) = delete;
     ~two_spaces() { from->stop(), to->stop(), io.run(); }
 
     template <class T>
     static dunlin::ref<T> object(std::shared_ptr<dunlin::space_body> const& of, std::string const& key) {
-        return {of, of->local(of->type_of(dunlin::struct_of<T>()), key)};
+        return {of, of->objects().local(of->type_of(dunlin::struct_of<T>()), key)};
     }
     /// Passes a copy of the message to `to`, so the same message can be given again.
     void give(Word const& word) { to->receive(1, dunlin::space_message(word)); }

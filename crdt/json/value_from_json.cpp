@@ -1,4 +1,3 @@
-// length: one reader, whose functions call each other for the kinds of values
 #include "value_from_json.hpp"
 #include "../bytes/digits.hpp"
 #include "../type/ops_context.hpp"

@@ -21,6 +21,8 @@ namespace dunlin {
 
 class struct_ops final : public type_ops {
 public:
+    /// The bits of all members, for a change that may concern any of them.
+    static constexpr std::uint64_t all_members = ~std::uint64_t(0) >> 1;
     struct member {
         std::string name;
         std::uint32_t id;
@@ -96,7 +98,6 @@ public:
     static std::uint64_t touched_in(std::uint32_t dirty);
 
 private:
-    static constexpr std::uint64_t all_members = ~std::uint64_t(0) >> 1;
     std::string name_;
     void (*make_)(void*);
     void (*destroy_)(void*);

@@ -4,8 +4,8 @@
 // entries that are not saved yet, and up to 256 KiB of saved ones. Without a file, the tail is the whole log.
 // last_dropped() gives, for each writer, the last entry that the log no longer has.
 //
-// Each appended entry gets the next position, and positions are never reused. An object uses a position (object::since)
-// to record the first entry that its stored state lacks.
+// Each appended entry gets the next position, and positions are never reused. An object uses a position
+// (save_state.hpp) to record the first entry that its stored state lacks.
 // Size     It keeps the bytes of the tail in memory, and about 80 bytes for each log row of the file.
 // Threads  Used only on the executor of the space.
 //

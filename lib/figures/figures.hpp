@@ -2,7 +2,7 @@
 //
 // Each part of a node counts its own events in plain integers. A space that has its own executor sends its figures to
 // the node, because no other thread may read the space. It sends them after a change, but at most once per `pause`
-// (lib/space/figure_sender.hpp).
+// (lib/space/context/figure_sender.hpp).
 //
 // Folder lib/figures/: what a node counts and reports for its operators. The public side is in stats.hpp and log.hpp,
 // one folder above. Read next: alarm_lines.hpp (alarms as text).

@@ -15,7 +15,7 @@ earlier_changes::earlier_changes(target& t, std::string_view more) {
 }
 
 awaitable<void> earlier_changes::wait(space in) const {
-    auto& time = in.body()->time();
+    auto& time = *in.body()->context().setup.clock;
     auto const end = time.steady_now() + deadline();
     for (auto one : items_of(tokens_)) {
         std::string token(one);

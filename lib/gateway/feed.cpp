@@ -153,7 +153,7 @@ awaitable<void> object_feed::begin() {
 
 object const& object_feed::watched() const {
     auto& body = *in_.space().body();
-    body.end_turn_before_a_look(); // new elements get their ids only when the turn ends
+    body.turns().try_seal(); // new elements get their ids only when the turn ends
     return *body.find(*body.find_type(type_), key_);
 }
 

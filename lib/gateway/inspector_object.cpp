@@ -40,7 +40,8 @@ class inspected_object final : public object_feed {
         auto& writers = out["writers"].emplace_array();
         used.each([&](std::uint32_t slot) { writers.push_back(writer(slot)); });
         auto& writes = out["writes"].emplace_array();
-        for (auto& w : written_in(type, value, in_.space().body()->kinds(), writes_most)) writes.push_back(write(w));
+        for (auto& w : written_in(type, value, in_.space().body()->types().registry.kinds(), writes_most))
+            writes.push_back(write(w));
         return out;
     }
 
@@ -64,7 +65,7 @@ public:
     awaitable<void> read(std::string& out) override {
         auto& body = *in_.space().body();
         // End the running turn, because a field records the writer of a change only when the turn ends.
-        body.end_turn_before_a_look();
+        body.turns().try_seal();
         auto o = body.find(*body.find_type(type_), key_);
         bool exists = o && o->shows();
         out += "{\"value\":" + (exists ? object_json(*o) : "null");

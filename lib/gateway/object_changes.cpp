@@ -67,7 +67,7 @@ outcome objects::change_now(served_space& s, request const& q, target& t, respon
     if (!found || wanted.copies > 0 || !q.idempotency_key.empty()) return outcome::waits;
     try {
         auto all = operations_of(q);
-        body->pin(*found);
+        body->objects().pin(*found);
         any_ref object(body, *found);
         if (all.size() > 1)
             s.all.space().atomic([&] { make_changes(all, object, q); });
@@ -96,7 +96,7 @@ class objects::change_call {
 
     dunlin::object& found() const {
         auto& body = *space_.body();
-        body.end_turn_before_a_look(); // new characters get their ids only when the turn ends
+        body.turns().try_seal(); // new characters get their ids only when the turn ends
         return *body.find(*body.find_type(object_.type()), object_.key());
     }
     /// True if a repeated request gets the object as it is then, so that the kept reply need not have it.
@@ -166,7 +166,7 @@ public:
         auto& a = c_.a;
         if (keeps_ && kept_.has_answer()) return repeat();
         if (c_.q.is_conditional && !check_conditions(c_.q, object_.exists(), entity_tag(object_.json()), a)) return {};
-        auto now = space_.body()->time().wall_now();
+        auto now = space_.body()->context().setup.clock->wall_now();
         if (keeps_ && c_.s.kept.sum(now) > kept_max) {
             a.add_header("Retry-After", "3600");
             a.problem(503, "This node has kept too many answers for one day. Send the request without an "

@@ -1,4 +1,3 @@
-// length: the text is one JSON document, which is not wrapped
 // The OpenAPI description of the gateway. It is the same for all programs, so it does not describe their types.
 #include "pages.hpp"
 

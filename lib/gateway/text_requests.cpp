@@ -48,7 +48,7 @@ awaitable<void> until_arrived(space const& in, any_ref const& object, shown_text
         auto has_it = [body, &object, &version] {
             return version.has_arrived(*body->find(*body->find_type(object.type()), object.key()), body->known());
         };
-        body->end_turn_before_a_look();
+        body->turns().try_seal();
         body->waits().for_entries(has_it, deadline, std::move(handler));
     };
     using ended = void(boost::system::error_code);

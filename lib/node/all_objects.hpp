@@ -15,7 +15,7 @@ inline void read_all(std::shared_ptr<space_body> const& from, object_type& type,
         if (ec || end) return done(ec, found);
         if (auto space = weak.lock()) read_all(space, type, std::move(done), last, std::move(found));
     };
-    from->each_object(&type, after, 1024, std::move(add));
+    from->lister().list(&type, after, 1024, std::move(add));
 }
 
 } // namespace dunlin

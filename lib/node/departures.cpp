@@ -50,18 +50,19 @@ void departures::start(std::function<void()> then) {
 }
 
 void departures::load(std::int64_t after) {
-    roster_->each_object(&removed_type_, after, 1024,
-                         while_alive(std::weak_ptr(alive_), [this](auto ec, auto const& objects, auto last, bool end) {
-                             if (stopped_) return;
-                             for (auto& o : objects) read(*o);
-                             if (!ec && !end) return load(last);
-                             if (auto then = std::exchange(then_, nullptr)) then();
-                             if (!ec) return advance();
-                             // The records cannot be read while the space waits for the state of a peer. Try again
-                             // later.
-                             unread_ = true;
-                             wake(retry);
-                         }));
+    roster_->lister().list(
+        &removed_type_, after, 1024,
+        while_alive(std::weak_ptr(alive_), [this](auto ec, auto const& objects, auto last, bool end) {
+            if (stopped_) return;
+            for (auto& o : objects) read(*o);
+            if (!ec && !end) return load(last);
+            if (auto then = std::exchange(then_, nullptr)) then();
+            if (!ec) return advance();
+            // The records cannot be read while the space waits for the state of a peer. Try again
+            // later.
+            unread_ = true;
+            wake(retry);
+        }));
 }
 
 void departures::watch_records() {
@@ -117,7 +118,7 @@ void departures::read(object const& o) {
 void departures::advance() {
     if (stopped_ || open_.empty()) return;
     if (!roster_->synced() || roster_->overloaded()) return wake(retry);
-    if (!roster_->all_saved()) return wake(commit);
+    if (!roster_->log().all_saved()) return wake(commit);
     auto all = open_;
     for (auto& n : all)
         if (auto what = removals_.next(n, node_.id(), ids_);
@@ -209,7 +210,7 @@ void departures::lines_read(std::vector<std::shared_ptr<object>> const& lines) {
 void departures::write_lines() {
     for (auto& [n, line] : attendance_.news(now()))
         change(silent_type_, n, [this, line = line](object& o) {
-            if (!line.since.count()) return o.live() ? roster_->erase(o) : void();
+            if (!line.since.count()) return o.live() ? roster_->turns().erase(o) : void();
             auto& e = *static_cast<silent_entry*>(o.value());
             e.since_ms = line.since.count();
             e.others = line.others;
@@ -219,9 +220,9 @@ void departures::write_lines() {
 void departures::remove_silent() {
     std::chrono::milliseconds most = time_span<std::chrono::milliseconds>(node_.settings().remove_after());
     if (most == std::chrono::seconds(0)) return;
-    roster_->look_whether_awake();
+    roster_->gossip().check_suspension();
     // Remove nobody while this node lacks entries of its peers. These entries may show that a silent node is back.
-    if (!roster_->machine().linked().empty() && !roster_->hears_somebody()) return wake(retry);
+    if (!roster_->machine().linked().empty() && !roster_->gossip().contact().hears_somebody()) return wake(retry);
     for (auto& n : attendance_.gone(now(), most)) {
         if (!ids_.contains(n) || !leaving_.insert(n).second) continue;
         auto minutes = std::to_string(
@@ -287,7 +288,7 @@ void departures::remove(node_id const& n, std::function<void(std::string const&)
     for (auto& m : members_)
         if (!members_.contains(heir) && m != n && !is_removed(m)) heir = m;
     auto erase = [space = roster_](object& o) {
-        if (o.live()) space->erase(o);
+        if (o.live()) space->turns().erase(o);
     };
     auto write = [heir](object& o) {
         auto& e = entry_of(o);

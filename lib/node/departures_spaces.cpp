@@ -20,11 +20,11 @@ void departures::apply(node_id const& n, std::shared_ptr<space_body> const& s) {
     auto most = (heir ? removals_.end(n) : removals_.has_been_told(n))[s->name()];
     boost::asio::post(s->executor(), [s, n, heir, most = std::move(most), weak = node_.weak_from_this()] {
         if (s->stopped()) return;
-        if (!heir) return s->removed().limit(n, most);
-        s->removed().close(n, most, *heir);
-        s->moves().look_again();
+        if (!heir) return s->runs().removed().limit(n, most);
+        s->runs().removed().close(n, most, *heir);
+        s->features().rights.copies_changed();
         auto node = weak.lock();
-        if (node && s->removed().has_surplus(n, s->known()))
+        if (node && s->runs().removed().has_surplus(n, s->known()))
             node->alarm(
                 {alarm_kind::membership,
                  "the space " + s->name() + " has changes of the removed node " + hex_of(n) +
@@ -54,16 +54,16 @@ void departures::gather(node_id const& n, bool limit, std::function<void(node_ho
         ++to->left;
         boost::asio::post(s->executor(), [s = s, n, limit, to, finish, told = reported[name], back = node_.executor()] {
             id_vector runs;
-            bool on_disk = !s->stopped() && !s->rebuilding();
+            bool on_disk = !s->stopped() && !s->context().state.is_rebuilding();
             s->table().each_run(n, [&](std::uint32_t slot) {
                 auto& closed = s->known().closed();
                 auto number = s->known()[slot].number;
                 if (!number) number = number_in(closed.latest(), s->table().id(slot));
                 if (!number) return;
                 runs.push_back({s->table().id(slot), number});
-                on_disk = on_disk && s->is_saved(dot(slot, number));
+                on_disk = on_disk && s->log().is_saved(dot(slot, number));
             });
-            if (limit) s->removed().limit(n, runs);
+            if (limit) s->runs().removed().limit(n, runs);
             auto closed = told;
             std::erase_if(closed, [&](auto& run) { return !s->known().closed().contains(run.writer); });
             boost::asio::post(back, [to, finish, name = s->name(), runs, closed, on_disk] {

@@ -4,7 +4,7 @@
 // each space gets its part afterwards.
 // Size  It is as large as the log above the checkpoint row. The spaces free each row when they have replayed it.
 #pragma once
-#include "../space/stored_space.hpp"
+#include "../space/context/stored_space.hpp"
 
 namespace dunlin {
 

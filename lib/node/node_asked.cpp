@@ -5,8 +5,8 @@
 #include "../space/listing.hpp"
 #include "node_body.hpp"
 #include "node_links.hpp"
-#include "withheld_rights.hpp"
 #include "verify_report.hpp"
+#include "withheld_rights.hpp"
 #include <boost/asio/post.hpp>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -27,12 +27,12 @@ std::string node_body::status() {
         auto& one = spaces[name].emplace_object();
         if (s->executor() != executor_) continue; // a space may be read only on its own executor
         one["synced"] = s->synced();
-        one["objects_in_memory"] = s->resident();
-        one["bytes_in_memory"] = s->resident_bytes();
+        one["objects_in_memory"] = s->objects().cache().size();
+        one["bytes_in_memory"] = s->objects().cache().bytes();
         one["closings"] = s->known().closed().closing();
         auto& waits = one["closing_waits_for"].emplace_array();
-        for (auto& n : s->closer().waits_for()) waits.push_back(boost::json::string(hex_of(n)));
-        show_withheld(s->pockets().withheld(), one["withheld"].emplace_object());
+        for (auto& n : s->features().closer.waits_for()) waits.push_back(boost::json::string(hex_of(n)));
+        show_withheld(s->features().pockets.withheld(), one["withheld"].emplace_object());
         auto& vector = one["vector"].emplace_object();
         for (std::uint32_t k = 0; k < s->known().size(); ++k)
             if (auto n = s->known()[k].number) {
@@ -89,7 +89,7 @@ void node_body::get(std::string const& type, std::string const& key,
     boost::asio::post(main->executor(), [main, type, key, reply] {
         auto t = main->find_type(type);
         // The schema may know a type although none of its objects was used on this node yet.
-        if (!t && main->kinds().knows(type)) t = &main->types().named(type);
+        if (!t && main->types().registry.kinds().knows(type)) t = &main->types().registry.named(type);
         if (!t) return reply(true, "this node knows no such type; `dunlin schema` lists the types");
         main->open(*t, key, [main, reply](boost::system::error_code ec, object* o) {
             if (ec) return reply(true, ec.message());
@@ -109,7 +109,7 @@ void node_body::schema(std::function<void(std::string)> done) {
     for (auto& [name, s] : spaces_)
         boost::asio::post(s->executor(), [space = s, name = name, out, done, to = executor_, weak = weak_from_this()] {
             auto one = std::make_shared<boost::json::object>();
-            space->schema_json(*one);
+            space->types().schema.to_json(*one);
             boost::asio::post(to, [name, one, out, done, weak] {
                 out->all[json_name(name)] = std::move(*one);
                 if (--out->missing == 0 && weak.lock()) done(json_text(std::move(out->all)));

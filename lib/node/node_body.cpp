@@ -114,7 +114,8 @@ void node_body::route_to_node(space_setup& setup) {
     setup.on_long_log = [this, on_node] {
         on_node([this] {
             if (stopped_) return;
-            for (auto& [other, s] : spaces_) boost::asio::post(s->executor(), [s = s] { s->log_is_long(); });
+            for (auto& [other, s] : spaces_)
+                boost::asio::post(s->executor(), [s = s] { s->checkpoints().log_is_long(); });
         });
     };
     setup.renew_links = [this, on_node, &clock = seams_->clock] {
@@ -156,8 +157,8 @@ space node_body::space_named(std::string const& name, any_io_executor executor) 
         link_space(s);
         if (cluster_)
             boost::asio::post(executor, [s, view = *cluster_] {
-                s->members_are(view.absent.size(), view.others.size());
-                s->closer().cluster_is(view);
+                s->gossip().members_are(view.absent.size(), view.others.size());
+                s->features().closer.cluster_is(view);
             });
     }
     return {s, weak_from_this()};

@@ -46,7 +46,7 @@ void replay_log(std::shared_ptr<space_body> const& s, std::shared_ptr<stored_spa
     if (held->replay.empty()) return then();
     auto row = std::move(held->replay.front());
     held->replay.pop_front();
-    each_series(row.spans, row.bytes, [&](std::uint32_t, series const& one) { s->replay(row.row, one); });
+    each_series(row.spans, row.bytes, [&](std::uint32_t, series const& one) { s->recovery().replay(row.row, one); });
     boost::asio::post(s->executor(), [s, held, then] { replay_log(s, held, then); });
 }
 } // namespace
@@ -78,7 +78,7 @@ void node_body::open_file() {
         if (s == store_state::disk_full) saved(ec);
         if (s == store_state::disk_full)
             for (auto& [name, full] : spaces_)
-                boost::asio::post(full->executor(), [full = full] { full->file_full(); });
+                boost::asio::post(full->executor(), [full = full] { full->objects().disk_is_full(); });
     }));
     if (!repair_.read_order(file_options())) return finish_start(about_data(store_errc::unwritable));
     read_file();
@@ -184,14 +184,14 @@ void node_body::start_space(std::shared_ptr<space_body> const& s, std::shared_pt
         alarm({"the file " + options_.data() + " lacks the newest heads of space " + s->name() +
                ", which an earlier release could not save: they are made from its log"});
     auto then = [s, me = writer_, waits = !alone(), source = repair_.source_of(s->name()), done = std::move(done)] {
-        if (waits) s->wait_for_others();
+        if (waits) s->context().setup.alone = false;
         s->own(me);
         if (source) s->machine().refill_from(*source);
-        s->start(done);
+        s->recovery().start(done);
     };
     boost::asio::post(s->executor(), [s, held, then = std::move(then)] {
         if (s->stopped()) return;
-        s->found(*held);
+        s->recovery().found(*held);
         replay_log(s, held, then);
     });
 }
@@ -208,7 +208,7 @@ void node_body::when_written(std::function<void(boost::system::error_code)> then
 /// failed attempt.
 void node_body::file_failed(boost::system::error_code ec) {
     if (!writer_.run) return;
-    for (auto& [name, s] : spaces_) boost::asio::post(s->executor(), [s = s, ec] { s->file_lost(ec); });
+    for (auto& [name, s] : spaces_) boost::asio::post(s->executor(), [s = s, ec] { s->file().fail(ec); });
     if (stopped_) return; // while the node stops, mend_file() reopens the file
     if (!starting_.empty() || cannot_start_) return give_up_start(ec);
     if (!reopen_timer_) reopen_timer_ = seams_->clock.make_timer(executor_);
@@ -285,7 +285,8 @@ void node_body::reopened(file_content& found, boost::system::error_code ec, stor
     reopen_delay_ = std::chrono::seconds(1);
     for (auto& [name, space] : spaces_) {
         auto held = std::make_shared<stored_space>(found.take(store_->find(name_kind::space, name)));
-        boost::asio::post(space->executor(), [space = space, held, summary] { space->reopened(*held, summary); });
+        boost::asio::post(space->executor(),
+                          [space = space, held, summary] { space->recovery().reopened(*held, summary); });
     }
     alarm({"the file is open again: what it lacked is being written", severity::note});
 }

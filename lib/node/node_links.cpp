@@ -3,6 +3,7 @@
 #include "../../net/explain.hpp"
 #include "../../net/system/address.hpp"
 #include "../call/while_alive.hpp"
+#include "../space/context/entry_observer.hpp"
 #include "environment.hpp"
 #include <algorithm>
 #include <boost/asio/co_spawn.hpp>
@@ -41,11 +42,11 @@ mesh_options options_of(node_body& node) {
 
 void space_peers::count(std::set<node_id> const& members, std::size_t guests, bool whole) {
     for (auto& n : counted_)
-        if (!members.contains(n)) space_->count(n, false);
+        if (!members.contains(n)) space_->gossip().count(n, false);
     for (auto& n : members)
-        if (!counted_.contains(n)) space_->count(n, true);
+        if (!counted_.contains(n)) space_->gossip().count(n, true);
     counted_ = members;
-    if (whole) space_->members_are(members.size(), guests);
+    if (whole) space_->gossip().members_are(members.size(), guests);
 }
 
 node_links::node_links(node_body& node)
@@ -107,7 +108,8 @@ void node_links::start() {
         for (auto& [name, s] : node_.spaces()) open_space(s);
     });
     auto changed = [this](bool is_remote) { refresh_soon(roster_pause(!all_registered(), is_remote)); };
-    roster_space_->on_entry = while_alive(std::weak_ptr(alive_), changed);
+    roster_observer_ = std::make_shared<entry_observer>(changed);
+    roster_space_->features().attach(roster_observer_);
     refresh_soon(std::chrono::milliseconds(0));
 }
 

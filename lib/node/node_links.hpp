@@ -19,15 +19,17 @@ class space_peers final : public space_side, public std::enable_shared_from_this
 
 public:
     explicit space_peers(std::shared_ptr<space_body> s) : space_(std::move(s)) {}
-    void peer_up(peer_number p, node_id const& node) override { space_->peer_up(p, node, counted_.contains(node)); }
-    void peer_down(peer_number p) override { space_->peer_down(p); }
+    void peer_up(peer_number p, node_id const& node) override {
+        space_->gossip().peer_up(p, node, counted_.contains(node));
+    }
+    void peer_down(peer_number p) override { space_->gossip().peer_down(p); }
     void receive(peer_number from, space_message&& content) override { space_->receive(from, std::move(content)); }
-    void congested(peer_number p, bool is) override { space_->congested(p, is); }
-    void idle(peer_number p) override { space_->idle(p); }
+    void congested(peer_number p, bool is) override { space_->gossip().congested(p, is); }
+    void idle(peer_number p) override { space_->features().ephemerals.idle(p); }
     /// Tells the space who the members are now. `guests`: how many other nodes have no file. `whole`: the roster was
     /// read and is up to date.
     void count(std::set<node_id> const& members, std::size_t guests, bool whole);
-    void cluster_is(cluster_view view) { space_->closer().cluster_is(std::move(view)); }
+    void cluster_is(cluster_view view) { space_->features().closer.cluster_is(std::move(view)); }
     any_io_executor executor() const { return space_->executor(); }
 };
 
@@ -78,6 +80,7 @@ private:
     };
     std::map<std::string, line> lines_;
     std::shared_ptr<space_body> roster_space_;
+    std::shared_ptr<space_observer> roster_observer_; // null after the stop
     object_type *roster_type_ = nullptr, *guest_type_ = nullptr, *reader_type_ = nullptr;
     std::vector<known_peer> roster_;
     /// For a node that listens on 0.0.0.0: true until sponsor() has made the peers write its address to the roster

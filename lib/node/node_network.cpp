@@ -25,8 +25,8 @@ void node_body::count_members() {
         cluster_ = view;
         for (auto& [name, s] : spaces_)
             boost::asio::post(s->executor(), [s = s, view] {
-                s->members_are(view.absent.size(), view.others.size());
-                s->closer().cluster_is(view);
+                s->gossip().members_are(view.absent.size(), view.others.size());
+                s->features().closer.cluster_is(view);
             });
     });
     read_all(roster, roster->type_of(struct_of<roster_entry>(), true), counted);
@@ -35,7 +35,7 @@ void node_body::count_members() {
 void node_body::start_links() {
     if (stopped_) return;
     if (options_.listen().empty() && options_.join().empty()) {
-        for (auto& [name, s] : spaces_) boost::asio::post(s->executor(), [s = s] { s->nobody_else(); });
+        for (auto& [name, s] : spaces_) boost::asio::post(s->executor(), [s = s] { s->recovery().nobody_else(); });
         count_members();
         return finish_start({});
     }

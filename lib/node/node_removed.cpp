@@ -46,7 +46,7 @@ void node_body::was_removed(node_id const& by) {
     if (links_) links_->fall_silent();
     auto why = removed_error();
     for (auto& [name, s] : spaces_)
-        if (name != "dunlin") boost::asio::post(s->executor(), [s = s, why] { s->shut_out(why); });
+        if (name != "dunlin") boost::asio::post(s->executor(), [s = s, why] { s->runs().shut_out(why); });
     alarm({alarm_kind::membership, why.message(), severity::error});
 }
 

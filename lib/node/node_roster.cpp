@@ -87,7 +87,7 @@ void node_links::roster_unreadable(boost::system::error_code ec) {
     if (!is_file_error && !std::exchange(reported_unreadable_, true))
         node_.alarm({alarm_kind::membership, "the roster cannot be read: " + ec.message()});
     if (node_.alone() && linked_.empty() && node_.seams().clock.steady_now() - started_ >= roster_wait)
-        boost::asio::post(roster_space_->executor(), [s = roster_space_] { s->nobody_else(); });
+        boost::asio::post(roster_space_->executor(), [s = roster_space_] { s->recovery().nobody_else(); });
     refresh_soon(std::chrono::seconds(1));
 }
 
@@ -126,7 +126,8 @@ void node_links::read_roster(std::vector<std::shared_ptr<object>> const& objects
     bool is_new = roster_.empty() && !linked_.empty();
     if (!whole_) refresh_when_synced(is_new ? new_cluster_pause : std::chrono::seconds(1));
     if (roster_.size() == 1 && roster_.front().node == node_.id() && linked_.empty())
-        for (auto& [name, s] : node_.spaces()) boost::asio::post(s->executor(), [s = s] { s->nobody_else(); });
+        for (auto& [name, s] : node_.spaces())
+            boost::asio::post(s->executor(), [s = s] { s->recovery().nobody_else(); });
     for (auto& [name, l] : lines_) { send_members(l.side); }
     tell_cluster();
     register_nodes();
@@ -162,7 +163,7 @@ bool node_links::founds_the_roster() const {
 void node_links::sponsor() {
     // Do nothing until the roster is synced, or until this node has all entries of its linked peers. The second case is
     // for a new cluster, in which no node is synced in the first second.
-    if (!roster_space_->synced() && (linked_.empty() || !roster_space_->is_level())) return;
+    if (!roster_space_->synced() && (linked_.empty() || !roster_space_->gossip().is_level())) return;
     auto in_roster = [&](node_id const& n) {
         return std::find_if(roster_.begin(), roster_.end(), [&](auto& p) { return p.node == n; });
     };
@@ -238,7 +239,7 @@ void node_links::leave(std::function<void()> done) {
     leaving_ = true;
     refresh_->cancel();
     departures_->stop();
-    roster_space_->on_entry = nullptr;
+    roster_observer_.reset();
     if (node_.has_file()) return done();
     erase_own({roster_type_, reader_type_, guest_type_}, std::move(done));
 }
@@ -252,7 +253,7 @@ void node_links::erase_own(std::vector<object_type*> types, std::function<void()
                         [this, alive = std::weak_ptr(alive_), space = roster_space_, types, then](auto ec, object* o) {
                             if (!ec) {
                                 if (o->live() && !space->stopped() && !space->overloaded()) {
-                                    space->erase(*o);
+                                    space->turns().erase(*o);
                                     space->seal();
                                 }
                                 space->unpin(*o);

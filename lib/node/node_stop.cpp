@@ -99,7 +99,7 @@ void node_body::end_changes() {
     auto ended = after_all(spaces_.size(), later(&node_body::save));
     for (auto& [name, s] : spaces_)
         boost::asio::post(s->executor(), [s = s, ended, to = executor_] {
-            s->after_reopening([s, ended, to] {
+            s->recovery().after_reopening([s, ended, to] {
                 boost::asio::post(s->executor(), [s, ended, to] {
                     s->end_changes();
                     boost::asio::post(to, ended);
@@ -133,7 +133,7 @@ void node_body::saved(boost::system::error_code ec) {
         auto written = after_all(spaces_.size(), later(&node_body::save));
         for (auto& [name, s] : spaces_)
             boost::asio::post(s->executor(), [s = s, written, to = executor_] {
-                s->after_reopening([written, to] { boost::asio::post(to, written); });
+                s->recovery().after_reopening([written, to] { boost::asio::post(to, written); });
             });
         written();
     }));

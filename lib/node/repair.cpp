@@ -169,7 +169,7 @@ void node_repair::end_run(stage last, std::string const& text) {
     stage_ = last;
     auto why = reworded(node_errc::stopped, text);
     for (auto& [name, s] : node_.spaces())
-        if (name != "dunlin") boost::asio::post(s->executor(), [s = s, why] { s->shut_out(why); });
+        if (name != "dunlin") boost::asio::post(s->executor(), [s = s, why] { s->runs().shut_out(why); });
     node_.needs_restart(text);
 }
 

@@ -74,10 +74,11 @@ void verify_report(node_body& node, bool begin, std::function<void(std::string)>
     };
     for (auto& [name, s] : node.spaces())
         boost::asio::post(s->executor(), [space = s, begin, add, to = node.executor()] {
-            if (begin && !space->stopped()) space->comparisons().hurry();
-            boost::asio::post(to, [add, name = space->name(), results = space->comparisons().machine().hurried()] {
-                add(name, results);
-            });
+            if (begin && !space->stopped()) space->features().comparisons.hurry();
+            boost::asio::post(to,
+                              [add, name = space->name(), results = space->features().comparisons.machine().hurried()] {
+                                  add(name, results);
+                              });
         });
 }
 

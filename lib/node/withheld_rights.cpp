@@ -14,9 +14,9 @@ void release_and_save(dunlin::space const& s, ended_pockets::release_handler con
         if (!failed && (!body || body->stopped())) failed = node_errc::stopped;
         if (failed) return done(failed, 0);
         // The space owns this handler and calls it, so the space is alive then.
-        body->pockets().release([&space = *body, done](boost::system::error_code ec, std::int64_t released) {
+        body->features().pockets.release([&space = *body, done](boost::system::error_code ec, std::int64_t released) {
             if (ec || !released) return done(ec, released);
-            space.waits().for_saving(dot(space.self(), space.applied()[space.self()]),
+            space.waits().for_saving(dot(space.self(), space.known().applied()[space.self()]),
                                      [done, released](boost::system::error_code unsaved) { done(unsaved, released); });
         });
     });

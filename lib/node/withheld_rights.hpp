@@ -1,6 +1,6 @@
 // Withheld rights: what a node does for its operators about them (escrow/ended_pockets.hpp).
 #pragma once
-#include "../escrow/ended_pockets.hpp"
+#include "../features/ended_pockets.hpp"
 #include <boost/json/fwd.hpp>
 
 namespace dunlin {

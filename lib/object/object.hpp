@@ -6,16 +6,16 @@
 //   [class object: type, key, pins, list hooks][header][struct of fields]
 //
 // A ref, a watch or the running turn pins an object, so that it stays in memory. Among the unpinned objects, the least
-// recently used is evicted first. An object is `dirty` if it has changed since its state was last queued for the file.
-// `since` is the log position of the first entry that its stored state lacks.
+// recently used is evicted first.
 // Size     The first two parts take 192 bytes.
 // Threads  Used only on the executor of the space.
 //
 // Folder lib/object/: objects in memory and as bytes, and deltas for those that are not in memory. Read next:
-// object_cache.hpp (eviction), pending_deltas.hpp (deltas that wait) and object_state.hpp (the bytes).
+// save_state.hpp (what a row lacks), pending_deltas.hpp (deltas that wait) and object_state.hpp (the bytes).
 #pragma once
 #include "../../crdt/type/struct.hpp"
 #include "../watch/watch_group.hpp"
+#include "save_state.hpp"
 #include <boost/intrusive/list_hook.hpp>
 #include <boost/json/fwd.hpp>
 #include <string>
@@ -52,6 +52,7 @@ public:
     /// The log in which changes record how to undo them; null outside of an atomic. Not virtual, because every write of
     /// a value calls it.
     undo_log* undo() const { return undo_to_; }
+    void set_undo(undo_log* to) { undo_to_ = to; }
 
 protected:
     undo_log* undo_to_ = nullptr;
@@ -97,19 +98,15 @@ public:
     std::uint64_t hash;        // object_hash(type name, key)
     hook used;                 // links this object into the list of unpinned objects (object_cache.hpp)
     hook unsaved;              // links this object into unsaved_objects while it is dirty
-    std::uint64_t since = 0;   // log position of the first entry that the stored state lacks
     std::uint64_t changed = 0; // fields that watches have yet to be notified of
     std::size_t counted_bytes = 0;
     boost::intrusive_ptr<watch_group> watches; // watches of this object; null: none
     std::unique_ptr<undeclared_fields> undeclared;
     std::unique_ptr<undo_log> past; // undo log that can revert begin_anew()
-    /// Only for a large, dirty object: all deltas that its row lacks. If null, the next save writes the whole state.
-    std::unique_ptr<std::string> records;
     std::uint32_t pins = 0;
-    std::uint32_t unpinned = 0; // counts the calls of unpin()
-    std::uint32_t writing = 0;  // queued writes of the state; while there are any, the object is not evicted
+    std::uint32_t unpinned = 0;              // counts the calls of unpin()
+    [[no_unique_address]] save_state saving; // the attribute lets the flags below use its padding
     bool in_turn = false;
-    bool dirty = false;
     bool leaving = false;         // evicted as soon as its queued state is saved
     bool was_changed : 1 = false; // was changed since the object came into memory
     /// True if the program erased the object after begin_anew() had emptied it. The emptying is then not undone.

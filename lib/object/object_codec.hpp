@@ -32,6 +32,8 @@ public:
     void own(std::uint32_t self) { self_ = self; }
     /// Sets what texts and lists ask when apply() gives them a delta.
     void set_settled(settled_entries& entries) { settled_ = &entries; }
+    settled_entries* settled() const { return settled_; }
+    object_host& host() const { return host_; }
     /// Sets the number that the space has in the file.
     void set_space(std::uint32_t n) { space_ = n; }
 

@@ -13,22 +13,22 @@ void digest_after(std::shared_ptr<space_body> const& from, std::int64_t after, s
         if (!space) return;
         if (ec) return done(ec, {});
         for (auto& o : objects) {
-            space->trimmer().fold(*o);
+            space->objects().fold(*o);
             sum->add(digest_object(*o, space->table()));
         }
         end ? done({}, to_hex(view_of(sum->finish()))) : digest_after(space, last, sum, done);
     };
-    from->each_object(nullptr, after, 1024, add);
+    from->lister().list(nullptr, after, 1024, add);
 }
 } // namespace
 
 // If the space has a file, list_keys() and digest_objects() post their handlers instead of calling them. The reason:
-// copies of cold objects still exist while each_object() calls back. A handler might be the first code to use their
+// copies of cold objects still exist while the lister calls back. A handler might be the first code to use their
 // type with a struct of the program. That replaces object_type::ops, while the copies still use the old ops.
 
 void list_keys(space_body& from, object_type& type, std::int64_t after, std::size_t limit, keys_page done) {
-    auto keys_of = [done = std::move(done), to = from.executor(), file = from.has_file()](auto ec, auto const& objects,
-                                                                                          std::int64_t last, bool end) {
+    auto keys_of = [done = std::move(done), to = from.executor(),
+                    file = from.file().exists()](auto ec, auto const& objects, std::int64_t last, bool end) {
         std::vector<std::string> keys;
         for (auto& o : objects)
             if (o->shows()) keys.push_back(o->key);
@@ -36,12 +36,12 @@ void list_keys(space_body& from, object_type& type, std::int64_t after, std::siz
         boost::asio::post(
             to, [done, ec, keys = std::move(keys), last, end]() mutable { done(ec, std::move(keys), last, end); });
     };
-    from.each_object(&type, after, std::max<std::size_t>(limit, 1), keys_of);
+    from.lister().list(&type, after, std::max<std::size_t>(limit, 1), keys_of);
 }
 
 void digest_objects(std::shared_ptr<space_body> const& from, digest_handler done) {
     auto sum = std::make_shared<digest_sum>();
-    if (!from->has_file()) return digest_after(from, -1, sum, done);
+    if (!from->file().exists()) return digest_after(from, -1, sum, done);
     digest_after(from, -1, sum, [done = std::move(done), to = from->executor()](auto ec, std::string d) {
         boost::asio::post(to, [done, ec, d = std::move(d)]() mutable { done(ec, std::move(d)); });
     });

@@ -1,203 +1,175 @@
-// How a space is constructed, linked to peers, and stopped.
 #include "space_body.hpp"
 #include "../../net/explain.hpp"
-#include "../../net/system/rare_path.hpp"
-#include "../schema/schema.hpp"
-#include "space_texts.hpp"
-#include <boost/asio/post.hpp>
+#include "../object/hash_order.hpp"
 
 namespace dunlin {
 
 space_body::space_body(space_setup setup)
-    : setup_(std::move(setup)), store_(setup_.store), heads_(table_), forks_(forks()),
-      figures_(*setup_.clock, setup_.executor,
-               setup_.on_figures ? std::function<void()>([this] { setup_.on_figures(figures()); }) : nullptr),
-      schema_(types_, table_,
-              [this](auto& text) {
-                  setup_.alarm({alarm_kind::setting, text});
-              }),
-      ephemerals_(types_, *setup_.clock, *this, setup_.memory_bytes / 8),
-      gossip_(setup_, contact_, figures_,
-              {[this] { return look_around(); }, [this] { copies_changed(); }, [this] { waits_.synced(); }}),
-      rereader_(*this,
-                [this](auto from, auto then) { store_->read_rows(from, 1 << 20, answers_.to(std::move(then))); }),
-      rights_(*this, contact_, *setup_.clock, setup_.executor, heads_, removed_, *setup_.threads),
-      expiry_sweeper_(*this, contact_, *setup_.clock, setup_.executor, table_, setup_.thresholds),
-      leases_(*this, *setup_.clock, setup_.executor, table_),
-      indexes_(*this, *setup_.clock, setup_.executor, *setup_.threads, setup_.memory_bytes / 2) {
-    codec_.set_settled(common_);
-    auto& type = type_of(struct_of<schema_object>(), true);
-    type_of(struct_of<runs_object>(), true);
-    type_of(struct_of<closing_object>(), true);
-    type.described = true;
-    for (auto& l : schema_lines(struct_of<schema_object>())) types_.add_line(l);
+    : context_(std::move(setup), *this, [this] { context_.setup.on_figures(figures()); }),
+      file_(context_, [this] { file_failed(); }), types_(context_, *this),
+      log_(context_, file_, types_.codec, [this] { committed(); }), gossip_(context_, log_.known()),
+      objects_(context_, file_, types_, log_, gossip_), turns_(context_, types_, log_, gossip_, objects_),
+      runs_(context_, log_, gossip_, turns_), checks_(context_, types_, log_.known(), objects_.cache(), runs_),
+      applier_(context_, types_, log_, objects_, turns_, checks_),
+      checkpoints_(context_, file_, types_, log_, objects_, turns_),
+      lister_(context_, file_, types_, gossip_, objects_, turns_),
+      catch_up_(context_, file_, types_, log_, gossip_, objects_, turns_, lister_),
+      intake_(context_, file_, types_, log_, gossip_, objects_, turns_, runs_, checks_, checkpoints_),
+      recovery_(context_, file_, types_, log_, gossip_, objects_, turns_, applier_, checkpoints_, intake_),
+      features_({context_, file_, types_, log_, gossip_, objects_, turns_, runs_, checkpoints_, lister_}) {}
+
+// ---- work for several parts
+
+object_type& space_body::type_of(struct_ops const& ops, bool reserved) {
+    constexpr std::size_t name_bytes_max = 512;
+    thread_check::scope inside(context_.threads());
+    auto& name = ops.name();
+    if (!reserved && (name.empty() || name.size() > name_bytes_max || !is_utf8(name) || name.starts_with("dunlin")))
+        throw boost::system::system_error(node_errc::bad_name, "type '" + printable(name) + "'");
+    auto known = types_.registry.find(name);
+    if (known && known->ops == &ops) return *known;
+    if (known && known->known)
+        throw_bad_struct("two structs of this program have the public name '" + name +
+                         "': rename one, or use DUNLIN_OBJECT_AS");
+    if (known && turns_.in_atomic())
+        throw_bad_call("the first use of the type '" + name + "' is inside an atomic: open it before");
+    auto& type = types_.registry.of(ops);
+    if (known) {
+        // The pins keep eviction away, which would begin a new turn to return the rights of an object.
+        for (auto o : type.by_hash->all()) objects_.pin(*o);
+        features_.type_moving(type);
+        turns_.seal();
+        objects_.relocate(type, ops);
+    }
+    types_.schema.declare(ops);
+    features_.type_declared(type);
+    if (known)
+        for (auto o : type.by_hash->all()) objects_.unpin(*o);
+    return type;
 }
+
+void space_body::receive(peer_number from, space_message&& content) {
+    thread_check::scope inside(context_.threads());
+    if (stopped() || features_.receive(from, content)) return;
+    log_.note_cut_rows();
+    gossip_.receive(from, std::move(content));
+}
+
+void space_body::check_invariants() const {
+    log_.check_invariants();
+    objects_.check_invariants();
+    if (gossip_.has_machine()) gossip_.machine().check_invariants();
+}
+
+// ---- the store
+
+void space_body::committed() {
+    if (!gossip_.has_machine()) return; // the file was reopened while the start is replaying the log
+    turns_.end_waiting_turn();
+    gossip_.run([](auto& m, auto& out) { m.committed(out); });
+    features_.entries_saved();
+    if (stopped()) return; // a caller that waited for the save has stopped the node
+    features_.copies_changed();
+    if (checkpoints_.is_due()) {
+        checkpoints_.begin();
+        checkpoints_.begin_in_all_spaces();
+    }
+    objects_.make_room();
+    objects_.pull_refused();
+}
+
+void space_body::file_failed() {
+    turns_.end_waiting_turn();
+    features_.file_failed();
+    objects_.rows().moved();
+}
+
+// ---- life
 
 void space_body::own(writer_id const& w) {
-    // If the space was created before the node started, the id of the node was unknown until now.
-    setup_.node = w.node;
-    self_ = table_.intern(w);
-    codec_.own(self_);
-    entries_.own(self_);
-    rights_.own(self_);
-    expiry_sweeper_.own(self_);
-    leases_.own(self_);
-    schema_.own(w.node);
-    ephemerals_.own(w);
-    intake_.own(self_);
-    checks_.own(self_);
-    stamps_.own(self_);
-    waits_.own(self_);
-    tombstones_.poll().own(w);
-    gossip_.own(*this, w);
-    contact_.own(*gossip_);
-    if (setup_.alone) gossip_->set_synced();
-    if (store_) return;
-    schema_.take(*local(*types_.find(space_schema::type_name), space_schema::key));
-    leases_.start(*local(*types_.find(leases::type_name), leases::key));
-    closings_found(*local(*types_.find(run_closer::type_name), run_closer::key));
-}
-
-space_body::~space_body() { objects_.forget_all(); }
-
-void space_body::stop() {
-    if (stopped_) return;
-    rights_.stop();
-    pockets_.stop();
-    expiry_sweeper_.stop();
-    leases_.stop();
-    if (!turn_.is_atomic()) seal();
-    stopped_ = true;
-    gossip_.stop();
-    figures_.stop();
-    tombstones_.stop();
-    rows_.moved();
-    waits_.fail_all(node_errc::stopped);
-    indexes_.stop();
-    for (auto& h : objects_.end_loads())
-        boost::asio::post(setup_.executor, [h = std::move(h)]() mutable { std::move(h)(node_errc::stopped, nullptr); });
-    auto joining = std::move(after_joining_);
-    after_joining_.clear();
-    for (auto& w : joining) w(); // each waiting call sees that the space has stopped
-    for (auto& done : lister_.stop())
-        boost::asio::post(setup_.executor, [done] { done(node_errc::stopped, {}, -1, true); });
-    for (auto o : objects_.all())
-        if (o->watches) o->watches->stop();
-    for (auto& [name, t] : types_)
-        if (t->watches) t->watches->stop();
-    on_entry = nullptr;
-}
-
-/// Returns the error with which new waits fail, or no error if waiting is still possible.
-boost::system::error_code space_body::ended() const {
-    // A real node refuses to work in a forked child. A simulated node, whose setup_.keep is null, may go on.
-    if (setup_.keep && is_forked()) return node_errc::forked;
-    return stopped_ ? make_error_code(node_errc::stopped) : shut_out_;
+    context_.own(w);
+    types_.codec.own(self());
+    types_.schema.own(w.node);
+    log_.stamps().own(self());
+    turns_.own();
+    gossip_.own(*this);
+    features_.run_began();
+    if (!file_.exists()) objects_.open_reserved([] {});
 }
 
 void space_body::end_changes() {
-    if (stopped_ || changes_ended_) return;
-    if (self_ != writers::none) {
-        leave();
-        put_all_back();
-        seal();
-    }
-    checkpoint_at_stop();
-    changes_ended_ = true;
-    waits_.fail_room(node_errc::stopped);
+    if (stopped() || context_.state.is(run_stage::draining)) return;
+    features_.draining();
+    turns_.seal();
+    checkpoints_.finish();
+    // A space that is shut out takes no changes anyway, and must stay silent.
+    if (context_.state.is(run_stage::serving)) context_.state.enter(run_stage::draining);
 }
 
 bool space_body::has_sent_all() {
-    if (stopped_ || !gossip_) return true;
-    bool all = gossip_->has_sent_all(gossip_.out());
-    gossip_.act();
-    return all && ephemerals_.table().has_sent_all();
+    if (stopped() || !gossip_.has_machine()) return true;
+    bool all = false;
+    gossip_.run([&](auto& m, auto& out) { all = m.has_sent_all(out); });
+    return all && features_.ephemerals.table().has_sent_all();
 }
 
 handover space_body::hand_over(node_id const& to, bool is_last) {
-    thread_check::scope inside(threads());
-    // A busy or overloaded space could not return the rights in its pockets.
-    if (!gossip_ || is_busy() || (!changes_ended_ && overloaded())) return {handover::stage::not_ready};
-    is_last ? end_changes() : void(seal());
-    auto left = gossip_->hand_over(to, is_last, now(), gossip_.out());
-    gossip_.act();
+    thread_check::scope inside(context_.threads());
+    auto& state = context_.state;
+    // Before it drains, the space must be able to return the rights in its pockets.
+    bool is_ready = state.is(run_stage::draining) ? state.allows(activity::messages) : turns_.may_housekeep();
+    handover left{handover::stage::not_ready};
+    if (!gossip_.has_machine() || !is_ready) return left;
+    is_last ? end_changes() : void(turns_.seal());
+    gossip_.run([&](auto& m, auto& out) { left = m.hand_over(to, is_last, context_.now(), out); });
     return left;
 }
 
-// ---- gossip
-
-/// Periodic work, done at least ten times a second while there are links. Returns false if the replication must wait.
-bool space_body::look_around() {
-    if (loaded_) pockets_.look();
-    closer_.look();
-    tombstones_.look();
-    comparisons_.look();
-    look_whether_awake();
-    if (now() >= ephemerals_due_) {
-        ephemerals_due_ = now() + std::chrono::seconds(1);
-        ephemerals_.tick();
-    }
-    return !rebuilding();
+void space_body::stop() {
+    if (stopped()) return;
+    turns_.try_seal();
+    context_.state.enter(run_stage::stopped);
+    context_.figures.stop();
+    gossip_.stop();
+    features_.stopped();
+    objects_.stop();
+    lister_.stop();
 }
 
-/// Called when peers may have saved more entries to their disks.
-void space_body::copies_changed() {
-    waits_.check_copies();
-    rights_.look_again();
+// ---- replica
+
+/// Deltas for cold objects wait in memory until they are written to rows, so entries must not come faster than that.
+bool space_body::full() const {
+    return !context_.state.allows(activity::entries) || log_.is_full() || objects_.is_full() ||
+           features_.indexes.hold_back();
 }
 
-void space_body::peer_up(peer_number p, node_id const& node, bool counted) {
-    contact_.link_opened();
-    expiry_sweeper_.contact_changed();
-    if (!stopped_ && gossip_) {
-        gossip_->peer_up(p, node, counted, now(), gossip_.out());
-        gossip_.act();
-    }
-    ephemerals_.peer_up(p, node);
-    tombstones_.poll().peer_up(p, node);
-    comparisons_.peer_up(p, node);
+std::uint64_t space_body::most_of(writer_id const& w) const {
+    if (auto last = features_.closer.last_of(w)) return *last;
+    return runs_.removed().empty() ? dot::number_max : runs_.removed().most_of(w);
 }
-void space_body::peer_down(peer_number p) {
-    contact_.link_closed(p);
-    expiry_sweeper_.contact_changed();
-    if (!stopped_ && gossip_) {
-        gossip_->peer_down(p, now(), gossip_.out());
-        gossip_.act();
-    }
-    ephemerals_.peer_down(p);
-    tombstones_.poll().peer_down(p);
-    comparisons_.peer_down(p);
+
+void space_body::read_log(std::uint64_t request, id_vector const& have, std::size_t budget_bytes) {
+    catch_up_.read_log(request, have, budget_bytes);
 }
-void space_body::congested(peer_number p, bool is) {
-    if (!stopped_ && gossip_) {
-        gossip_->congested(p, is, now(), gossip_.out());
-        gossip_.act();
-    }
+
+void space_body::read_state(std::uint64_t request, std::uint64_t token, std::string const& cursor) {
+    catch_up_.read_state(request, token, cursor);
 }
-void space_body::count(node_id const& node, bool counted) {
-    if (!stopped_ && gossip_) {
-        gossip_->count(node, counted, gossip_.out());
-        gossip_.act();
-    }
+
+// ---- object_host
+
+std::int64_t space_body::lease_ms(std::uint32_t writer, std::uint64_t stamp) const {
+    return features_.leases.of(writer, stamp);
 }
-void space_body::receive(peer_number from, space_message&& content) {
-    thread_check::scope inside(threads());
-    if (auto w = std::get_if<word::ephemerals>(&content)) {
-        if (!stopped_) ephemerals_.receive(from, *w);
-        return notify_watches();
-    }
-    if (!stopped_ && comparisons_.receive(from, content)) return;
-    // No entry is applied while a state is being joined. Messages are ignored then, and gossip fetches their entries
-    // later. The exception is `closed`: a peer of release 0.2 does not repeat it, and the link is useless without it.
-    if (stopped_ || shut_out_ || !gossip_) return;
-    if (rebuilding() && !std::holds_alternative<word::closed>(content)) return;
-    rare_path<"closing: a peer names its closings during a join">(rebuilding());
-    if (auto w = std::get_if<word::progress>(&content)) return tombstones_.receive(from, *w);
-    // All spaces of the file share one log, so another space may have caused old rows to be cut. Tell log_ of that.
-    if (store_) log_.rows_were_cut(store_->first_row());
-    gossip_->receive(from, std::move(content), now(), gossip_.out());
-    was_full_ = was_full_ || full();
-    gossip_.act();
+
+void space_body::changes_sequence() const {
+    auto& older = features_.closer.cluster().older;
+    if (!older.empty()) throw boost::system::system_error(explained(node_errc::older_member, older));
+}
+
+void space_body::show_undeclared_ephemerals(object const& o, boost::json::object& out) const {
+    features_.ephemerals.show_undeclared(o, out);
 }
 
 } // namespace dunlin

@@ -25,22 +25,24 @@ static space_figures::lag lag_of(node_id const& node, confirmed::peer& peer, hea
 space_figures space_body::figures() {
     space_figures f;
     auto& s = f.shown;
-    s.name = setup_.name;
+    auto& counts = context_.counts;
+    auto& compared = features_.comparisons.machine();
+    s.name = name();
     s.synced = synced();
-    s.changes_made = counts_.made;
-    s.changes_received = log_.next_position() - 1 - counts_.made;
-    s.opens = counts_.opens;
-    s.loads = counts_.loads;
-    s.objects_in_memory = resident();
-    s.memory_bytes = resident_bytes() + cold_.received.bytes();
-    s.log_in_memory_bytes = log_.tail_bytes();
-    s.saves = counts_.saves.taken();
-    s.comparisons = comparisons_.machine().complete_rounds();
-    s.objects_compared = comparisons_.machine().compared_objects();
-    f.differing = comparisons_.machine().differing();
-    f.lag_of_others = {counts_.made, counts_.first_stamp};
-    if (!gossip_) return f;
-    for (auto& [node, peer] : gossip_->confirmed().peers()) f.lags[node] = lag_of(node, peer, heads_, log_);
+    s.changes_made = counts.made;
+    s.changes_received = log_.position() - 1 - counts.made;
+    s.opens = counts.opens;
+    s.loads = counts.loads;
+    s.objects_in_memory = objects_.cache().size();
+    s.memory_bytes = objects_.cache().bytes() + objects_.cold().received.bytes();
+    s.log_in_memory_bytes = log_.entries().tail_bytes();
+    s.saves = counts.saves.taken();
+    s.comparisons = compared.complete_rounds();
+    s.objects_compared = compared.compared_objects();
+    f.differing = compared.differing();
+    f.lag_of_others = {counts.made, counts.first_stamp};
+    if (!gossip_.has_machine()) return f;
+    for (auto& [node, peer] : machine().confirmed().peers()) f.lags[node] = lag_of(node, peer, known(), log_.entries());
     return f;
 }
 

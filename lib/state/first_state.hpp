@@ -40,10 +40,16 @@ public:
     }
     void row_written() { fresh_ = false; }
 
-    void hide() { hidden_ = true; }
+    void hide() {
+        require(fresh_ || hidden_, "a state was written over the rows of a space");
+        hidden_ = true;
+    }
     /// True if the file already says that hidden rows may include the entries up to `as_of`.
     bool reaches(version_vector const& as_of) const { return reach_.covers(as_of); }
-    void reach(version_vector const& as_of) { reach_.join(as_of); }
+    void reach(version_vector const& as_of) {
+        require(hidden_, "a state was written into rows that are not hidden");
+        reach_.join(as_of);
+    }
     /// Encodes an upper bound of the entries that the hidden rows include, as heads without hashes. The file stores
     /// this form. Empty if no hidden row was written.
     std::string stored_reach(writers& table) const {
@@ -57,6 +63,7 @@ public:
     }
     /// Called when the hidden rows have become ordinary rows (`joined` is true), or have been deleted.
     void end(bool joined) {
+        require(hidden_, "rows were shown that were not hidden");
         hidden_ = false;
         fresh_ = !joined;
         reach_ = {};

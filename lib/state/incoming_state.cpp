@@ -1,6 +1,6 @@
 #include "incoming_state.hpp"
 #include "../../crdt/bytes/value.hpp"
-#include "../expiry/expiry_sweeper.hpp"
+#include "../object/deadlines.hpp"
 #include "../object/packing.hpp"
 #include "../schema/space_schema.hpp"
 #include "../watch/watches.hpp"
@@ -94,7 +94,7 @@ bool incoming_state::read_objects(decoder& in, std::uint32_t space, rows& out) {
         std::string row;
         if (!codec_.decode_from_peer(*o, state) || !codec_.for_row(state, row)) return false;
         if (codec_.has_file()) let_pack(*o, row, codec_.thresholds());
-        auto first = in_place ? expiry_sweeper::first_deadline_ms(*o) : 0;
+        auto first = in_place ? first_deadline_ms(*o) : 0;
         ends(first);
         if (in_place) note_change(type, std::string(key), !o->shows());
         add(type, key, state_write{name_of(type, key, space), std::move(row), first}, out);
@@ -133,7 +133,7 @@ bool incoming_state::read_entries(decoder& in, std::uint32_t space, std::int64_t
 void incoming_state::add_delta(entry const& e, entry_body const& body, object_delta const& d, std::uint32_t space,
                                std::int64_t now_ms, rows& out) {
     auto& type = codec_.type_named(d.type);
-    auto look = in_place ? expiry_sweeper::look_at_row_ms(type, now_ms) : 0;
+    auto look = in_place ? look_at_row_ms(type, now_ms) : 0;
     ends(look);
     if (in_place) {
         // The delta is not decoded here, so the object is noted as not erased. The join corrects the note later.
@@ -170,7 +170,7 @@ incoming_state::range const* incoming_state::range_of(std::uint64_t hash) const 
 }
 
 void incoming_state::note_change(object_type const& type, std::string const& key, bool erased) {
-    changed[type.name].add({key, ~std::uint64_t(0) >> 1, erased, true, dot()}, codec_.thresholds());
+    changed[type.name].add({key, struct_ops::all_members, erased, true, dot()}, codec_.thresholds());
 }
 
 } // namespace dunlin

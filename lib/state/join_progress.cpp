@@ -37,7 +37,10 @@ void join_progress::begin(heads const& of_state) {
     heads_ = out.take();
 }
 
-void join_progress::lose() { stage_ = replaces_rows() ? stage::behind : stage::ahead; }
+void join_progress::lose() {
+    require(is_under_way(), "a join was lost that had not begun");
+    stage_ = replaces_rows() ? stage::behind : stage::ahead;
+}
 
 void join_progress::rows_lost(heads const& ours) {
     // During a join, heads_ is kept. It holds the heads of the incoming state, which are ahead of ours.

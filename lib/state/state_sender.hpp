@@ -1,5 +1,5 @@
 // State sender: sends the state of a space to peers that ask for it, piece by piece. incoming_state.hpp receives the
-// state, and lib/space/state_joiner.hpp joins it.
+// state, and state_joiner.hpp joins it.
 //
 // A transfer sends the heads first, then all objects, and then the entries that were applied meanwhile. The first byte
 // of a piece says what it contains (piece_kind). The rest has these bytes, in the notation of crdt/bytes/codec.hpp:

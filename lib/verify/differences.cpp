@@ -18,7 +18,7 @@ void differences::add(std::vector<object_digest> const& here, std::vector<object
 }
 
 std::string differences::alarm_text(std::string_view space, node_id const& peer) const {
-    auto text = "This node and node " + to_hex(view_of(peer)) + " have the same changes, but differ in " +
+    auto text = "This node and node " + hex_of(peer) + " have the same changes, but differ in " +
                 std::to_string(count) + (count == 1 ? " object" : " objects") + " of space " + printable(space);
     auto const shown = std::min(named.size(), named_in_alarm);
     for (std::size_t k = 0; k < shown; ++k)

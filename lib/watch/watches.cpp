@@ -30,20 +30,20 @@ std::string change_json(struct_ops const& type, change_record const& c) {
 object_watch::object_watch(std::shared_ptr<space_body> space, object* of, object_type* type, when w)
     : space_(std::move(space)), object_(of), type_(type), when_(w), first_(of) {
     if (first_ && when_ == when::saved) {
-        if (!space_->in_atomic() && !space_->stopped()) space_->seal();
-        if (!space_->all_saved()) held_ = space_->applied();
+        if (!space_->turns().in_atomic() && !space_->stopped()) space_->seal();
+        if (!space_->log().all_saved()) held_ = space_->known().applied();
     }
-    group_ = space_->add_watch(*this, of, type);
+    group_ = space_->features().watches.add(*this, of, type);
     stopped_ = space_->stopped();
 }
 
 object_watch::~object_watch() {
-    space_->remove_watch(*this, object_, type_);
+    space_->features().watches.remove(*this, object_, type_);
     cancel();
 }
 
 void object_watch::next(change_handler handler) {
-    thread_check::scope inside(space_->threads());
+    thread_check::scope inside(space_->context().threads());
     if (waiting_) return refuse_call(space_->executor(), std::move(handler), second_next());
     waiting_ = std::make_shared<change_handler>(std::move(handler));
     auto slot = boost::asio::get_associated_cancellation_slot(*waiting_);
@@ -79,7 +79,7 @@ std::optional<change_record> object_watch::take() {
     if (first_) {
         first_ = false;
         bool erased = group_->has_news(*this) && group_->take(*this).erased;
-        return change_record{object_->key, ~std::uint64_t(0) >> 1, erased, false, dot()};
+        return change_record{object_->key, struct_ops::all_members, erased, false, dot()};
     }
     return group_->take(*this);
 }

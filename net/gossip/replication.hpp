@@ -33,7 +33,6 @@
 // Folder net/gossip/: how a space becomes equal on all nodes, as a machine without I/O. Read next: heads.hpp (what a
 // node has of each writer) and ephemeral_table.hpp (values that are not stored). The other files are parts of the
 // machine.
-// length: one class, whose functions are in the files replication*.cpp
 #pragma once
 #include "../system/seams.hpp"
 #include "../wire/message.hpp"

@@ -23,7 +23,8 @@ void as_values(bytes_view bytes) {
     if (delta.finished()) throw differs("taken for a delta");
     lone::space here(std::uint8_t(1));
     std::shared_ptr<object> o(object::make(*here.body, here.body->type_of(type, true), "k"), object::destroy);
-    if (decode_object(*o, bytes, full_names(here.body->table()), here.body->self(), here.body->kinds()))
+    if (decode_object(*o, bytes, full_names(here.body->table()), here.body->self(),
+                      here.body->types().registry.kinds()))
         throw differs("taken for a state");
     writers table;
     heads h(table);

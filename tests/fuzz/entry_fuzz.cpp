@@ -47,16 +47,17 @@ struct standing {
     std::unique_ptr<lone::space> space = made_space();
     std::string digest = space->digest(), heads = space->heads();
     std::string state = space->state(space->of<sampled::every>());
-    std::size_t objects = space->body->resident(), writers = space->body->table().size(), lines = count_lines();
+    std::size_t objects = space->body->objects().cache().size(), writers = space->body->table().size(),
+                lines = count_lines();
 
     std::size_t count_lines() const {
         std::size_t n = 0;
-        space->body->kinds().each([&](auto&, auto&, auto&) { ++n; });
+        space->body->types().registry.kinds().each([&](auto&, auto&, auto&) { ++n; });
         return n;
     }
     void unchanged() const {
         must(space->heads() == heads, "a refused entry moved the vector");
-        must(space->body->resident() == objects, "a refused entry made an object");
+        must(space->body->objects().cache().size() == objects, "a refused entry made an object");
         must(space->body->table().size() == writers, "a refused entry named a writer");
         must(space->state(space->of<sampled::every>()) == state, "a refused entry changed an object");
         must(space->digest() == digest, "a refused entry changed the digest");

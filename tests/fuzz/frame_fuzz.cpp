@@ -70,7 +70,7 @@ int acted_upon(bytes_view bytes) {
     auto& s = *space;
     auto heads = s.heads(), digest = s.digest();
     bool acted = false;
-    s.body->comparisons().hurry(); // so that the space waits for an answer
+    s.body->features().comparisons.hurry(); // so that the space waits for an answer
     s.poll();
     auto ended = each_message(bytes, [&](message& said) {
         auto words = std::get_if<in_space>(&said);
@@ -79,7 +79,8 @@ int acted_upon(bytes_view bytes) {
         s.body->receive(1, std::move(words->content));
         s.poll();
         must(s.sent.size() <= 64, "one message is answered by more than 64");
-        must(s.body->ephemeral_values().size() <= 64 * wire_bounds::ephemerals_max, "more cells than were said");
+        must(s.body->features().ephemerals.table().size() <= 64 * wire_bounds::ephemerals_max,
+             "more cells than were said");
         must(s.body->machine().waiting_bytes() <= (1u << 20) && s.body->machine().waiting_entries() <= 1024,
              "more waits than may");
     });

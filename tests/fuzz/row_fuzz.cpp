@@ -168,11 +168,11 @@ struct over_file {
         body = std::make_shared<space_body>(std::move(s));
         body->own(lone::writer_of(9));
         (void)body->type_of(struct_of<sampled::every>(), true);
-        body->found({f.space, std::string(half), std::string(heads), 0, {{1, spans}}, {}});
+        body->recovery().found({f.space, std::string(half), std::string(heads), 0, {{1, spans}}, {}});
         each_series(spans, bytes, [&](std::uint32_t n, series const& one) {
-            if (n == f.space) body->replay(1, one);
+            if (n == f.space) body->recovery().replay(1, one);
         });
-        body->start([this] { started = true; });
+        body->recovery().start([this] { started = true; });
         f.poll();
     }
     ~over_file() {
@@ -209,7 +209,8 @@ int object_row_of(bytes_view state, bytes_view records) {
     auto names = full_names(s.body->table());
     auto once = encode_object(*o, s.body->table(), names);
     std::shared_ptr<object> again(object::make(*s.body, *o->type, "k"), object::destroy);
-    must(decode_object(*again, once, names, s.body->self(), s.body->kinds()), "a state that was written is refused");
+    must(decode_object(*again, once, names, s.body->self(), s.body->types().registry.kinds()),
+         "a state that was written is refused");
     must(encode_object(*again, s.body->table(), names) == once, "a state is written otherwise than it was read");
     must(digest_object(*o, s.body->table()) == digest_object(*again, s.body->table()), "one state has two digests");
     sampled::change(*static_cast<sampled::every*>(o->value()), 3);

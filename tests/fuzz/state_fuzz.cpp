@@ -35,10 +35,11 @@ int object_state_of(bool has_it, bytes_view bytes) {
     constexpr std::uint32_t nobody = 1u << 18;
     auto make = [&] { return std::shared_ptr<object>(object::make(*s.body, type, "k"), object::destroy); };
     auto o = make(), twice = make();
-    if (!decode_object(*o, bytes, names, nobody, s.body->kinds())) return -1;
+    if (!decode_object(*o, bytes, names, nobody, s.body->types().registry.kinds())) return -1;
     auto once = encode_object(*o, table, names);
     must(once.size() <= 2 * bytes.size(), "a state grows much by being read"); // texts in the old format grow a bit
-    must(decode_object(*twice, once, names, nobody, s.body->kinds()), "a state that was written is refused");
+    must(decode_object(*twice, once, names, nobody, s.body->types().registry.kinds()),
+         "a state that was written is refused");
     must(encode_object(*twice, table, names) == once, "a state is written otherwise than it was read");
     must(digest_object(*o, table) == digest_object(*twice, table), "one state has two digests");
     return 0;
@@ -46,7 +47,7 @@ int object_state_of(bool has_it, bytes_view bytes) {
 
 std::size_t lines_known(lone::space& s) {
     std::size_t n = 0;
-    s.body->kinds().each([&](auto&, auto&, auto&) { ++n; });
+    s.body->types().registry.kinds().each([&](auto&, auto&, auto&) { ++n; });
     return n;
 }
 
@@ -60,11 +61,12 @@ struct standing {
         sampled::change(space.get<sampled::every>(), 2);
         space.body->seal();
         digest = space.digest(), heads = space.heads(), state = space.state(space.of<sampled::every>());
-        objects = space.body->resident(), lines = lines_known(space), writers = space.body->table().size();
+        objects = space.body->objects().cache().size(), lines = lines_known(space),
+        writers = space.body->table().size();
     }
     void unchanged() {
         must(space.heads() == heads, "a refused state moved the vector");
-        must(space.body->resident() == objects, "a refused state made an object");
+        must(space.body->objects().cache().size() == objects, "a refused state made an object");
         must(space.state(space.of<sampled::every>()) == state, "a refused state changed an object");
         must(space.digest() == digest, "a refused state changed the digest");
     }

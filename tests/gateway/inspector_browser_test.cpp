@@ -35,8 +35,8 @@ awaitable<void> know_many(dunlin::node& n, int count) {
     for (int k = 0; k < count; ++k) {
         dunlin::node_id id{};
         id[0] = std::uint8_t(k + 1);
-        auto entry =
-            static_cast<dunlin::roster_entry*>(roster.local(type, dunlin::to_hex(dunlin::view_of(id)))->value());
+        auto entry = static_cast<dunlin::roster_entry*>(
+            roster.objects().local(type, dunlin::to_hex(dunlin::view_of(id)))->value());
         entry->name = "other" + std::to_string(k);
         entry->member = true;
     }

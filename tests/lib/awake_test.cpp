@@ -1,5 +1,5 @@
 // How long a process was suspended between two checks, according to its steady clock or its wall clock.
-#include <dunlin/lib/space/awake.hpp>
+#include <dunlin/lib/space/peers/awake.hpp>
 #include <gtest/gtest.h>
 
 namespace awake_test {

@@ -1,156 +1,143 @@
 // In which order changed objects are written, and when a checkpoint goes on or ends.
-#include "plain_host.hpp"
-#include <dunlin/lib/dunlin.hpp>
-#include <dunlin/lib/object/type_registry.hpp>
-#include <dunlin/lib/space/checkpointer.hpp>
-#include <gtest/gtest.h>
+#include "stored_lamps.hpp"
 
 namespace dunlin {
-
-struct written_lamp {
-    counter lit;
-};
-DUNLIN_OBJECT_AS("written lamp", written_lamp, lit)
-
 namespace {
 
-struct changed_rows : testing::Test, checkpoint_host {
-    using keys = std::vector<std::string>;
-    plain_host owner;
-    type_registry types;
-    checkpointer all{*this, 1 << 20};
-    std::vector<std::shared_ptr<object>> made;
-    std::vector<std::string> saved;
-    std::vector<std::uint64_t> waiting; // log positions of the pending deltas of cold objects
-    int replayed = 0, floors = 0;
-    bool may = true, has_room = true, writes_much = false;
-    std::vector<std::function<void()>> posted, after_rows;
-
-    bool may_checkpoint() const override { return may; }
-    void end_running_turn() override {}
-    void save_state(object& o) override {
-        saved.push_back(o.key);
-        o.dirty = false;
-        o.unsaved.unlink();
+struct changed_rows : stored_lamps {
+    checkpointer& checkpoints() { return space->checkpoints(); }
+    std::uint64_t checkpoint_row() { return space.file().checkpoint_row(); }
+    void change_many(int count) {
+        for (int n = 0; n < count; ++n) add_resident(std::to_string(n));
+        space.settle();
     }
-    bool save_waiting_deltas(std::uint64_t before) override {
-        if (waiting.empty() || waiting.front() >= before) return false;
-        waiting.erase(waiting.begin());
-        return true;
+    void checkpoint() {
+        checkpoints().begin();
+        space.settle();
     }
-    bool load_replayed() override { return replayed && replayed--; }
-    bool has_queue_room() const override { return has_room; }
-    bool is_writing_much() const override { return writes_much; }
-    std::size_t resident_bytes() const override { return 0; }
-    void raise_checkpoint_row() override { ++floors; }
-    void later(std::function<void()> f) override { posted.push_back(std::move(f)); }
-    void when_rows_have_moved(std::function<void()> f) override { after_rows.push_back(std::move(f)); }
-
-    object& change(std::string const& key, std::uint64_t position) {
-        auto& o = *made.emplace_back(object::make(owner, types.of(struct_of<written_lamp>()), key), object::destroy);
-        all.add(o, position);
-        return o;
-    }
-    /// Runs the functions that are posted now, but not those that they post. Returns how many it ran.
-    std::size_t run() {
-        auto now = std::exchange(posted, {});
-        for (auto& f : now) f();
-        return now.size();
-    }
+    bool is_all_written() { return !objects().saver().unsaved().oldest(); }
 };
 
 TEST_F(changed_rows, are_written_up_to_a_position_of_the_log) {
-    change("b", 5);
-    change("c", 7);
-    change("a", 2); // added later, but with an older log position, as after a load
-    change("d", 9);
-    waiting = {3, 8};
-    ASSERT_TRUE(all.oldest());
-    EXPECT_EQ(all.oldest()->key, "a");
-    all.begin(8);
-    EXPECT_EQ(saved, keys{}) << "not in the middle of a change";
-    run();
-    std::sort(saved.begin(), saved.end());
-    EXPECT_EQ(saved, (keys{"a", "b", "c"}));
-    EXPECT_EQ(waiting, std::vector<std::uint64_t>{8});
-    EXPECT_EQ(floors, 1);
-    EXPECT_EQ(all.oldest()->key, "d");
+    add_resident("d");
+    add_deltas("d");
+    checkpoint();
+    auto const before = checkpoint_row();
+    auto const waiting = by_hash({"x", "y"});
+    add_deltas("a");
+    add_deltas(waiting[0]);
+    add_resident("b");
+    add_resident("c");
+    space.of<stored_lamp>("a"); // it is loaded last, but lacks the oldest entry
+    space.settle();
+    EXPECT_EQ(objects().saver().unsaved().oldest(), resident("a"));
+    seen->rows = 0;
+    checkpoints().begin();
+    EXPECT_EQ(seen->rows, 0u) << "not in the middle of a change";
+    add_resident("d");
+    add_deltas(waiting[1]);
+    EXPECT_EQ(row_keys(), by_hash({"a", "b", "c", "d", waiting[0]}));
+    EXPECT_EQ(objects().saver().unsaved().oldest(), resident("d"));
+    EXPECT_GT(checkpoint_row(), before);
+    space.restart();
+    EXPECT_EQ(space.get<stored_lamp>("d").lit.value(), 3) << "the later entries are above the checkpoint row";
+    EXPECT_EQ(space.get<stored_lamp>(waiting[1]).lit.value(), 1);
 }
 
 TEST_F(changed_rows, are_written_some_at_a_time) {
-    for (std::uint64_t n = 0; n < 100; ++n) change(std::to_string(n), n);
-    all.begin(1000);
-    all.begin(1000); // a checkpoint is already running
-    EXPECT_EQ(run(), 1);
-    EXPECT_EQ(saved.size(), 64);
-    EXPECT_EQ(floors, 0);
-    EXPECT_EQ(run(), 1);
-    EXPECT_EQ(saved.size(), 100);
-    EXPECT_EQ(floors, 1);
-    EXPECT_EQ(run(), 0);
+    change_many(100);
+    space.hold_disk();
+    checkpoints().begin();
+    checkpoints().begin(); // a checkpoint is already running
+    space.wait([&] { return seen->rows != 0; });
+    EXPECT_EQ(seen->rows, 64u);
+    space.world.step();
+    EXPECT_TRUE(is_all_written());
+    EXPECT_EQ(space.world.run_until_idle(), 0u);
+    space.release_disk();
+    EXPECT_EQ(row_keys().size(), 100u);
+    EXPECT_EQ(checkpoint_row(), space->log().entries().last_row());
 }
 
 TEST_F(changed_rows, are_written_near_their_neighbours_in_the_file) {
-    for (std::uint64_t n = 0; n < 1000; ++n) change(std::to_string(n), n);
-    all.begin(1000);
-    while (run()) {}
-    ASSERT_EQ(saved.size(), 1000);
-    auto range = [](std::string const& key) { return object_hash("written lamp", key) >> (hash_bits - 7); };
-    EXPECT_TRUE(std::is_sorted(saved.begin(), saved.end(), [&](auto& a, auto& b) { return range(a) < range(b); }));
+    change_many(500);
+    space.hold_disk();
+    checkpoints().begin();
+    while (!is_all_written()) {
+        ASSERT_TRUE(space.world.step());
+        std::uint64_t last_written = 0, first_left = hash_max;
+        for (auto o : objects().cache().all()) {
+            auto range = o->hash >> (hash_bits - 7);
+            if (o->saving.is_dirty()) first_left = std::min(first_left, range);
+            if (o->saving.queued_writes()) last_written = std::max(last_written, range);
+        }
+        EXPECT_LE(last_written, first_left);
+    }
 }
 
 TEST_F(changed_rows, do_not_fill_the_queue_before_changes_of_users) {
-    for (std::uint64_t n = 0; n < 100; ++n) change(std::to_string(n), n);
-    writes_much = true;
-    all.begin(1000);
-    while (run()) {}
-    EXPECT_EQ(saved.size(), 64);
-    ASSERT_EQ(after_rows.size(), 1);
-    after_rows[0]();
-    EXPECT_EQ(saved.size(), 100);
+    change_many(100);
+    space.hold_disk();
+    while (!objects().rows().is_writing_much()) objects().rows().write(erase_write{name_of("z")}, 0, [](auto&) {});
+    seen->rows = 0;
+    checkpoint();
+    EXPECT_EQ(seen->rows, 64u);
+    space.release_disk();
+    EXPECT_EQ(row_keys().size(), 100u);
 }
 
 TEST_F(changed_rows, wait_while_the_disk_is_behind) {
-    for (std::uint64_t n = 0; n < 100; ++n) change(std::to_string(n), n);
-    has_room = false;
-    all.begin(1000);
-    run();
-    EXPECT_EQ(saved.size(), 64);
-    EXPECT_EQ(floors, 1);
-    EXPECT_TRUE(all.is_due()) << "the rest follows after the next commit";
+    space.crash();
+    space.with.queue_bytes = 200'000;
+    start();
+    change_many(100);
+    space.hold_disk();
+    space.file().write(state_write{name_of("z", 9), std::string(100'000, 'x')});
+    checkpoint();
+    EXPECT_EQ(seen->rows, 64u);
+    EXPECT_TRUE(checkpoints().is_due());
+    space.release_disk();
+    EXPECT_EQ(row_keys().size(), 100u) << "the rest follows after the next commit";
 }
 
 TEST_F(changed_rows, wait_for_objects_that_an_earlier_run_has_changed) {
-    replayed = 1;
-    all.begin(1);
-    run();
-    EXPECT_EQ(floors, 0);
-    ASSERT_EQ(after_rows.size(), 1);
-    after_rows[0]();
-    EXPECT_EQ(floors, 1);
+    add_resident("a");
+    restart_with_replayed_deltas();
+    ASSERT_TRUE(cold().has_deltas({&lamps(), "a"}));
+    checkpoints().begin();
+    space.wait([&] { return checkpoint_row() != 0; });
+    EXPECT_EQ(lamp_rows().items.size(), 1u);
+    EXPECT_EQ(lit_in_row("a"), 1);
 }
 
 TEST_F(changed_rows, are_all_written_at_a_stop_if_they_are_few) {
-    change("a", 1);
-    EXPECT_FALSE(all.finish()) << "the log is short";
-    all.log_has_grown(1);
-    EXPECT_TRUE(all.finish());
-    EXPECT_EQ(saved, keys{"a"});
-    for (std::uint64_t n = 0; n < 1001; ++n) change("b", n);
-    EXPECT_FALSE(all.finish());
-    EXPECT_EQ(saved, keys{"a"});
+    auto& a = add_resident("a");
+    checkpoints().finish();
+    EXPECT_EQ(row_keys(), keys{"a"});
+    EXPECT_EQ(checkpoint_row(), space->log().entries().last_row());
+    checkpoint();
+    objects().saver().changed_without_entry(a);
+    checkpoints().finish();
+    EXPECT_TRUE(a.saving.is_dirty()) << "the log has not grown since the last checkpoint";
+    setup().thresholds.checkpoint_at_stop_objects = 10;
+    change_many(10);
+    checkpoints().finish();
+    EXPECT_EQ(row_keys(), keys{"a"});
 }
 
 TEST_F(changed_rows, are_due_when_the_log_is_long) {
-    all.log_has_grown(2 << 20);
-    EXPECT_TRUE(all.is_due());
-    may = false;
-    all.begin(1);
-    EXPECT_EQ(run(), 0);
-    EXPECT_TRUE(all.is_due());
-    may = true;
-    all.begin(1);
-    EXPECT_FALSE(all.is_due());
+    setup().thresholds.log_bytes_least = 100'000;
+    add_resident("a");
+    EXPECT_FALSE(checkpoints().is_due());
+    for (int n = 0; n < 200; ++n) label(space, "a", std::to_string(n) + std::string(1000, 'x'));
+    EXPECT_TRUE(checkpoints().is_due());
+    space.state().begin_join();
+    checkpoint();
+    EXPECT_EQ(seen->rows, 0u);
+    EXPECT_TRUE(checkpoints().is_due());
+    space.state().end_join();
+    checkpoints().begin();
+    EXPECT_FALSE(checkpoints().is_due());
 }
 
 } // namespace

@@ -1,6 +1,6 @@
 // Which members a node can reach, according to its roster and its links, and after its process was suspended.
 #include "../net/toy_replica.hpp"
-#include <dunlin/lib/space/cluster_contact.hpp>
+#include <dunlin/lib/space/peers/cluster_contact.hpp>
 
 namespace dunlin {
 namespace {
@@ -63,13 +63,13 @@ TEST_F(contact_with_cluster, is_lost_until_links_from_before_a_pause_are_replace
     space.machine.set_synced();
     EXPECT_EQ(contact.missed(0s, 0s), 0s);
     EXPECT_EQ(contact.missed(90s, 90s), 0s) << "without links nothing is missed";
-    contact.link_opened();
+    contact.link_opened(7);
     contact.missed(100s, 100s);
     EXPECT_EQ(contact.missed(101s, 130s), 30s);
     EXPECT_TRUE(contact.hears_somebody());
-    contact.distrust({7});
+    contact.distrust_links();
     EXPECT_FALSE(contact.hears_somebody());
-    contact.link_opened();
+    contact.link_opened(8);
     contact.link_closed(7);
     EXPECT_TRUE(contact.hears_somebody());
 }

@@ -1,10 +1,5 @@
-// How the pockets of closed runs are found and released. There is no space: the test decides which of its calls fail.
-#include "plain_host.hpp"
-#include <boost/asio/post.hpp>
-#include <dunlin/lib/dunlin.hpp>
-#include <dunlin/lib/escrow/ended_pockets.hpp>
-#include <dunlin/lib/schema/schema.hpp>
-#include <dunlin/lib/sim/node_clock.hpp>
+// How the pockets of closed runs are found and released.
+#include "real_space.hpp"
 #include <gtest/gtest.h>
 
 namespace ended_pockets_tests {
@@ -15,125 +10,132 @@ using boost::system::error_code;
 
 struct wallet {
     bounded_counter coins;
+    latest<std::string> ballast;
 };
-DUNLIN_OBJECT(wallet, coins)
+DUNLIN_OBJECT(wallet, coins, ballast)
 
-/// The run `crashed` has left 8 rights in its pocket, and is closed.
-struct closed_run : testing::Test, pocket_host {
-    writer_id const crashed{{1}, 1, 7}, present{{1}, 2, 8};
-    sim::world world{1};
-    sim::node_clock clock{world, "one"};
-    any_io_executor executor = world.make_process("one").get_executor();
-    plain_host owner;
-    type_registry types;
-    writers table;
-    heads known{table};
-    std::shared_ptr<object> one{object::make(owner, types.of(struct_of<wallet>()), "a"), object::destroy};
-    ended_pockets pockets{*this, types, known, clock};
-    std::int64_t in_pocket = 8, reserve = 0;
-    std::string record;
-    bool saves = true;
-    error_code refusal;
-    int pages = 0, alarms = 0;
+/// The run `crashed` has left 8 rights in its pocket.
+struct closed_run : testing::Test {
+    static constexpr std::size_t log_bytes = 64 << 10;
+    real::space s{{.file = true, .adjust = [](space_setup& setup) { setup.log_bytes = log_bytes; }}};
+    writer_id const crashed = s.writer;
+    object* one = nullptr;
 
     closed_run() {
-        for (auto& line : schema_lines(struct_of<wallet>())) types.add_line(line);
-        closed_runs closed;
-        closed.close({{crashed, 1}}, 0ms);
-        known.adopt(closed);
-        file_runs wrote;
-        wrote.add(crashed);
-        record = wrote.write();
+        s.get<wallet>().coins.deposit(8);
+        s.settle();
+        s.crash();
     }
     void start(bool is_whole = true) {
-        pockets.found(record, crashed.run, is_whole);
-        pockets.start(present);
+        if (s.body) s.crash();
+        s.start([&](space_body&) {
+            if (!is_whole) s.host->found->damage.emplace_back().where = store_damage::place::name;
+        });
+        s->recovery().nobody_else();
+        s.settle();
+        one = &s.of<wallet>();
     }
+    void close() {
+        closing_call call{1, 1, s.clock.wall_now(), crashed.node, {}, {{crashed, s.number_of(crashed)}}, {}};
+        s.change<closing_object>(run_closer::key, [&](auto& said) { said.closings["1"] = call.write(); });
+    }
+    /// A space without links has no ticks of its own.
     void look() {
-        pockets.look();
-        world.run_for(10ms);
+        pockets().tick();
+        s.settle();
     }
-
-    error_code refuses_changes() const override { return refusal; }
-    void each_object(object_type*, std::int64_t, std::size_t, page_handler done) override {
-        ++pages;
-        done({}, {one}, 0, true);
+    ended_pockets& pockets() { return s->features().pockets; }
+    pocket_record& record() { return s->features().rights.record(); }
+    wallet& held() { return *static_cast<wallet*>(one->value()); }
+    std::int64_t released() {
+        return saturated(held().coins.reserve([](auto) { return true; })) + held().coins.available();
     }
-    void open(object_type&, std::string, open_handler handler) override {
-        ++one->pins;
-        std::move(handler)(error_code(), one.get());
-    }
-    std::weak_ptr<void const> life() const override { return one; }
-    void save_file_runs(std::string bytes, std::function<void()> failed) override {
-        saves ? void(record = bytes) : failed();
-    }
-    void rights_are_withheld(std::string const&) override { ++alarms; }
-    std::uint64_t seal() override { return 0; }
-    void later(std::function<void()> f) override { boost::asio::post(executor, std::move(f)); }
-    void unpin(object& o) override { --o.pins; }
-    rights::closed_pockets pockets_in(object&) const override {
-        rights::closed_pockets sums;
-        (pockets.wrote_file(crashed) ? sums.safe : sums.withheld) = in_pocket;
-        return sums;
-    }
-    wide_int release_pockets(object&, bool) override {
-        reserve += in_pocket;
-        return std::exchange(in_pocket, 0);
+    auto alarms() const {
+        return std::ranges::count_if(s.alarms, [](auto& a) { return a.find("are withheld") != a.npos; });
     }
 };
 
-TEST_F(closed_run, is_scanned_once_and_not_again_after_a_restart) {
+TEST_F(closed_run, is_scanned_once_and_the_record_says_so) {
     start();
-    look();
-    EXPECT_EQ(reserve, 8);
-    look();
-    ended_pockets next{*this, types, known, clock};
-    next.found(record, present.run, true);
-    next.start({present.node, 3, 9});
-    next.look();
-    world.run_for(10ms);
-    EXPECT_EQ(pages, 1);
-    EXPECT_EQ(one->pins, 0u);
+    EXPECT_EQ(released(), 0);
+    close();
+    s.advance(1min);
+    EXPECT_EQ(released(), 8);
+    EXPECT_EQ(one->pins, 1u) << "that of the test";
+    pockets().tick();
+    EXPECT_EQ(s.world.run_until_idle(), 0u) << "a scan has begun";
+    EXPECT_EQ(record().checked(), crashed.run);
 }
 
 TEST_F(closed_run, is_not_trusted_again_once_the_file_has_lost_entries) {
     start(false);
+    close();
+    s.settle();
+    EXPECT_EQ(released(), 0);
+    EXPECT_EQ(pockets().withheld().rights, 8);
+    EXPECT_EQ(alarms(), 1);
+    start();
+    EXPECT_FALSE(record().wrote_file(crashed));
+    EXPECT_EQ(released(), 0);
+    EXPECT_EQ(alarms(), 2) << "each start repeats it";
+}
+
+// A scan would raise the alarm again.
+TEST_F(closed_run, is_not_scanned_at_a_start_if_the_record_says_that_it_was) {
+    start(false);
+    close();
+    s.settle();
+    record().set_checked(crashed.run);
+    s.settle();
+    start();
     look();
-    EXPECT_EQ(reserve, 0);
-    EXPECT_EQ(pockets.withheld().rights, 8);
-    EXPECT_EQ(alarms, 1);
-    EXPECT_FALSE(file_runs::read(record).has(crashed));
+    EXPECT_EQ(alarms(), 1);
 }
 
 TEST_F(closed_run, is_scanned_again_a_minute_after_a_failure) {
-    refusal = node_errc::overloaded;
     start();
+    close();
+    auto const opens = s->context().counts.opens;
+    s.wait([&] { return s->context().counts.opens > opens; }); // the scan has found the wallet
+    s.hold_disk();
+    held().ballast = std::string(2 * log_bytes, 'x');
+    s.seal();
+    s.settle();
+    ASSERT_TRUE(s->overloaded());
+    s.release_disk();
+    s.advance(59s);
     look();
-    refusal = {};
+    EXPECT_EQ(released(), 0);
+    s.advance(1s);
     look();
-    EXPECT_EQ(reserve, 0);
-    world.advance(1min);
-    look();
-    EXPECT_EQ(reserve, 8);
+    EXPECT_EQ(released(), 8);
 }
 
 TEST_F(closed_run, is_followed_in_the_record_by_this_run_also_after_a_failed_write) {
     start();
-    saves = false;
-    pockets.uses_pockets();
-    saves = true;
-    pockets.uses_pockets();
-    EXPECT_TRUE(file_runs::read(record).has(present));
+    auto const present = s.writer;
+    s.hold_disk();
+    record().uses_pockets();
+    s.fail_file();
+    s.reopen_file();
+    s.settle();
+    record().uses_pockets();
+    s.settle();
+    start();
+    EXPECT_TRUE(record().wrote_file(crashed));
+    EXPECT_TRUE(record().wrote_file(present));
 }
 
 TEST_F(closed_run, is_not_released_after_a_stop_and_each_caller_is_answered) {
     start(false);
+    close();
+    s.settle();
     std::vector<error_code> answers;
-    for (int k = 0; k < 2; ++k) pockets.release([&](error_code ec, std::int64_t) { answers.push_back(ec); });
-    pockets.stop();
-    world.run_for(10ms);
+    for (int k = 0; k < 2; ++k) pockets().release([&](error_code ec, std::int64_t) { answers.push_back(ec); });
+    s->stop();
+    s.settle();
     EXPECT_EQ(answers, std::vector<error_code>(2, node_errc::stopped));
-    EXPECT_EQ(reserve, 0);
+    EXPECT_EQ(released(), 0);
 }
 
 } // namespace ended_pockets_tests

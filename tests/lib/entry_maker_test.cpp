@@ -3,7 +3,7 @@
 #include <dunlin/lib/dunlin.hpp>
 #include <dunlin/lib/entries/entry_delta.hpp>
 #include <dunlin/lib/object/type_registry.hpp>
-#include <dunlin/lib/space/entry_maker.hpp>
+#include <dunlin/lib/space/turns/entry_maker.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin {

@@ -41,7 +41,7 @@ std::string number_bytes(std::int64_t n) {
 struct nest : lone::space {
     nest() : lone::space(std::uint8_t(1)) {
         (void)of<bird>();
-        body->peer_up(1, lone::writer_of(9).node, true);
+        body->gossip().peer_up(1, lone::writer_of(9).node, true);
     }
     std::uint64_t now() { return hybrid_clock::of(clock.wall); }
     void hear(ephemeral_value c) {
@@ -90,7 +90,7 @@ TEST(ephemeral_table, that_are_no_values_of_their_field_are_not_taken) {
     auto bad_key = nest::of_bird("song", "Ts", s.now(), "la");
     bad_key.key = "\xFF\xFE";
     s.hear(bad_key);
-    EXPECT_EQ(s.body->ephemeral_values().size(), 0u);
+    EXPECT_EQ(s.body->features().ephemerals.table().size(), 0u);
     EXPECT_TRUE(s.get<bird>().height.empty());
     s.hear(nest::of_bird("eggs", "C", s.now(), number_bytes(5))); // `eggs` is not an ephemeral field
     EXPECT_EQ(long(s.get<bird>().eggs), 0);
@@ -102,9 +102,9 @@ TEST(ephemeral_table, of_what_the_program_does_not_know_are_kept_as_they_came) {
     ephemeral_value stranger{
         "plane", "k", field_id("height", "Ti"), s.now(), lone::writer_of(9), true, std::string("\xFF\xFF any bytes")};
     s.hear(stranger);
-    EXPECT_EQ(s.body->ephemeral_values().size(), 1u);
+    EXPECT_EQ(s.body->features().ephemerals.table().size(), 1u);
     EXPECT_FALSE(s.body->find_type("plane")) << "no type is made of it";
-    s.body->peer_up(2, lone::writer_of(8).node, true);
+    s.body->gossip().peer_up(2, lone::writer_of(8).node, true);
     s.told();
     s.body->receive(2, word::ephemerals{});
     s.poll();
@@ -166,7 +166,8 @@ TEST(ephemeral_table, heard_in_a_running_turn) {
     b.height = 5;
     s.body->seal();
     EXPECT_EQ(b.height, 5);
-    EXPECT_EQ(s.body->ephemeral_values().find("bird", "k", field_id("height", "Ti"))->bytes, number_bytes(5));
+    EXPECT_EQ(s.body->features().ephemerals.table().find("bird", "k", field_id("height", "Ti"))->bytes,
+              number_bytes(5));
 }
 
 TEST(ephemeral_table, a_turn_of_them_alone_makes_no_entry_and_describes_nothing) {
@@ -194,7 +195,7 @@ TEST(ephemeral_table, a_write_that_is_not_told_yet_survives_a_table_that_drops_w
     s.body->seal();
     s.clock.wall += std::chrono::seconds(5);
     b.height = 2;
-    auto before = s.body->ephemeral_values().size();
+    auto before = s.body->features().ephemerals.table().size();
     for (int k = 0; k < 140;) {
         word::ephemerals w;
         for (int n = 0; n < 1000; ++n)
@@ -203,14 +204,14 @@ TEST(ephemeral_table, a_write_that_is_not_told_yet_survives_a_table_that_drops_w
         s.body->receive(1, std::move(w));
         ++k;
     }
-    EXPECT_FALSE(s.body->ephemeral_values().find("bird", "k", field_id("height", "Ti")))
+    EXPECT_FALSE(s.body->features().ephemerals.table().find("bird", "k", field_id("height", "Ti")))
         << "the table was not full: " << before;
     EXPECT_EQ(b.height, 2);
     s.poll();
     s.told();
     s.body->seal();
     EXPECT_EQ(b.height, 2);
-    auto it = s.body->ephemeral_values().find("bird", "k", field_id("height", "Ti"));
+    auto it = s.body->features().ephemerals.table().find("bird", "k", field_id("height", "Ti"));
     ASSERT_TRUE(it);
     EXPECT_TRUE(it->held);
     EXPECT_EQ(it->bytes, number_bytes(2));
@@ -233,7 +234,7 @@ TEST(ephemeral_table, below_a_map_that_the_running_turn_changes_are_dropped_afte
                               lone::writer_of(9), true, "la"});
         s.body->receive(1, std::move(w));
     }
-    EXPECT_FALSE(s.body->ephemeral_values().find("swarm", "k", field_id("heights", "MsTi"), of_key("a")))
+    EXPECT_FALSE(s.body->features().ephemerals.table().find("swarm", "k", field_id("heights", "MsTi"), of_key("a")))
         << "the table was not full";
     s.body->seal();
     std::string keys;
@@ -253,7 +254,8 @@ TEST(ephemeral_table, whose_path_is_none_are_kept_and_shown_nowhere) {
     s.hear({"swarm", "k", heights, s.now(), lone::writer_of(9), true, number_bytes(1), of_key("d")});
     EXPECT_EQ(f.heights.size(), 2u) << "d, and a name in no alphabet";
     EXPECT_TRUE(f.heights.contains("d"));
-    EXPECT_FALSE(s.body->ephemeral_values().find("swarm", "k", heights, of_key("b"))) << "no value of the field";
+    EXPECT_FALSE(s.body->features().ephemerals.table().find("swarm", "k", heights, of_key("b")))
+        << "no value of the field";
 }
 
 // The space has seen a stamp from a clock that is 48 hours ahead, so its next write gets that stamp plus 1. The erase
@@ -267,10 +269,10 @@ TEST(ephemeral_table, said_just_before_an_erase_go_with_it_whatever_the_clocks) 
     s.hear({"bird", "k", ephemeral_table::erased, ahead, lone::writer_of(9), false, ""});
     s.get<bird>().height = 5;
     s.body->seal();
-    ASSERT_EQ(s.body->ephemeral_values().find("bird", "k", height)->stamp, ahead + 1);
+    ASSERT_EQ(s.body->features().ephemerals.table().find("bird", "k", height)->stamp, ahead + 1);
     s.erase<bird>();
     s.body->seal();
-    EXPECT_FALSE(s.body->ephemeral_values().find("bird", "k", height));
+    EXPECT_FALSE(s.body->features().ephemerals.table().find("bird", "k", height));
     s.get<bird>().name = "anew";
     EXPECT_TRUE(s.get<bird>().height.empty());
 }

@@ -1,7 +1,7 @@
 // How often the figures of a space are sent to its node.
 #include "../net/pipe.hpp"
 #include <boost/asio/io_context.hpp>
-#include <dunlin/lib/space/figure_sender.hpp>
+#include <dunlin/lib/space/context/figure_sender.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin {

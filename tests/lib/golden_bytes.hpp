@@ -77,7 +77,7 @@ using read_object = std::shared_ptr<dunlin::object>;
 /// Decodes an object from the state `bytes`. The object uses the space `s`, but is not added to it.
 inline read_object read_state(lone::space& s, object_type& type, std::string const& bytes, writer_names const& names) {
     read_object o(object::make(*s.body, type, "k"), object::destroy);
-    EXPECT_TRUE(decode_object(*o, bytes, names, s.body->self(), s.body->kinds())) << type.name;
+    EXPECT_TRUE(decode_object(*o, bytes, names, s.body->self(), s.body->types().registry.kinds())) << type.name;
     return o;
 }
 struct read_objects {

@@ -82,8 +82,8 @@ awaitable<held> hold(dunlin::node& n, std::string key) {
 
 /// Lets `to` absorb the entries in the log of `from`, beginning at `position`.
 void tell(space_body& from, std::uint64_t position, golden_space& to) {
-    for (; position < from.log().next_position(); ++position) {
-        auto& e = from.log().at(position);
+    for (; position < from.log().entries().next_position(); ++position) {
+        auto& e = from.log().entries().at(position);
         series s;
         s.writer = from.table().id(e.at.slot());
         s.first = e.at.number();
@@ -244,7 +244,7 @@ struct reader final : store_sink {
         auto t = space.body->find_type(type);
         if (!t) return "no such type";
         std::shared_ptr<dunlin::object> o(dunlin::object::make(*space.body, *t, key), dunlin::object::destroy);
-        EXPECT_TRUE(decode_object(*o, state, by_number, space.body->self(), space.body->kinds()));
+        EXPECT_TRUE(decode_object(*o, state, by_number, space.body->self(), space.body->types().registry.kinds()));
         return encode_object(*o, table, by_number);
     }
 };

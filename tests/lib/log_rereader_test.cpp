@@ -1,39 +1,34 @@
 // Which rows of the log may be missing when a file is open again after an error.
-#include <dunlin/lib/space/log_rereader.hpp>
-#include <dunlin/lib/store/store_error.hpp>
+#include <dunlin/lib/space/log/log_rereader.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin {
 namespace {
 
-struct reread_log : testing::Test, reread_host {
+struct reread_log : testing::Test {
     static constexpr std::uint32_t ours = 4, others = 5;
     std::vector<log_row> rows;
-    std::size_t at_once = 2; // the most rows that one read returns
-    boost::system::error_code error;
+    std::size_t at_once = 2;    // the most rows that one read returns
     std::function<void()> late; // with `is_late`, the test calls this to answer the last read
     bool is_late = false;
-    log_rereader reader{*this, [this](std::uint64_t from, log_rereader::rows_handler const& handler) {
-                            std::vector<log_row> found;
-                            for (auto& r : rows)
-                                if (r.row >= from && found.size() < at_once) found.push_back(r);
-                            if (!is_late) return handler(error, found);
-                            late = [=, this] { handler(error, found); };
-                        }};
+    log_rereader reader{{.read = [this](auto from, auto handler) { read(from, handler); },
+                         .replay = [this](auto row, auto& s) { replay(row, s); },
+                         .done = [this](bool is_whole) { ++(is_whole ? ends : losses); }}};
     std::vector<std::uint64_t> replayed; // row numbers
-    int ends = 0, losses = 0, failures = 0;
+    int ends = 0, losses = 0;
 
     reread_log() { reader.set_space(ours); }
-    void replay(std::uint64_t row, series const& s) override {
+    void read(std::uint64_t from, log_rereader::rows_handler const& handler) {
+        std::vector<log_row> found;
+        for (auto& r : rows)
+            if (r.row >= from && found.size() < at_once) found.push_back(r);
+        if (!is_late) return handler(found);
+        late = [=] { handler(found); };
+    }
+    void replay(std::uint64_t row, series const& s) {
         EXPECT_EQ(s.first, row) << "the entry that save() has put there";
         replayed.push_back(row);
     }
-    void log_is_reread() override {
-        ++ends;
-        reader.end();
-    }
-    void rows_are_lost() override { ++losses; }
-    bool lost(boost::system::error_code) override { return ++failures; }
 
     /// Adds a log row with one entry, whose number is the number of the row.
     log_row& save(std::uint64_t row, std::uint32_t space = ours) {
@@ -56,8 +51,7 @@ TEST_F(reread_log, gives_the_entries_of_the_space) {
     reader.begin(6, 9, 0);
     EXPECT_EQ(replayed, (std::vector<std::uint64_t>{6, 8, 9}));
     EXPECT_EQ(ends, 1);
-    EXPECT_EQ(losses + failures, 0);
-    EXPECT_FALSE(reader.is_reading());
+    EXPECT_EQ(losses, 0);
 }
 
 TEST_F(reread_log, has_lost_entries_if_a_row_is_missing) {
@@ -99,11 +93,10 @@ TEST_F(reread_log, is_read_from_the_beginning_if_the_file_fails_again) {
     reader.begin(6, 6, 0);
     answer();
     EXPECT_EQ(replayed.size(), 0u) << "the answer came from the earlier file";
-    error = store_errc::reopen_needed;
+    EXPECT_EQ(ends + losses, 0);
     late();
-    EXPECT_EQ(failures, 1);
-    EXPECT_TRUE(reader.is_reading());
-    EXPECT_EQ(ends, 0);
+    EXPECT_EQ(replayed, std::vector<std::uint64_t>{6});
+    EXPECT_EQ(ends, 1);
 }
 
 } // namespace

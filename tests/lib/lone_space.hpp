@@ -74,10 +74,10 @@ struct space {
     }
 
     template <class T> object& of(std::string const& key = "k") {
-        return *body->local(body->type_of(struct_of<T>(), true), key);
+        return *body->objects().local(body->type_of(struct_of<T>(), true), key);
     }
     template <class T> T& get(std::string const& key = "k") { return *static_cast<T*>(of<T>(key).value()); }
-    template <class T> void erase(std::string const& key = "k") { body->erase(of<T>(key)); }
+    template <class T> void erase(std::string const& key = "k") { body->turns().erase(of<T>(key)); }
     object* find(std::string const& type, std::string const& key = "k") {
         auto t = body->find_type(type);
         return t ? body->find(*t, key) : nullptr;
@@ -86,7 +86,7 @@ struct space {
     /// Ends the turn and returns its entry. The turn must have a change.
     series seal() {
         body->seal();
-        auto& e = body->log().at(body->log().next_position() - 1);
+        auto& e = body->log().entries().at(body->log().entries().next_position() - 1);
         series s;
         s.writer = body->table().id(e.at.slot());
         s.first = e.at.number();
@@ -161,7 +161,7 @@ struct space {
     }
     /// Disconnects the peer, which ends its unfinished transfer.
     void part() {
-        if (std::exchange(has_peer, false)) body->peer_down(peer);
+        if (std::exchange(has_peer, false)) body->gossip().peer_down(peer);
     }
     bool joined() const { return finished_ && *finished_; }
 
@@ -185,7 +185,7 @@ private:
 
     void meet() {
         if (std::exchange(has_peer, true)) return;
-        body->peer_up(peer, writer_of(99).node, true);
+        body->gossip().peer_up(peer, writer_of(99).node, true);
     }
     word::state_chunk chunk(word::state_pull const& next) {
         meet();

@@ -37,8 +37,8 @@ series inserting(std::uint32_t n) {
 /// Returns the entries in the log of a space from this position on, one series per entry.
 std::vector<series> log_from(golden_space& s, std::uint64_t position) {
     std::vector<series> all;
-    for (; position < s.body->log().next_position(); ++position) {
-        auto& e = s.body->log().at(position);
+    for (; position < s.body->log().entries().next_position(); ++position) {
+        auto& e = s.body->log().entries().at(position);
         auto& one = all.emplace_back();
         one.writer = s.body->table().id(e.at.slot());
         one.first = e.at.number();
@@ -63,7 +63,7 @@ TEST(many_writers, are_all_named_as_dependencies_of_what_has_seen_them) {
     a.know_types();
     b.know_types();
     for (std::uint32_t n = 0; n < crowd; ++n) ASSERT_TRUE(takes(a, inserting(n)));
-    auto before = a.body->log().next_position();
+    auto before = a.body->log().entries().next_position();
     a.get<sums>().sum += 1;
     EXPECT_GT(a.body->seal(), 0u);
     auto said = log_from(a, before);
@@ -97,9 +97,9 @@ TEST(many_writers, do_not_make_a_turn_that_changes_nothing_an_entry) {
     for (std::uint32_t n = 0; n < crowd; ++n) ASSERT_TRUE(takes(a, inserting(n)));
     a.get<sums>().sum += 1;
     a.get<sums>().sum -= 1;
-    auto before = a.body->log().next_position();
+    auto before = a.body->log().entries().next_position();
     EXPECT_EQ(a.body->seal(), 0u);
-    EXPECT_EQ(a.body->log().next_position(), before);
+    EXPECT_EQ(a.body->log().entries().next_position(), before);
 }
 
 TEST(many_writers, are_all_taken_away_by_one_clear) {
@@ -108,11 +108,11 @@ TEST(many_writers, are_all_taken_away_by_one_clear) {
         a.know_types();
         b.know_types();
         for (std::uint32_t n = 0; n < crowd; ++n) ASSERT_TRUE(takes(a, inserting(n)) && takes(b, inserting(n)));
-        auto before = a.body->log().next_position();
-        if (atomic) a.body->begin_atomic();
+        auto before = a.body->log().entries().next_position();
+        if (atomic) a.body->turns().begin_atomic();
         a.get<sets>().names.clear();
         a.get<sets>().names.insert("after");
-        atomic ? a.body->commit_atomic() : a.body->seal();
+        atomic ? a.body->turns().commit_atomic() : a.body->seal();
         for (auto& s : log_from(a, before)) EXPECT_TRUE(takes(b, s)) << (b.alarms.empty() ? "" : b.alarms.back());
         EXPECT_EQ(b.get<sets>().names.size(), 1u);
         EXPECT_EQ(a.digest(), b.digest());
@@ -126,8 +126,8 @@ TEST(heavy_many_writers, beyond_what_one_entry_can_name_are_taken_away_by_severa
         b.know_types();
         for (std::uint32_t n = 0; n < 70'000; ++n) ASSERT_TRUE(takes(a, inserting(n)) && takes(b, inserting(n)));
         ASSERT_TRUE(takes(b, inserting(70'000)));
-        auto before = a.body->log().next_position();
-        whole_object ? a.body->erase(a.of<sets>()) : a.get<sets>().names.clear();
+        auto before = a.body->log().entries().next_position();
+        whole_object ? a.body->turns().erase(a.of<sets>()) : a.get<sets>().names.clear();
         a.get<sets>().names.insert("after");
         a.body->seal();
         for (auto& s : log_from(a, before)) ASSERT_TRUE(takes(b, s));
@@ -148,7 +148,7 @@ TEST(heavy_many_writers, of_a_counter_are_all_cancelled_by_one_reset) {
         auto adding = stranger_entry(stranger(n)).says("golden.sums", "k", "sum", "C", one_more.view()).made();
         ASSERT_TRUE(takes(a, adding) && takes(b, adding));
     }
-    auto before = a.body->log().next_position();
+    auto before = a.body->log().entries().next_position();
     a.get<sums>().sum.reset();
     a.get<sums>().sum += 5;
     a.body->seal();
@@ -180,7 +180,7 @@ TEST(heavy_many_writers, of_the_elements_of_a_list_are_all_erased_by_one_clear) 
         ASSERT_TRUE(takes(a, made) && takes(b, made));
     }
     ASSERT_EQ(b.get<shared_lines>().lines.back(), "set");
-    auto const before = a.body->log().next_position();
+    auto const before = a.body->log().entries().next_position();
     a.get<shared_lines>().lines.clear();
     a.body->seal();
     auto const entries = log_from(a, before);
@@ -195,18 +195,18 @@ TEST(many_writers, beyond_what_one_entry_can_name_make_an_atomic_refused_and_und
     a.know_types();
     std::uint32_t n = 0;
     for (; n <= 1u << 15; ++n) ASSERT_TRUE(takes(a, inserting(n)));
-    auto before = a.body->log().next_position();
-    a.body->begin_atomic();
+    auto before = a.body->log().entries().next_position();
+    a.body->turns().begin_atomic();
     a.get<sets>().names.clear();
     a.get<sums>().sum += 1;
     boost::system::error_code why;
     try {
-        a.body->commit_atomic();
+        a.body->turns().commit_atomic();
     } catch (boost::system::system_error const& e) { why = e.code(); }
     EXPECT_EQ(why, make_error_code(node_errc::turn_too_large));
     EXPECT_EQ(a.get<sets>().names.size(), n);
     EXPECT_EQ(a.get<sums>().sum, 0);
-    EXPECT_EQ(a.body->log().next_position(), before);
+    EXPECT_EQ(a.body->log().entries().next_position(), before);
 }
 
 // A space without a file frees an object that has become empty. If an entry had two deltas for one object, the first
@@ -244,11 +244,12 @@ TEST(hostile_entries, may_call_an_object_anything_that_is_utf8) {
     for (std::string type : {"a}b", "}", "{", "{}", "a{b}", "M", "\xc3\xa9"}) {
         EXPECT_FALSE(takes(b, stranger_entry(stranger(n++)).says(type, "k", "on", "F", "\1").made()))
             << "without its line: " << type;
-        EXPECT_TRUE(b.body->kinds().add(type, "on", "F"));
+        EXPECT_TRUE(b.body->types().registry.kinds().add(type, "on", "F"));
         EXPECT_TRUE(takes(b, stranger_entry(stranger(n++)).says(type, "k", "on", "F", "\1").made())) << type;
     }
     golden_space c(3);
-    for (std::string type : {"a}b", "}", "{", "{}", "a{b}", "M", "\xc3\xa9"}) c.body->kinds().add(type, "on", "F");
+    for (std::string type : {"a}b", "}", "{", "{}", "a{b}", "M", "\xc3\xa9"})
+        c.body->types().registry.kinds().add(type, "on", "F");
     EXPECT_TRUE(c.take_state(b));
     EXPECT_EQ(c.digest(), b.digest());
     EXPECT_FALSE(takes(b, stranger_entry(stranger(n++)).says("\xff", "k", "on", "F", "\1").made()));

@@ -2,7 +2,7 @@
 #include "plain_host.hpp"
 #include <dunlin/lib/dunlin.hpp>
 #include <dunlin/lib/object/object_codec.hpp>
-#include <dunlin/lib/space/object_joiner.hpp>
+#include <dunlin/lib/space/transfer/object_joiner.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin::object_joiner_tests {

@@ -1,34 +1,22 @@
-// Which entries and states of peers are refused, without a space.
+// Which entries and states of peers are refused.
 #include "forged_entry.hpp"
-#include "plain_host.hpp"
-#include <dunlin/lib/schema/schema.hpp>
-#include <dunlin/lib/space/peer_checks.hpp>
+#include "real_space.hpp"
 #include <gtest/gtest.h>
 
 namespace dunlin {
 namespace {
 
-struct checked_peers : testing::Test, check_host {
-    plain_host owner;
-    type_registry types;
-    writers table;
-    heads known{table};
-    space_schema schema{types, table, [](auto&) {}};
-    std::shared_ptr<object> lines{object::make(owner, types.of(struct_of<schema_object>()), space_schema::key),
-                                  object::destroy};
-    peer_checks checks{*this, types, schema, known};
-    writer_id const us{{1}, 1}, ann{{2}, 1}, bob{{3}, 1};
-    std::uint32_t self = table.intern(us);
-    bool has_room = true;
+struct checked_peers : testing::Test {
+    real::space space;
+    type_registry& types = space->types().registry;
+    writers& table = space->table();
+    heads& known = space->log().known();
+    peer_checks checks{space->context(), space->types(), known, space->objects().cache(), space->runs()};
+    writer_id const ann{{2}, 1}, bob{{3}, 1};
+    std::uint32_t self = space->self();
 
-    checked_peers() {
-        checks.own(self);
-        schema.take(*lines);
-        types.kinds().add("lamp", "on", "F");
-    }
-    bool rows_mislead() const override { return false; }
-    void outdated() override { ADD_FAILURE(); }
-    bool has_room_for_state() const override { return has_room; }
+    checked_peers() { types.kinds().add("lamp", "on", "F"); }
+    ~checked_peers() { EXPECT_TRUE(space.state().is(run_stage::serving)) << "no peer has made this copy outdated"; }
 
     bool takes(series const& s) const {
         series_cursor c(s);

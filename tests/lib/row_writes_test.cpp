@@ -1,5 +1,5 @@
 // Reads of rows wait for running writes, and writes wait for running reads.
-#include <dunlin/lib/object/row_writes.hpp>
+#include <dunlin/lib/space/objects/row_writes.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin {

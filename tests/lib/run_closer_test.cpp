@@ -1,136 +1,142 @@
-// When a node takes the steps that close runs, and how it applies a closing. There is no space: this test is the host.
-#include "plain_host.hpp"
-#include <dunlin/lib/members/run_closer.hpp>
-#include <dunlin/lib/object/type_registry.hpp>
-#include <dunlin/net/system.hpp>
+// When a node takes the steps that close runs, and how it applies a closing. The test takes the steps of the caller.
+#include "real_space.hpp"
+#include <dunlin/crdt/counter.hpp>
 #include <gtest/gtest.h>
 
-namespace dunlin {
-namespace {
+namespace run_closer_tests {
 
+using namespace dunlin;
 using namespace std::chrono_literals;
 
-struct set_clock final : dunlin::clock {
-    std::chrono::nanoseconds now = 1h;
-    std::chrono::nanoseconds steady_now() const override { return now; }
-    std::chrono::milliseconds wall_now() const override { return 100h; }
-    std::unique_ptr<timer> make_timer(any_io_executor) override { return nullptr; }
+struct closed_tally {
+    counter count;
+};
+DUNLIN_OBJECT(closed_tally, count)
+
+struct closings_seen final : space_observer {
+    int count = 0;
+    void runs_closed() override { ++count; }
 };
 
-/// The run_closer of node 2. Node 1 has had two runs, and has proposed to close the first, which has five entries.
-struct closer_of_node_2 : testing::Test, closing_host {
-    set_clock clock;
-    machine_chance random;
-    plain_host owner;
-    type_registry types;
-    writers table;
-    heads known{table};
-    cluster_view cluster;
-    writer_id over{{1}, 1}, caller{{1}, 2}, us{{2}, 1};
-    closing steps{{1, 24h, 1024}};
-    std::shared_ptr<object> closings{object::make(owner, types.of(struct_of<closing_object>()), "closing"),
-                                     object::destroy};
-    run_closer closer{*this, clock, random, known, {1, 24h, 1024}};
-    bool may = true;
-    int entries = 0, closed = 0;
+/// The run_closer of node 2. Node 1 has had two runs, and will propose to close the first, which has five entries.
+struct closer_of_node_2 : testing::Test {
+    static constexpr closing_pace pace{1, 24h, 1024};
+    static constexpr peer_number link = 1;
     std::uint32_t later = 0;
-    bool holds_up = false;
+    real::space caller{{.node = 1, .file = true}};
+    real::space us{{.node = 2, .file = true, .adjust = [this](space_setup& setup) {
+                        setup.closing = pace;
+                        setup.run_has_ended = [this](std::uint32_t run, bool) { later = run; };
+                    }}};
+    run_closer& closer = us->features().closer;
+    writer_id const over = caller.writer;
+    cluster_view const cluster{true, {caller.writer.node, us.writer.node}, {}, {}, {}};
+    std::shared_ptr<closings_seen> closed = std::make_shared<closings_seen>();
+    std::vector<series> runs; // the entries of node 1 before its proposal
 
     closer_of_node_2() {
-        applied(over, 5);
-        applied(caller, 1);
-        applied(us, 3);
-        cluster.is_known = true;
-        cluster.members = {caller.node, us.node};
-        steps.take(closing::step::call, view_of(caller, cluster), said(), 7);
-        closer.start(*closings);
+        runs.push_back(count(caller, 5));
+        caller.settle();
+        caller.restart();
+        runs.push_back(count(caller, 1));
+        us->features().attach(closed);
+        us->gossip().peer_up(link, caller.writer.node, true);
+        us->receive(link, word::heads{true, false, true, {}, {}});
         closer.cluster_is(cluster);
     }
-    void applied(writer_id const& w, std::uint64_t number) { known.adopt(table.intern(w), {number, 1, {1}, {}}); }
-    closing_object& said() { return *static_cast<closing_object*>(closings->value()); }
-    closing_view view_of(writer_id const& own, cluster_view const& c) const {
-        auto& other = own.node == us.node ? caller.node : us.node;
+    static series count(real::space& at, int entries) {
+        for (int k = 0; k < entries; ++k) {
+            at.get<closed_tally>().count += 1;
+            at->seal();
+        }
+        return at.seal();
+    }
+    static closing_object& said(real::space& at) { return at.get<closing_object>(run_closer::key); }
+    std::uint64_t entries() const { return us.number_of(us.writer); }
+    void hear(series const& made) {
+        us->receive(link, word::push{made});
+        ASSERT_EQ(us.number_of(made.writer), made.last());
+    }
+    void hear_step(closing::step what) {
         auto nobody = [](writer_id const&, std::uint64_t) { return false; };
-        return {known, nullptr, own, {other}, c, 100h, false, true, nobody};
+        closing_view view{caller->known(), nullptr, caller.writer, {us.writer.node}, cluster, caller.clock.wall_now(),
+                          false,           true,    nobody};
+        closing(pace).take(what, view, said(caller), 7);
+        hear(caller.seal());
     }
-    void changed() {
-        closer.changed(*closings);
-        closer.apply_changes();
+    void hear_call() {
+        for (auto& run : runs) hear(run);
+        us.settle();
+        hear_step(closing::step::call);
+        us.settle();
+        closer.look();
     }
-
-    closing_view view_of_closing(cluster_view const& c, bool) const override { return view_of(us, c); }
-    bool may_close_runs() const override { return may; }
-    void end_running_turn() override {}
-    void end_turn_on_disk() override {
-        ++entries;
-        changed();
-    }
-    void close_runs(closed_runs const& then) override { known.adopt(then); }
-    void runs_are_closed() override { ++closed; }
-    void later_run_found(std::uint32_t run) override { later = run; }
-    void run_holds_up_closing() override { holds_up = true; }
 };
 
 TEST_F(closer_of_node_2, answers_a_call_and_takes_no_more_entries_of_its_runs) {
-    EXPECT_EQ(entries, 1) << "the answer";
-    EXPECT_EQ(said().answers.size(), 1u);
+    hear_call();
+    EXPECT_EQ(entries(), 1u) << "the answer";
+    EXPECT_EQ(said(us).answers.size(), 1u);
     EXPECT_EQ(closer.last_of(over), 5u);
-    EXPECT_FALSE(closer.last_of(caller));
+    EXPECT_FALSE(closer.last_of(caller.writer));
     EXPECT_TRUE(closer.waits_for().empty()) << "the caller is linked, and has time for its step";
-    closer.look();
-    clock.now += 2min;
-    EXPECT_EQ(closer.waits_for(), std::set{caller.node});
-    EXPECT_EQ(closed, 0);
+    us.advance(2min);
+    EXPECT_EQ(closer.waits_for(), std::set{caller.writer.node});
+    EXPECT_EQ(closed->count, 0);
 }
 
 TEST_F(closer_of_node_2, closes_the_runs_when_it_hears_the_closing) {
-    steps.take(closing::step::close, view_of(caller, cluster), said(), 0);
+    hear_call();
+    auto& known = us->known();
     EXPECT_FALSE(known.closed().contains(over));
-    changed();
+    hear_step(closing::step::close);
     EXPECT_TRUE(known.closed().contains(over));
-    EXPECT_FALSE(known.closed().contains(caller));
-    EXPECT_EQ(closed, 1);
+    EXPECT_FALSE(known.closed().contains(caller.writer));
+    EXPECT_EQ(closed->count, 1);
     EXPECT_FALSE(closer.last_of(over)) << "the promise is kept";
-    changed();
-    EXPECT_EQ(closed, 1);
+    said(us).begins_ms = 1;
+    us.seal();
+    EXPECT_EQ(closed->count, 1);
 }
 
 // A caller of release 0.2 takes each run for ended if its node has a run with a higher number.
 TEST_F(closer_of_node_2, reports_a_caller_that_wants_to_close_a_run_that_goes_on) {
-    writer_id const ahead{us.node, 9};
-    auto propose = [&](std::uint64_t own_last) {
-        said().call = closing_call{own_last, 1, 100h, caller.node, cluster.members, {{us, own_last}}, {}}.write();
-        changed();
+    auto propose = [&](std::uint64_t id, std::uint64_t own_last) {
+        said(caller).call =
+            closing_call{id, 1, caller.clock.wall_now(), caller.writer.node, cluster.members, {{us.writer, own_last}},
+                         {}}
+                .write();
+        hear(caller.seal());
         closer.look();
     };
+    hear_call();
     EXPECT_EQ(later, 0u);
-    applied(ahead, 2);
-    entries = 0;
-    propose(3);
+    real::space ahead{{.node = 2, .starts = false}};
+    ahead.writer.run = 8;
+    ahead.start();
+    hear(count(ahead, 2));
+    propose(1, 1);
     EXPECT_EQ(later, 9u);
-    EXPECT_EQ(entries, 1) << "it shows that it goes on";
-    head shown{4, 1, {1}, {}};
-    shown.dependencies.raise(table.find(ahead), 2);
-    known.adopt(table.find(us), shown);
-    propose(3);
-    EXPECT_FALSE(holds_up) << "the caller has not seen that entry yet";
-    propose(4);
-    EXPECT_TRUE(holds_up);
+    EXPECT_EQ(entries(), 2u) << "it shows that it goes on";
+    propose(2, 1);
+    EXPECT_EQ(us.restarts_needed, 0) << "the caller has not seen that entry yet";
+    propose(3, 2);
+    EXPECT_EQ(us.restarts_needed, 1);
 }
 
 TEST_F(closer_of_node_2, looks_once_a_second) {
-    closer.look();
-    said().answers.clear(); // without its answer, `closer` has to answer the call again
-    closer.look();
-    EXPECT_EQ(entries, 1);
-    clock.now += 1s;
-    may = false;
-    closer.look();
-    EXPECT_EQ(entries, 1) << "no change can be made";
-    may = true;
-    closer.look();
-    EXPECT_EQ(entries, 2);
+    us.hold_disk();
+    hear_call();
+    EXPECT_EQ(entries(), 0u) << "the entries of the call are not on disk";
+    us.release_disk();
+    us.advance(900ms);
+    EXPECT_EQ(entries(), 0u);
+    us.state().begin_join();
+    us.advance(1s);
+    EXPECT_EQ(entries(), 0u) << "no change can be made";
+    us.state().end_join();
+    us.advance(100ms);
+    EXPECT_EQ(entries(), 1u);
 }
 
-} // namespace
-} // namespace dunlin
+} // namespace run_closer_tests

@@ -1,5 +1,5 @@
 // The stamps of a space, and the alarm about the clock of a peer.
-#include <dunlin/lib/space/stamp_clock.hpp>
+#include <dunlin/lib/space/log/stamp_clock.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin {

@@ -2,7 +2,7 @@
 #include "plain_host.hpp"
 #include <dunlin/lib/dunlin.hpp>
 #include <dunlin/lib/object/type_registry.hpp>
-#include <dunlin/lib/space/turn.hpp>
+#include <dunlin/lib/space/turns/turn.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin {

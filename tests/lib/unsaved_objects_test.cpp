@@ -2,7 +2,7 @@
 #include "plain_host.hpp"
 #include <dunlin/crdt/counter.hpp>
 #include <dunlin/crdt/object.hpp>
-#include <dunlin/lib/object/unsaved_objects.hpp>
+#include <dunlin/lib/space/objects/unsaved_objects.hpp>
 #include <gtest/gtest.h>
 
 namespace unsaved_objects_test {
@@ -27,7 +27,7 @@ protected:
         for (std::uint64_t position = 1000; position; --position) {
             auto& o = *all.emplace_back(dunlin::object::make(host_, type_, std::to_string(position)));
             o.hash = dunlin::object_hash(type_.name, o.key);
-            o.since = position;
+            o.saving.change(position);
             o.counted_bytes = 10;
             unsaved.add(o);
         }
@@ -40,13 +40,13 @@ protected:
 TEST_F(unsaved_thousand, come_roughly_in_the_order_of_their_rows_but_only_those_before_a_position) {
     std::vector<std::uint64_t> ranges;
     while (auto o = unsaved.next(501)) {
-        EXPECT_LE(o->since, 500u);
+        EXPECT_LE(o->saving.since(), 500u);
         ranges.push_back(o->hash / (dunlin::hash_max / 64 + 1));
         o->unsaved.unlink();
     }
     EXPECT_EQ(ranges.size(), 500u);
     EXPECT_TRUE(std::is_sorted(ranges.begin(), ranges.end()));
-    EXPECT_EQ(unsaved.oldest()->since, 501u);
+    EXPECT_EQ(unsaved.oldest()->saving.since(), 501u);
 }
 
 TEST_F(unsaved_thousand, are_counted_by_number_and_by_bytes) {

@@ -17,7 +17,8 @@ constexpr std::size_t MiB = 1 << 20;
 
 /// The bytes that a space counts: unsaved entries, objects in memory, and pending deltas.
 std::int64_t counted_bytes(dunlin::space_body& s) {
-    return std::int64_t(s.log().unsaved_bytes() + s.resident_bytes() + s.pending_bytes());
+    return std::int64_t(s.log().entries().unsaved_bytes() + s.objects().cache().bytes() +
+                        s.objects().cold().received.bytes());
 }
 
 /// Writes to 200 objects, 10^6 times a second, with one turn for each write. After a write is refused, it tries again

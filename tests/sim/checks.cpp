@@ -1,8 +1,8 @@
 // The checks of a history: after each step, and at the end.
-// length: the checks share their helpers, and are read in this order.
 #include "history.hpp"
 #include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
+#include <dunlin/lib/space/context/entry_observer.hpp>
 #include <dunlin/lib/space/listing.hpp>
 #include <iostream>
 
@@ -22,11 +22,12 @@ history::history(std::uint64_t s, scenario const* only, std::size_t nodes)
     c.compare_objects(what.comparing);
     if (what.closings) c.close_runs(what.closes_runs, what.closes_every);
     c.set_thresholds(what.thresholds);
-    c.before_start([this](std::size_t, dunlin::node& n) {
+    c.before_start([this](std::size_t i, dunlin::node& n) {
         auto& space = *n.body()->spaces().at("main");
-        space.on_entry = [this, &space](bool remote) {
+        entry_notes_[i] = std::make_shared<dunlin::entry_observer>([this, &space](bool remote) {
             if (!remote) read.note_last_entry(space);
-        };
+        });
+        space.features().attach(entry_notes_[i]);
     });
     if (what.guest) c.add([](std::size_t, dunlin::options& o) { o.data(":memory:"); });
     name_all();
@@ -82,12 +83,13 @@ bool history::is_safe(std::size_t i) const { return i < what.nodes && (!what.has
 void history::read_objects(std::size_t i) {
     if (!c.running(i) || c.held(i)) return;
     auto& space = *c.node(i).body()->spaces().at("main");
-    space.each_object(nullptr, -1, 100'000, [this, i, &space](auto ec, auto const& page, std::int64_t last, bool end) {
-        if (ec || (i < lives_.size() && is_shut_out(i))) return;
-        auto who = name_of(i) + " at " + std::to_string(c.time().now() / 1ms) + " ms";
-        auto differs = read.read(who, space, page, end ? std::int64_t(dunlin::hash_max) : last);
-        if (!differs.empty()) fail(differs);
-    });
+    space.lister().list(nullptr, -1, 100'000,
+                        [this, i, &space](auto ec, auto const& page, std::int64_t last, bool end) {
+                            if (ec || (i < lives_.size() && is_shut_out(i))) return;
+                            auto who = name_of(i) + " at " + std::to_string(c.time().now() / 1ms) + " ms";
+                            auto differs = read.read(who, space, page, end ? std::int64_t(dunlin::hash_max) : last);
+                            if (!differs.empty()) fail(differs);
+                        });
 }
 
 /// Checks that nodes with the same heads have the same digest. A node counts only if its heads did not change while its
@@ -96,6 +98,7 @@ void history::compare() {
     std::map<std::map<std::string, std::uint64_t>, std::vector<std::size_t>> same;
     for (std::size_t i = 0; i < c.size(); ++i) {
         if (!c.running(i)) continue;
+        for (auto& [name, space] : c.node(i).body()->spaces()) space->check_invariants();
         if (lives_[i].record) promised.look(name_of(i), *lives_[i].record, c.node(i));
         if (says(i, "release that is too old")) fail(name_of(i) + " takes a peer for an old release");
         if (says(i, "but differ in")) fail(name_of(i) + " reports a difference");
@@ -132,7 +135,7 @@ std::string history::difference(std::size_t a, std::size_t b) {
     auto all = [this](std::size_t i) {
         auto found = std::make_shared<shown>();
         auto done = std::make_shared<bool>(false);
-        c.node(i).body()->spaces().at("main")->each_object(
+        c.node(i).body()->spaces().at("main")->lister().list(
             nullptr, -1, 100'000, [found, done](auto ec, auto const& objects, auto, bool) {
                 for (auto& o : objects)
                     if (o->live()) (*found)[o->type->name + " " + o->key] = dunlin::object_json(*o);
@@ -159,8 +162,8 @@ void history::check_bounds(std::size_t i) {
     };
     for (auto& [name, s] : c.node(i).body()->spaces()) {
         // The margins are needed because open objects, such as `books`, and unsaved objects cannot leave memory.
-        over("objects", s->resident_bytes(), what.memory + (1 << 20));
-        over("waiting deltas", s->pending_bytes(), what.memory / 4 + (8 << 20));
+        over("objects", s->objects().cache().bytes(), what.memory + (1 << 20));
+        over("waiting deltas", s->objects().cold().received.bytes(), what.memory / 4 + (8 << 20));
         over("waiting entries", s->machine().waiting_bytes(), std::size_t(1) << 20);
     }
 }
@@ -186,16 +189,16 @@ std::string difference_to_what_is_known(dunlin::space_body& space, dunlin::objec
         state_writer out{bytes, indices};
         m.type->encode(at(o, m), out);
         decoder in(bytes.view());
-        state_reader l{in, slots, writers::none, &space.kinds()};
+        state_reader l{in, slots, writers::none, &space.types().registry.kinds()};
         m.type->decode(at(*made, m), l);
     }
-    space.ephemeral_values().each(o.type->name, o.key,
-                                  [&](ephemeral_table::place const& place, ephemeral_table::value const& v) {
-                                      auto m = o.made_by->ephemeral_at(place.field);
-                                      decoder path(place.below), below(place.below);
-                                      if (m && v.held && m->type->ephemeral_at(path))
-                                          m->type->show(at(*made, *m), {below, v.bytes, v.stamp, 0});
-                                  });
+    space.features().ephemerals.table().each(o.type->name, o.key,
+                                             [&](ephemeral_table::place const& place, ephemeral_table::value const& v) {
+                                                 auto m = o.made_by->ephemeral_at(place.field);
+                                                 decoder path(place.below), below(place.below);
+                                                 if (m && v.held && m->type->ephemeral_at(path))
+                                                     m->type->show(at(*made, *m), {below, v.bytes, v.stamp, 0});
+                                             });
     for (auto& m : o.made_by->members()) {
         boost::json::value is, should;
         m.type->to_json(at(o, m), is);
@@ -218,7 +221,7 @@ void history::check_told() {
 /// may have dropped some values.
 bool history::collect_told(std::size_t i, std::map<std::string, std::string>& known) {
     auto& space = *c.node(i).body()->spaces().at("main");
-    space.ephemeral_values().each(
+    space.features().ephemerals.table().each(
         [&](dunlin::ephemeral_table::place const& at, dunlin::ephemeral_table::value const& v) {
             if (v.held)
                 known[at.type + " " + at.key + " " + std::to_string(at.field) + " " + at.below] =
@@ -229,7 +232,7 @@ bool history::collect_told(std::size_t i, std::map<std::string, std::string>& kn
             if (!differs.empty())
                 fail(name_of(i) + " shows of " + at.type + " " + at.key + " something else than it knows, " + differs);
         });
-    return space.ephemeral_values().bytes() > what.memory / 16;
+    return space.features().ephemerals.table().bytes() > what.memory / 16;
 }
 
 /// Checks that all nodes know the same ephemeral values. True if some node may have dropped values.

@@ -65,7 +65,7 @@ inline void erase(cluster& c, std::size_t i, std::string key) {
 
 /// How many entries the log of node i no longer has.
 inline std::uint64_t cut_entries(cluster& c, std::size_t i) {
-    auto& floor = c.node(i).space("main").body()->last_dropped();
+    auto& floor = c.node(i).space("main").body()->log().entries().last_dropped();
     std::uint64_t sum = 0;
     for (std::uint32_t s = 0; s < floor.size(); ++s) sum += floor[s];
     return sum;

@@ -6,14 +6,15 @@
 using namespace clusters;
 
 namespace {
-std::size_t resident(cluster& c) { return c.node(0).space("main").body()->resident(); }
+std::size_t resident(cluster& c) { return c.node(0).space("main").body()->objects().cache().size(); }
 } // namespace
 
 TEST(cold_listing, tells_what_rows_and_the_log_hold_together_without_loading_it) {
     cluster c(1, seed(86), [](std::size_t, dunlin::options& o) { o.memory(64 << 10); });
     std::set<std::string> keys;
     for (int k = 0; k < 300; ++k) { // memory is small, so most of these objects are written to rows
-        change(c, 0, key_of(k), [](player& p) { p.score += 1; }, k % 50 == 49);
+        change(
+            c, 0, key_of(k), [](player& p) { p.score += 1; }, k % 50 == 49);
         keys.insert(key_of(k));
     }
     c.advance(5s);
@@ -22,7 +23,8 @@ TEST(cold_listing, tells_what_rows_and_the_log_hold_together_without_loading_it)
         keys.erase(key_of(k));
     }
     for (int k = 300; k < 340; ++k) { // these exist only in the log
-        change(c, 0, key_of(k), [](player& p) { p.name = "N"; }, true);
+        change(
+            c, 0, key_of(k), [](player& p) { p.name = "N"; }, true);
         keys.insert(key_of(k));
     }
     auto digest = [&] {

@@ -66,7 +66,7 @@ inline awaitable<std::uint64_t> make_change(dunlin::node& node, int w, int n, st
     if (n % 7 == 6) extra.erase();
     auto r = node.seal();
     auto body = node.space("main").body();
-    auto number = body->applied()[body->self()];
+    auto number = body->known().applied()[body->self()];
     made(r);
     co_return number;
 }

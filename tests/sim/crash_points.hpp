@@ -49,7 +49,8 @@ private:
     /// Node 1 lacks entries that node 0 has cut from its log: only a state can bring it up to date.
     static bool below_the_floor_of_0(cluster& c) {
         auto body = c.node(0).space("main").body();
-        return c.vector(1)[dunlin::view_of_writer(body->table().id(body->self()))] < body->last_dropped()[body->self()];
+        return c.vector(1)[dunlin::view_of_writer(body->table().id(body->self()))] <
+               body->log().entries().last_dropped()[body->self()];
     }
 
     void record(int rounds) {
@@ -84,7 +85,8 @@ private:
         EXPECT_SETTLES(c);
         EXPECT_TRUE(by_state) << "no state was taken";
         EXPECT_GT(cut_entries(c, 1), 100u) << "no log was cut";
-        EXPECT_LT(c.node(1).space("main").body()->resident(), std::size_t(objects)) << "nothing was evicted";
+        EXPECT_LT(c.node(1).space("main").body()->objects().cache().size(), std::size_t(objects))
+            << "nothing was evicted";
         for (int w = 0; w < 2; ++w) {
             auto body = c.node(std::size_t(w)).space("main").body();
             writer[w] = dunlin::view_of_writer(body->table().id(body->self()));

@@ -56,7 +56,7 @@ inline std::string all_positions(cluster& c, std::string key = "ada") {
     return text;
 }
 inline dunlin::ephemeral_table const& table(cluster& c, std::size_t i) {
-    return c.node(i).space("main").body()->ephemeral_values();
+    return c.node(i).space("main").body()->features().ephemerals.table();
 }
 /// Writes the positions 1 to `steps`, sixty per second.
 inline void walk(cluster& c, std::size_t i, int steps, std::string key = "ada") {

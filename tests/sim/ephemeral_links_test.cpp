@@ -22,7 +22,7 @@ TEST(ephemeral, over_a_slow_link_is_the_newest_and_no_queue) {
     c.spawn(0, [&c, most](dunlin::node& n) -> awaitable<void> {
         for (;;) {
             for (dunlin::peer_number p = 1; p < 10; ++p)
-                *most = std::max(*most, n.space("main").body()->ephemeral_values().due(p));
+                *most = std::max(*most, n.space("main").body()->features().ephemerals.table().due(p));
             co_await c.time().sleep(5ms);
         }
     });

@@ -53,7 +53,7 @@ template <class F> auto look(cluster& c, std::size_t i, F f) {
     });
 }
 inline std::size_t known(cluster& c, std::size_t i) {
-    return c.node(i).space("main").body()->ephemeral_values().size();
+    return c.node(i).space("main").body()->features().ephemerals.table().size();
 }
 inline std::string everywhere(cluster& c, std::string const& text) {
     for (std::size_t i = 0; i < c.size(); ++i)

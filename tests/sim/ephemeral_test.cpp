@@ -143,7 +143,7 @@ TEST(ephemeral, of_an_object_that_is_in_no_memory_is_shown_when_it_is_loaded) {
         });
     ASSERT_SETTLES(c);
     c.advance(5s);
-    ASSERT_LT(c.node(1).space("main").body()->resident(), 2900u);
+    ASSERT_LT(c.node(1).space("main").body()->objects().cache().size(), 2900u);
     auto held = table(c, 1).size();
     EXPECT_LT(held, 3000u) << "an eighth of its memory";
     EXPECT_GT(held, 100u);

@@ -24,7 +24,8 @@ struct entries_alone {
         auto [it, fresh] = known.try_emplace(m.body->known().digest());
         if (!fresh) return it->second;
         member plain(r.process.get_executor(), 9);
-        for (std::size_t i = 0; i < 3; ++i) plain.body->peer_up(dunlin::peer_number(i), r.nodes[i]->writer.node, false);
+        for (std::size_t i = 0; i < 3; ++i)
+            plain.body->gossip().peer_up(dunlin::peer_number(i), r.nodes[i]->writer.node, false);
         for (auto [w, index] : r.order) {
             auto& s = r.made[w][index];
             if (s.last() <= m.number_of(s.writer))

@@ -68,7 +68,7 @@ inline std::size_t left(cluster& c, std::size_t i) {
         std::size_t found = 0;
         bool done = false;
         std::function<void(std::int64_t)> page = [&](std::int64_t after) {
-            body->each_object(nullptr, after, 256, [&](auto, auto& all, std::int64_t last, bool end) {
+            body->lister().list(nullptr, after, 256, [&](auto, auto& all, std::int64_t last, bool end) {
                 for (auto& o : all) found += o->type->name != "dunlin.schema" && o->live();
                 end ? void(done = true) : page(last);
             });
@@ -81,7 +81,7 @@ inline std::size_t left(cluster& c, std::size_t i) {
 inline std::size_t bytes(cluster& c, std::size_t i) {
     auto body = c.node(i).space("main").body();
     std::size_t sum = 0;
-    body->each_object(nullptr, -1, 1000, [&](auto, auto& all, auto, auto) {
+    body->lister().list(nullptr, -1, 1000, [&](auto, auto& all, auto, auto) {
         for (auto& o : all) sum += o->bytes();
     });
     for (int k = 0; !sum && k < 1000; ++k) c.advance(1ms);

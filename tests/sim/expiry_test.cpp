@@ -179,7 +179,8 @@ TEST(expiry, of_what_is_not_in_memory_is_found_in_the_file) {
     for (int k = 0; k < sessions; ++k) begin(c, 0, "s" + std::to_string(k), k % 10 ? 60s : 1h, std::string(200, 'u'));
     ASSERT_SETTLES(c);
     for (std::size_t i : {0, 1})
-        ASSERT_LT(c.node(i).space("main").body()->resident(), std::size_t(sessions / 2)) << "most are cold";
+        ASSERT_LT(c.node(i).space("main").body()->objects().cache().size(), std::size_t(sessions / 2))
+            << "most are cold";
     c.advance(10min);
     ASSERT_SETTLES(c);
     for (std::size_t i : {0, 1}) {

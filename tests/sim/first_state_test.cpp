@@ -31,7 +31,8 @@ struct disks_of_givers {
                 true);
         erase(c, 1, key_of(11));
         for (int k = 0; k < 60; ++k)
-            change(c, 0, "filler", [&](player& p) { p.name = std::string(1500, char('a' + k % 26)); }, true);
+            change(
+                c, 0, "filler", [&](player& p) { p.name = std::string(1500, char('a' + k % 26)); }, true);
         EXPECT_SETTLES(c);
         c.advance(5s);
         EXPECT_GT(cut_entries(c, 0), 20u) << "only a state can help";
@@ -125,7 +126,7 @@ bool comes_in_the_end(disks_of_givers const& from, std::uint64_t after, bool alo
     EXPECT_GE(score(c, 2, "mine"), confirmed) << when;
     for (auto key : {"mine", "filler", "p0", "p1", "p2", "p4", "p5", "p11"})
         EXPECT_EQ(clusters::json(c, 1, key), clusters::json(c, 2, key)) << key << ", " << when;
-    EXPECT_TRUE(c.node(2).space("main").body()->staging_is_empty()) << when;
+    EXPECT_TRUE(c.node(2).space("main").body()->intake().is_idle()) << when;
     c.crash(2);
     c.restart(2);
     EXPECT_TRUE(c.settle(2min)) << when << ", started again\n" << c.describe();
@@ -218,7 +219,7 @@ TEST(first_state, that_breaks_off_leaves_a_node_that_works) {
         c.disk(2).timing.sync = 10ms;
         c.restart(2);
         c.advance(after);
-        bool begun = !c.node(2).space("main").body()->staging_is_empty();
+        bool begun = !c.node(2).space("main").body()->intake().is_idle();
         c.crash(0);
         for (int k = 0; k < 200; ++k)
             change(
@@ -230,7 +231,7 @@ TEST(first_state, that_breaks_off_leaves_a_node_that_works) {
                 true);
         c.advance(20s);
         EXPECT_EQ(score(c, 2, "own150"), 150);
-        EXPECT_LT(c.node(2).space("main").body()->resident(), 150u) << "objects leave memory again";
+        EXPECT_LT(c.node(2).space("main").body()->objects().cache().size(), 150u) << "objects leave memory again";
         bool whole = exists(c, 2, key_of(5));
         EXPECT_EQ(exists(c, 2, key_of(6)), whole);
         broke_off += begun && !whole;
@@ -263,7 +264,7 @@ TEST(first_state, that_is_on_its_way_when_the_node_stops_begins_anew) {
             } catch (boost::system::system_error const& e) { EXPECT_EQ(e.code(), dunlin::node_errc::stopped); }
         });
         c.advance(after);
-        on_its_way += !c.node(2).space("main").body()->staging_is_empty();
+        on_its_way += !c.node(2).space("main").body()->intake().is_idle();
         c.stop(2);
         c.partition({0}, {2});
         c.restart(2);

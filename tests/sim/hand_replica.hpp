@@ -67,14 +67,14 @@ struct member {
         body->own(writer);
         type = &body->type_of(dunlin::struct_of<thing>());
     }
-    dunlin::ref<thing> at(std::string const& key) { return {body, body->local(*type, key)}; }
+    dunlin::ref<thing> at(std::string const& key) { return {body, body->objects().local(*type, key)}; }
     /// Encodes the full heads and every object with its tombstone. Nodes with equal vectors must return the same bytes.
     std::string state() {
         dunlin::encoder out;
         body->known().write(out);
         auto names = dunlin::full_names(body->table());
         std::map<std::pair<std::string, std::string>, std::string> all;
-        body->each_object(nullptr, -1, 1000, [&](auto, auto const& objects, std::int64_t, bool) {
+        body->lister().list(nullptr, -1, 1000, [&](auto, auto const& objects, std::int64_t, bool) {
             for (auto& o : objects)
                 if (!o->fields().vacant(o->value()))
                     all[{o->type->name, o->key}] = dunlin::encode_object(*o, body->table(), names);

@@ -28,6 +28,7 @@ struct history {
     cluster c;
     promises promised;
     readings read;
+    std::map<std::size_t, std::shared_ptr<dunlin::space_observer>> entry_notes_; // by node; they feed `read`
     int steps_done = 0;
     nanoseconds healed_in{};
     long lost = 0, refused = 0;        // counts of changes lost in crashes, and of tolerated errors

@@ -52,7 +52,7 @@ TEST(inflow, waits_at_the_giver_while_the_rows_of_cold_objects_are_behind) {
     bool was_full = false;
     for (int k = 0; k < 600; ++k) {
         f.c.advance(100ms);
-        most = std::max(most, f.space(1).pending_bytes());
+        most = std::max(most, f.space(1).objects().cold().received.bytes());
         was_full = was_full || f.space(1).full();
     }
     EXPECT_TRUE(was_full) << "there was something to wait for";
@@ -78,7 +78,7 @@ TEST(inflow, does_not_keep_a_state_from_being_given) {
     f.begin_writing(20, 5ms);
     f.c.advance(60s);
     std::uint64_t cut = 0;
-    auto& floor = f.space(1).last_dropped();
+    auto& floor = f.space(1).log().entries().last_dropped();
     for (std::uint32_t s = 0; s < floor.size(); ++s) cut = std::max(cut, floor[s]);
     EXPECT_GT(cut, std::uint64_t(players)) << "the log does not reach back to when node 2 left";
     f.c.wire().block("n0", "n2");

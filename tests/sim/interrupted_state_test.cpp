@@ -45,7 +45,8 @@ struct images {
         EXPECT_TRUE(c.settle(2min));
         erase(c, 1, "p3");
         for (int k = 0; k < 60; ++k)
-            change(c, 0, "filler", [&](player& p) { p.name = std::string(1500, char('a' + k % 26)); }, true);
+            change(
+                c, 0, "filler", [&](player& p) { p.name = std::string(1500, char('a' + k % 26)); }, true);
         EXPECT_TRUE(c.settle(2min));
         c.advance(5s);
         EXPECT_GT(cut_entries(c, 0), 20u) << "only a state can help";
@@ -70,7 +71,7 @@ void come_to_the_same(cluster& c, std::string const& how) {
     c.heal();
     EXPECT_TRUE(c.settle(2min)) << how << "\n" << c.describe();
     for (auto key : {"p0", "p1", "p2", "p3", "filler"}) EXPECT_EQ(json(c, 1, key), json(c, 2, key)) << how;
-    EXPECT_TRUE(c.node(2).space("main").body()->staging_is_empty()) << how;
+    EXPECT_TRUE(c.node(2).space("main").body()->intake().is_idle()) << how;
 }
 
 /// Interrupts node 2 after `after` changes of its disk, and checks its recovery. False if there were fewer changes. If

@@ -16,10 +16,12 @@ using dunlin::node;
 using dunlin::sim::disk_fault;
 
 void add(cluster& c, std::size_t i, std::string const& key, long n) {
-    change(c, i, key, [n](player& p) { p.score += n; }, true);
+    change(
+        c, i, key, [n](player& p) { p.score += n; }, true);
 }
 void reset(cluster& c, std::size_t i, std::string const& key) {
-    change(c, i, key, [](player& p) { p.score.reset(); }, true);
+    change(
+        c, i, key, [](player& p) { p.score.reset(); }, true);
 }
 void outgrow_the_log(cluster& c, std::size_t i, int count = 300) {
     for (int k = 0; k < count; ++k)
@@ -156,7 +158,7 @@ TEST(join, has_what_was_in_memory_in_the_file_before_the_vector_that_says_so) {
             co_await c.time().sleep(1h);
         });
         c.advance(2s);
-        ASSERT_GE(c.node(2).space("main").body()->resident(), 10u);
+        ASSERT_GE(c.node(2).space("main").body()->objects().cache().size(), 10u);
         c.disk(2).add(disk_fault(dunlin::sim::on_write, n));
         c.heal();
         c.partition({0, 2}, {1});
@@ -218,12 +220,14 @@ void write_long_log(cluster& c) {
         change(
             c, 1, "f" + std::to_string(k % 20), [&](player& p) { p.name = std::string(30000, char('a' + k % 26)); },
             true);
-    for (int k = 0; k < 20; ++k) change(c, 1, "f" + std::to_string(k), [&](player& p) { p.name = ""; }, true);
+    for (int k = 0; k < 20; ++k)
+        change(
+            c, 1, "f" + std::to_string(k), [&](player& p) { p.name = ""; }, true);
 }
 
 /// Waits until node 1 receives a state. After `delay`, its file fails and is slow to read again.
 void fail_file_during_state(cluster& c, std::chrono::microseconds delay) {
-    auto begun = [&] { return !c.node(1).space("main").body()->staging_is_empty(); };
+    auto begun = [&] { return !c.node(1).space("main").body()->intake().is_idle(); };
     for (int t = 0; t < 20000 && !begun(); ++t) c.advance(100us);
     if (!begun()) return;
     c.advance(delay);

@@ -66,7 +66,7 @@ bool has_ticket(cluster& c) {
         auto body = n.space("main").body();
         auto type = body->find_type("ferry.ticket");
         bool found = false, done = false;
-        body->each_object(type, -1, 100, [&](auto, auto& all, std::int64_t, bool) {
+        body->lister().list(type, -1, 100, [&](auto, auto& all, std::int64_t, bool) {
             for (auto& o : all) found = found || o->live();
             done = true;
         });
@@ -77,7 +77,7 @@ bool has_ticket(cluster& c) {
 /// The number of ephemeral fields that have a value at node i.
 std::size_t known(cluster& c, std::size_t i) {
     std::size_t n = 0;
-    main_of(c, i).ephemeral_values().each([&](auto&, auto& v) { n += v.held; });
+    main_of(c, i).features().ephemerals.table().each([&](auto&, auto& v) { n += v.held; });
     return n;
 }
 

@@ -275,7 +275,7 @@ void free_as_release_0_2(desks& c, std::size_t i) {
     c.edit(i, [&c, i](papers& p) {
         auto space = c.node(i).space("main").body();
         auto& known = space->known();
-        auto& closings = const_cast<dunlin::closing_object*>(space->closer().closings())->closings;
+        auto& closings = const_cast<dunlin::closing_object*>(space->features().closer.closings())->closings;
         auto const number = std::to_string(known.closed().closing());
         dunlin::closing_call call;
         ASSERT_TRUE(call.read(closings.find(number)->value()));

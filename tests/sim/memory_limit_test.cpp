@@ -8,14 +8,15 @@ namespace {
 constexpr std::size_t limit = 64 << 10;
 void little_room(std::size_t, dunlin::options& o) { o.memory(limit); }
 
-std::size_t in_memory(cluster& c) { return c.node(0).space("main").body()->resident(); }
+std::size_t in_memory(cluster& c) { return c.node(0).space("main").body()->objects().cache().size(); }
 } // namespace
 
 // Guards against a bug: each object created while the disk was busy caused all other objects to be evicted, and their
 // states filled the queue of the store.
 TEST(memory, over_its_limit_lets_only_as_many_objects_leave_as_are_too_many) {
     cluster c(1, seed(71), little_room);
-    change(c, 0, "first", [](player& p) { p.score += 1; }, true);
+    change(
+        c, 0, "first", [](player& p) { p.score += 1; }, true);
     c.disk(0).timing.sync = 100ms;
     c.run(0, [](dunlin::node& n) -> awaitable<void> {
         for (int k = 0; k < 400; ++k) {
@@ -27,7 +28,7 @@ TEST(memory, over_its_limit_lets_only_as_many_objects_leave_as_are_too_many) {
     c.disk(0).timing.sync = 1ms;
     c.advance(1min);
     auto left = in_memory(c);
-    auto bytes = c.node(0).space("main").body()->resident_bytes();
+    auto bytes = c.node(0).space("main").body()->objects().cache().bytes();
     EXPECT_LE(bytes, limit);
     EXPECT_GE(bytes, limit / 2) << "only " << left << " objects stayed";
     for (int k = 0; k < 400; ++k) ASSERT_EQ(score(c, 0, key_of(k)), 1) << k;
@@ -41,7 +42,7 @@ TEST(memory, of_an_object_that_is_always_held_is_measured_as_it_grows) {
             p->friends.insert("a friend with a long name " + std::to_string(k));
             if (k % 100 == 99) n.seal();
         }
-        co_return n.space("main").body()->resident_bytes();
+        co_return n.space("main").body()->objects().cache().bytes();
     });
     EXPECT_GE(bytes, 20'000u * 60);
     EXPECT_LE(bytes, 20'000u * 200);

@@ -68,8 +68,8 @@ TEST(overload, refuses_a_change_beyond_the_bound_before_anything_is_changed) {
         auto taken = fill(n, full);
         EXPECT_GT(taken, 30);
         EXPECT_LT(taken, 70);
-        EXPECT_GT(b.space().log().unsaved_bytes(), bound);
-        EXPECT_LT(b.space().log().unsaved_bytes(), bound + 2000);
+        EXPECT_GT(b.space().log().entries().unsaved_bytes(), bound);
+        EXPECT_LT(b.space().log().entries().unsaved_bytes(), bound + 2000);
         auto entries = b.c.vector(0);
         auto before = here.json();
         for (auto& [name, change] : all_changes()) {
@@ -117,7 +117,7 @@ TEST(overload, joins_turns_before_it_refuses_any) {
         };
         auto many = co_await turns(10);
         EXPECT_EQ(many, 10u) << "each turn is an entry";
-        while (b.space().log().unsaved_bytes() <= bound / 2) {
+        while (b.space().log().entries().unsaved_bytes() <= bound / 2) {
             p->friends.insert(std::string(1000, 'f'));
             n.seal();
             p->friends.erase(std::string(1000, 'f'));
@@ -162,7 +162,8 @@ TEST(overload, ends_for_a_space_when_it_was_another_space_that_filled_the_queue)
 }
 
 TEST(overload, keeps_nobody_from_joining_and_no_roster_from_being_written_later) {
-    cluster c(2, seed(43), [](std::size_t, dunlin::options& o) { o.memory(8 << 20); }, false);
+    cluster c(
+        2, seed(43), [](std::size_t, dunlin::options& o) { o.memory(8 << 20); }, false);
     c.restart(0);
     c.advance(2s);
     c.run(0, [&](node& n) -> awaitable<void> {

@@ -284,7 +284,7 @@ TEST(presence, in_what_is_not_in_memory) {
     for (int k = 0; k < 600; ++k)
         announce(c, std::size_t(k % 2), "ada", k, "room " + std::to_string(k) + std::string(100, 'x'));
     ASSERT_SETTLES(c);
-    ASSERT_LT(c.node(0).space("main").body()->resident(), 500u);
+    ASSERT_LT(c.node(0).space("main").body()->objects().cache().size(), 500u);
     EXPECT_EQ(who(c, 0, "room 1" + std::string(100, 'x')), "ada:1");
     c.kill(1);
     c.advance(100s);

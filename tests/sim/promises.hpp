@@ -130,8 +130,8 @@ private:
             if (!fresh && it->second != known[slot].prior())
                 fail(who + ": entry " + std::to_string(number) + " of a writer has two contents");
             grows(who + ": the vector", run.vectors[name][writer], number);
-            grows(who + ": the floor", run.floors[name][writer], s.last_dropped()[slot]);
-            if (s.has_file() && s.durable()[slot] > number) fail(who + ": more is on disk than is applied");
+            grows(who + ": the floor", run.floors[name][writer], s.log().entries().last_dropped()[slot]);
+            if (s.file().exists() && s.log().durable()[slot] > number) fail(who + ": more is on disk than is applied");
         }
     }
 

@@ -109,7 +109,7 @@ TEST(query, does_not_load_what_cannot_have_moved) {
             n.seal();
         });
     c.advance(1s);
-    EXPECT_GT(c.node(1).space("main").body()->pending_bytes(), 0u) << "they wait unread";
+    EXPECT_GT(c.node(1).space("main").body()->objects().cold().received.bytes(), 0u) << "they wait unread";
     EXPECT_EQ(by_index(c, 1), by_hand(c, 0));
 }
 

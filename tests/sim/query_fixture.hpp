@@ -73,7 +73,9 @@ inline std::string by_index(cluster& c, std::size_t i, bool exact = true) {
         co_return text(rows);
     });
 }
-inline std::size_t resident(cluster& c, std::size_t i) { return c.node(i).space("main").body()->resident(); }
+inline std::size_t resident(cluster& c, std::size_t i) {
+    return c.node(i).space("main").body()->objects().cache().size();
+}
 /// Enough memory for an index of 300 objects, and for about a hundred of the objects.
 inline void little(std::size_t, dunlin::options& o) { o.memory(160 << 10); }
 inline void fill(cluster& c, std::size_t i, int many, bool saved = false) {

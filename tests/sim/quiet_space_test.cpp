@@ -10,7 +10,8 @@ using dunlin::node;
 using dunlin::sim::disk_fault;
 
 void add(cluster& c, std::size_t i, std::string const& key, long n) {
-    change(c, i, key, [n](player& p) { p.score += n; }, true);
+    change(
+        c, i, key, [n](player& p) { p.score += n; }, true);
 }
 /// Makes `count` changes in the space `busy` of node i, and waits for each save. Used to overflow the log.
 void write_elsewhere(cluster& c, std::size_t i, int count) {
@@ -38,7 +39,8 @@ TEST(quiet_space, has_nothing_twice_when_the_file_is_opened_again_after_its_rows
     add(c, 0, "p", 5);
     ASSERT_SETTLES(c);
     c.partition({0}, {1, 2});
-    change(c, 1, "p", [](player& p) { p.score.reset(); }, true);
+    change(
+        c, 1, "p", [](player& p) { p.score.reset(); }, true);
     add(c, 0, "p", 2);
     c.advance(2s);
     c.heal();
@@ -48,18 +50,19 @@ TEST(quiet_space, has_nothing_twice_when_the_file_is_opened_again_after_its_rows
     // Opens other objects, so that "p" is evicted.
     for (int k = 0; k < 20; ++k) exists(c, 2, "z" + std::to_string(k));
     c.advance(1s);
-    auto saved = c.node(2).space("main").body()->log().saved_position();
+    auto saved = c.node(2).space("main").body()->log().entries().saved_position();
     c.disk(2).add(disk_fault(dunlin::sim::on_sync, 1));
     write_elsewhere(c, 2, 1);
     c.advance(10s);
     ASSERT_FALSE(c.alarms(2).empty()) << "the file was to fail";
-    EXPECT_EQ(c.node(2).space("main").body()->log().saved_position(), saved);
+    EXPECT_EQ(c.node(2).space("main").body()->log().entries().saved_position(), saved);
     for (std::size_t i : {0, 1, 2}) EXPECT_EQ(score(c, i, "p"), 2) << "node " << i;
     EXPECT_SETTLES(c);
 }
 
 TEST(quiet_space, is_given_to_a_newcomer_although_another_space_had_its_rows_cut) {
-    cluster c(2, seed(95), [](std::size_t, dunlin::options& o) { o.log_budget(64 << 10); }, false);
+    cluster c(
+        2, seed(95), [](std::size_t, dunlin::options& o) { o.log_budget(64 << 10); }, false);
     c.restart(0);
     for (int k = 0; k < 10; ++k) add(c, 0, "p" + std::to_string(k), 1);
     c.stop(0);

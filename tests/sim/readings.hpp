@@ -16,7 +16,7 @@ public:
 
     /// Notes the entry that this space has just made.
     void note_last_entry(dunlin::space_body& s) {
-        auto& made = s.log().at(s.log().next_position() - 1);
+        auto& made = s.log().entries().at(s.log().entries().next_position() - 1);
         dunlin::entry_body body;
         if (!body.read(made.body)) throw std::logic_error("a node has made an entry that cannot be read");
         dunlin::each_object_delta(body.delta, [&](dunlin::object_delta const& one) {
@@ -36,7 +36,7 @@ public:
             if (known.hash > last) continue;
             reading now{who, {}, "nothing"};
             if (auto o = listed[called]) {
-                s.trimmer().fold(*o);
+                s.objects().fold(*o);
                 now.digest = dunlin::digest_object(*o, s.table());
                 if (keeps_json) now.json = dunlin::object_json(*o);
             }

@@ -63,7 +63,8 @@ TEST(recovery, does_not_add_again_what_a_row_holds) {
             p.friends.insert("gone");
         },
         true);
-    change(c, 0, "alice", [](player& p) { p.friends.erase("gone"); }, true);
+    change(
+        c, 0, "alice", [](player& p) { p.friends.erase("gone"); }, true);
     for (int k = 0; k < 40; ++k) score(c, 0, "m" + std::to_string(k)); // alice is evicted, and her row is written
     c.advance(100ms);
     c.kill(0);
@@ -144,7 +145,8 @@ TEST(recovery, takes_a_damaged_row_for_unknown_and_fetches_it) {
 
 TEST(recovery, says_saved_only_when_the_disk_has_it) {
     cluster c(1, seed(33));
-    change(c, 0, "alice", [](player& p) { p.score += 1; }, true);
+    change(
+        c, 0, "alice", [](player& p) { p.score += 1; }, true);
     c.advance(2s);
     c.disk(0).set_room(c.disk(0).used_bytes());
     bool saved = false;

@@ -110,7 +110,7 @@ TEST(removal, leaves_only_the_record_of_a_node) {
     c.advance(5s);
     std::string of_the_node;
     auto& space = *c.node(1).body()->spaces().at("dunlin");
-    for (auto& [name, type] : space.types())
+    for (auto& [name, type] : space.types().registry)
         if (name != "dunlin.removed")
             dunlin::list_keys(space, *type, -1, 1000, [&](auto, auto keys, auto, bool) {
                 if (std::count(keys.begin(), keys.end(), gone)) of_the_node += name + " ";

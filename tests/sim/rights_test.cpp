@@ -208,7 +208,7 @@ TEST(rights, say_nothing_when_nothing_is_asked) {
     auto before = c.vector(0);
     c.advance(10min);
     EXPECT_EQ(c.vector(0), before);
-    for (std::size_t i : {0, 1, 2}) EXPECT_EQ(c.node(i).space("main").body()->moves().accounts(), 0u);
+    for (std::size_t i : {0, 1, 2}) EXPECT_EQ(c.node(i).space("main").body()->features().rights.accounts(), 0u);
 }
 
 // Five nodes are stopped and started one after the other while a sixth is down: nine spends of ten succeed.

@@ -101,7 +101,8 @@ TEST(staging, begins_again_wherever_the_power_is_cut) {
     ASSERT_SETTLES(c);
     c.crash(1);
     outgrow_the_log(c, 300);
-    change(c, 0, "gone", [](player& p) { p.friends.erase("x"); }, true);
+    change(
+        c, 0, "gone", [](player& p) { p.friends.erase("x"); }, true);
     std::size_t interrupted = 0;
     for (std::uint64_t cut = 1; cut < 400; cut += cut < 100 ? 7 : 23) {
         c.disk(1).cut_power_after(cut);
@@ -121,7 +122,7 @@ TEST(staging, begins_again_wherever_the_power_is_cut) {
     EXPECT_EQ(score(c, 1, "p3"), 1005);
     EXPECT_TRUE(look(c, 0, "p3", [](player& p) { return p.friends.contains("mine"); }));
     EXPECT_FALSE(look(c, 1, "gone", [](player& p) { return p.friends.contains("x"); }));
-    EXPECT_TRUE(c.node(1).space("main").body()->staging_is_empty());
+    EXPECT_TRUE(c.node(1).space("main").body()->intake().is_idle());
 }
 
 TEST(staging, needs_no_file) {

@@ -18,23 +18,23 @@ TEST(stalls, a_link_that_is_made_during_a_join_carries_changes) {
     c.stop(2);
     c.disk(0).timing.sync = 300ms;
     c.restart(0);
-    ASSERT_TRUE(c.time().run_until([&] { return c.main(0).rebuilding(); }, 1min));
+    ASSERT_TRUE(c.time().run_until([&] { return c.main(0).context().state.is_rebuilding(); }, 1min));
     c.restart(2);
     ASSERT_TRUE(c.time().run_until([&] { return c.main(0).machine().is_linked(c.node(2).id()); }, 1min));
-    ASSERT_TRUE(c.main(0).rebuilding()) << "the join must last until the link is made";
+    ASSERT_TRUE(c.main(0).context().state.is_rebuilding()) << "the join must last until the link is made";
     // The test plays one more peer, which sends `closed` only once, as release 0.2 does.
     constexpr dunlin::peer_number old_peer = 999;
     auto& closed = c.main(0).known().closed();
-    c.main(0).peer_up(old_peer, {9}, false);
+    c.main(0).gossip().peer_up(old_peer, {9}, false);
     c.main(0).receive(old_peer, dunlin::word::closed{closed.closing(), closed.mark(), closed.origin(), false});
     c.advance(10ms);
     c.stop(1);
-    ASSERT_TRUE(c.time().run_until([&] { return !c.main(0).rebuilding(); }, 1min));
+    ASSERT_TRUE(c.time().run_until([&] { return !c.main(0).context().state.is_rebuilding(); }, 1min));
     dunlin::word::heads all;
     all.complete = true;
     c.main(0).receive(old_peer, all);
-    EXPECT_TRUE(c.until([&] { return c.main(0).is_level(); }, 30s)) << "it has heard all its peers";
-    c.main(0).peer_down(old_peer);
+    EXPECT_TRUE(c.until([&] { return c.main(0).gossip().is_level(); }, 30s)) << "it has heard all its peers";
+    c.main(0).gossip().peer_down(old_peer);
     change(c, 2, "news", [](player& p) { p.score += 1; });
     EXPECT_TRUE(c.until([&] { return score(c, 0, "news") == 1; }, 30s)) << c.describe();
     c.advance(20s);
@@ -122,7 +122,7 @@ TEST(stalls, a_closing_waits_for_a_linked_node_that_takes_no_step) {
     for (std::size_t stuck = 0; stuck < 3; ++stuck) {
         closing_cluster c(3, seed(3306));
         ASSERT_TRUE(c.close_by(2));
-        c.main(stuck).shut_out(dunlin::node_errc::outdated);
+        c.main(stuck).runs().shut_out(dunlin::node_errc::outdated);
         auto other = (stuck + 1) % 3;
         c.end_runs(other, 5);
         c.advance(4min);

@@ -75,7 +75,8 @@ struct giving {
     /// deltas.
     void they_are_everywhere() {
         if (file) { // A replays this object from its log at the start
-            change(c, 0, "replayed", [](player& p) { play(p, 7); }, true);
+            change(
+                c, 0, "replayed", [](player& p) { play(p, 7); }, true);
             c.kill(0);
             c.restart(0);
         }

@@ -120,7 +120,7 @@ struct rig {
     }
     member& writer(std::size_t w) { return *nodes[plan.writers[w]]; }
     void link(std::size_t i, std::size_t k) {
-        nodes[i]->body->peer_up(dunlin::peer_number(k), nodes[k]->writer.node, true);
+        nodes[i]->body->gossip().peer_up(dunlin::peer_number(k), nodes[k]->writer.node, true);
     }
     void run() { world.run_until_idle(); }
     void forget_words() {
@@ -300,7 +300,7 @@ struct rig {
     }
     void cut() {
         ++cuts;
-        nodes[taker]->body->peer_down(giver), nodes[giver]->body->peer_down(taker);
+        nodes[taker]->body->gossip().peer_down(giver), nodes[giver]->body->gossip().peer_down(taker);
         run();
         link(taker, giver), link(giver, taker);
         end_transfer();

@@ -50,7 +50,8 @@ void history::pass(nanoseconds length) {
     std::size_t joining = 0;
     auto somebody_joins = [&] {
         for (joining = 0; joining < what.nodes; ++joining)
-            if (c.running(joining) && !c.held(joining) && c.node(joining).space("main").body()->rebuilding())
+            if (c.running(joining) && !c.held(joining) &&
+                c.node(joining).space("main").body()->context().state.is_rebuilding())
                 return true;
         return false;
     };

@@ -42,7 +42,7 @@ template <class T> std::optional<contents> scan(cluster& c, std::size_t i) {
     bool done = false, failed = false;
     std::function<void(std::int64_t)> page = [&](std::int64_t after) {
         auto& type = body->type_of(dunlin::struct_of<T>());
-        body->each_object(&type, after, 256, [&](auto ec, auto& objects, std::int64_t last, bool end) {
+        body->lister().list(&type, after, 256, [&](auto ec, auto& objects, std::int64_t last, bool end) {
             for (auto& o : objects)
                 if (o->shows()) all[o->key] = shown(*static_cast<T const*>(o->value()));
             failed = bool(ec);

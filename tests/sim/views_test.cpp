@@ -264,7 +264,7 @@ TEST(views, miss_nothing_if_the_file_fails_during_a_join) {
         view<note> v;
         v.follow_cold(c, 1);
         behind_the_log(c, [&] { edit<note>(c, 0, 0, 299, take_away); });
-        while (!c.node(1).space("main").body()->rebuilding()) c.advance(500us);
+        while (!c.node(1).space("main").body()->context().state.is_rebuilding()) c.advance(500us);
         c.disk(1).add(disk_fault(dunlin::sim::on_sync, syncs));
         c.advance(1min);
         EXPECT_EQ(v.objects.size(), 1u) << "sync " << syncs;

@@ -185,7 +185,8 @@ TEST(waiting, for_copies_ends_at_its_deadline_and_undoes_nothing) {
 }
 
 TEST(waiting, for_the_cluster_ends_at_the_deadline_and_says_what_it_does_not_know) {
-    cluster c(2, seed(37), [](std::size_t, dunlin::options& o) { o.sync_deadline(700ms); }, false);
+    cluster c(
+        2, seed(37), [](std::size_t, dunlin::options& o) { o.sync_deadline(700ms); }, false);
     c.partition({0}, {1});
     c.restart(0);
     c.restart(1);
@@ -243,7 +244,7 @@ TEST(waiting, for_copies_is_not_answered_inside_of_what_tells_the_space) {
     c.advance(5s); // waits until the roster lists both nodes
     auto& body = *c.node(0).space("main").body();
     auto peer = c.node(1).id();
-    body.count(peer, false);
+    body.gossip().count(peer, false);
     bool inside = false;
     int ends = 0;
     c.run(0, [&](node& n) -> awaitable<void> {
@@ -261,7 +262,7 @@ TEST(waiting, for_copies_is_not_answered_inside_of_what_tells_the_space) {
     c.advance(2s);
     ASSERT_EQ(ends, 0) << "node 1 has it on its disk and does not count";
     inside = true;
-    body.count(peer, true);
+    body.gossip().count(peer, true);
     inside = false;
     c.advance(0s);
     EXPECT_EQ(ends, 1);

@@ -105,7 +105,7 @@ TEST(watches, of_a_type_tell_of_objects_that_are_not_in_memory) {
     for (int k = 0; k < 100; ++k) change(c, 0, "q" + std::to_string(k), [](player& p) { p.score += 1; });
     ASSERT_SETTLES(c);
     for (int k = 0; k < 100; ++k) EXPECT_EQ(score(c, 1, "q" + std::to_string(k)), 1);
-    EXPECT_LT(c.node(1).space("main").body()->resident(), 30u) << "most are cold";
+    EXPECT_LT(c.node(1).space("main").body()->objects().cache().size(), 30u) << "most are cold";
     c.advance(10s);
     std::vector<news> all, on_disk;
     follow(c, 1, all);

@@ -1,0 +1,147 @@
+// How rights pass between nodes (rights.hpp). A node asks for rights with a wish, and other nodes answer with gifts. A
+// node also inherits the rights of a removed node if it is the heir.
+#include "rights.hpp"
+
+namespace dunlin {
+
+using namespace std::chrono_literals;
+
+namespace {
+constexpr auto first_pause = 100ms, pause_max = 60'000ms;
+constexpr unsigned rank_max = 25;
+} // namespace
+
+/// The greatest number of rights that one other node wishes for.
+std::int64_t rights::greatest_wish(bounded_counter const& c) const {
+    std::int64_t most = 0;
+    for (auto& s : c.shares())
+        if (is_wished(c, s)) most = std::max(most, wished_by(c, s));
+    return most;
+}
+
+/// Asks other nodes for the rights that neither the reserve nor a pending move can supply.
+void rights::wish(account& a, std::int64_t lacking) {
+    auto& c = *a.counter;
+    auto here = wide_int(std::max<std::int64_t>(0, reserve(a))) + a.under_way.amount;
+    // `elsewhere` estimates what other nodes could give. It may be too high, because it includes the rights in the
+    // pockets of runs that have ended.
+    auto elsewhere = wide_int(c.value()) - c.available() - here;
+    auto more = saturated(std::min<wide_int>(lacking - here, elsewhere));
+    auto now = time_.steady_now();
+    if (more > 0 ? now < a.wished + a.pause : now < a.wished + first_pause) return;
+    if (more <= 0) return void(a.pause = 0ms);
+    std::int64_t wanted = 0, received = 0;
+    for (auto& s : c.shares()) {
+        if (s.at.slot() == self_) wanted = s.wanted;
+        received = saturated(wide_int(received) + s.given_to(self_));
+    }
+    // If an earlier wish already asks for enough, perhaps no node has received it. Then wish for just 1 more, so that a
+    // new entry repeats the wish.
+    bool again = wide_int(wanted) - received >= more;
+    c.want(again ? 1 : saturated(wide_int(more) + received - wanted));
+    a.wished = now;
+    a.has_wished = true;
+    a.pause = std::clamp<std::chrono::milliseconds>(again ? a.pause * 2 : a.pause, first_pause, pause_max);
+    turns_.seal();
+}
+
+/// How much a writer has wished for and not received yet.
+std::int64_t rights::wished_by(bounded_counter const& c, bounded_counter::share const& s) const {
+    wide_int left = s.wanted;
+    for (auto& from : c.shares()) left -= from.given_to(s.at.slot());
+    return saturated(std::max<wide_int>(0, left));
+}
+
+/// True if the writer of `s` belongs to another node, still wishes for rights, and can be reached from here.
+bool rights::is_wished(bounded_counter const& c, bounded_counter::share const& s) const {
+    if (!s.wanted || is_ours(s.at.slot()) || known_.closed().contains(table_.id(s.at.slot()))) return false;
+    return witnesses_.is_near(table_.id(s.at.slot()).node) && wished_by(c, s) > 0;
+}
+
+/// Returns how many nodes, apart from the wisher's, hold more rights than this node. Those nodes give first, so give()
+/// waits longer the higher this number is.
+unsigned rights::rank(account const& a, std::uint32_t wisher) const {
+    std::map<node_id, wide_int> held;
+    for (auto& s : a.counter->shares()) {
+        auto& of = held[table_.id(s.at.slot()).node];
+        of += wide_int(s.deposited) - s.spent - s.given();
+        for (auto& g : s.gifts) held[table_.id(g.to).node] += g.sum;
+    }
+    std::erase_if(held, [&](auto& one) { return removed_.is_closed(one.first); });
+    auto own = std::pair(held[table_.id(self_).node], table_.id(self_).node);
+    if (!removed_.empty()) own.first += inherited(*a.counter);
+    unsigned n = 0;
+    for (auto& [node, sum] : held) n += node != table_.id(wisher).node && std::pair(sum, node) > own;
+    return std::min(n, rank_max);
+}
+
+/// All rights that this node has inherited from removed nodes. This includes their pockets, because a removed node can
+/// never spend again.
+wide_int rights::inherited(bounded_counter const& c) const {
+    std::map<node_id, bool> asked;
+    auto is = [&](std::uint32_t slot) {
+        auto& node = table_.id(slot).node;
+        auto [it, fresh] = asked.try_emplace(node, false);
+        if (fresh) it->second = removed_.inherits(table_.id(self_).node, node, known_);
+        return it->second;
+    };
+    wide_int sum = 0;
+    for (auto& s : c.shares()) {
+        if (is(s.at.slot())) sum += wide_int(s.deposited) - s.spent - s.given();
+        for (auto& g : s.gifts)
+            if (is(g.to)) sum += g.sum;
+    }
+    return sum;
+}
+
+void rights::give(account& a) {
+    auto& c = *a.counter;
+    auto now = time_.steady_now();
+    bool open = false;
+    std::vector<std::pair<std::uint32_t, std::int64_t>> gifts;
+    // `kept` is what our largest waiting spend needs. We hold these rights back, except from a node with a smaller id.
+    // Without that exception, two nodes could each wait for the rights of the other.
+    std::int64_t left = c.available(), kept = 0;
+    for (auto& s : a.spenders) kept = std::max(kept, s.amount);
+    for (auto& s : c.shares()) {
+        if (!is_wished(c, s)) continue;
+        auto& node = table_.id(s.at.slot()).node;
+        auto asked = wished_by(c, s);
+        open = true;
+        if (a.wish_seen == instant{}) a.wish_seen = now;
+        if (now < a.wish_seen + rank(a, s.at.slot()) * rank_pause) continue;
+        auto spare = node < table_.id(self_).node ? left : std::max<std::int64_t>(0, left - kept);
+        auto n = spare / 4 > asked ? spare / 4 : std::min(asked, spare);
+        left -= n;
+        if (n > 0) gifts.emplace_back(s.at.slot(), n);
+    }
+    for (auto& [to, n] : gifts) c.give(to, n);
+    // a.touched is not updated here, because a gift must not count as a use of the counter. Otherwise two nodes that
+    // need the same rights would pass them back and forth for ever.
+    if (!gifts.empty()) {
+        a.level = std::min(a.level, c.available());
+        turns_.seal();
+    }
+    bool has_any = c.available() > 0 || reserve(a) > 0;
+    if (!open || !has_any) a.wish_seen = {};
+}
+
+bool rights::wishes(object_type const& type, bytes_view delta) const {
+    decoder in(delta);
+    auto head = in.u();
+    if (head & 1)
+        for (auto n = in.u(); n && in.ok(); --n) {
+            in.u();
+            in.u();
+        }
+    for (auto n = head / 2; n && in.ok(); --n) {
+        auto id = in.u32();
+        decoder one(in.bytes());
+        // The schema lists all fields, so this also finds the fields that the program's struct declares.
+        auto line = types_.kinds().find(type.name, id);
+        if (line && line->type == &bounded_counter::of() && bounded_counter::says_wish(one.u())) return true;
+    }
+    return false;
+}
+
+} // namespace dunlin

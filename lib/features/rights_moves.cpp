@@ -1,0 +1,65 @@
+// How rights move from the reserve of this node to the pocket of this run. Other members must store such a move before
+// it counts. rights.hpp says why.
+#include "rights.hpp"
+
+namespace dunlin {
+
+using namespace std::chrono_literals;
+
+/// Begins a move from the reserve. It takes the missing amount, or a quarter of the reserve if that is more.
+void rights::begin_move(account& a, std::int64_t own, std::int64_t others) {
+    auto& m = a.under_way;
+    auto lacking = std::max(own, others);
+    if (m.amount || lacking <= 0 || (has_file_ && !witnesses_.knows_witnesses())) return;
+    auto now = time_.steady_now();
+    auto all = reserve(a);
+    if (all <= 0 || now < a.retry) return;
+    record_.uses_pockets();
+    move made;
+    made.own = own > 0;
+    table_.each_run(table_.id(self_).node, [&](std::uint32_t slot) {
+        if (slot != self_ && known_.applied()[slot]) made.seen.emplace_back(slot, known_.applied()[slot]);
+    });
+    turns_.seal();
+    made.amount = a.counter->pocket(std::min(all, std::max(lacking, all / 4)));
+    a.retry = now + 1ms;
+    // One writer may move only a limited total to its pocket. Nothing is moved if this run has reached that limit.
+    if (!made.amount) return;
+    made.number = turns_.seal();
+    require(made.number, "a move of rights said nothing");
+    m = std::move(made);
+    check_move(a);
+}
+
+/// True if the move is on disk here, and at enough witnesses if this node has a file.
+bool rights::is_confirmed(move const& m) const {
+    if (!log_.is_saved(dot(self_, m.number))) return false;
+    return !has_file_ || witnesses_.is_witnessed(m.number, m.seen);
+}
+
+/// Confirms the pending move if is_confirmed() is true. Otherwise gives the move up if entries of other runs of this
+/// node have arrived since the move began, because those runs may have taken the same rights. begin_move() can then
+/// begin a new move.
+void rights::check_move(account& a) {
+    auto& m = a.under_way;
+    if (!m.amount) return;
+    if (is_confirmed(m)) {
+        a.counter->confirm(m.amount);
+        if (m.own) a.level = a.counter->available();
+        m = {};
+        return;
+    }
+    bool stale = false;
+    table_.each_run(table_.id(self_).node, [&](std::uint32_t slot) {
+        std::uint64_t seen = 0;
+        for (auto& [s, n] : m.seen)
+            if (s == slot) seen = n;
+        stale = stale || (slot != self_ && known_.applied()[slot] > seen);
+    });
+    if (!stale) return;
+    a.counter->give_up(m.amount);
+    turns_.seal();
+    m = {};
+}
+
+} // namespace dunlin

@@ -1,0 +1,132 @@
+#include "run_closer.hpp"
+
+namespace dunlin {
+
+run_closer::run_closer(space_parts const& parts)
+    : context_(parts.context), types_(parts.types), log_(parts.log), gossip_(parts.gossip), objects_(parts.objects),
+      turns_(parts.turns), runs_(parts.runs), known_(parts.log.known()),
+      common_(context_.table, known_.closed(), [this] { return closings(); }), steps_(context_.setup.closing) {
+    parts.types.codec.set_settled(common_);
+    parts.objects.reserve(struct_of<closing_object>(), key, [this](object& o) { start(o); });
+}
+
+void run_closer::start(object& closings) {
+    object_ = &closings;
+    started_ = context_.now();
+    apply();
+    if (known_.is_closed(context_.self)) runs_.own_run_is_closed(false);
+}
+
+/// What this node knows now about entries and links.
+closing_view run_closer::view() const {
+    auto& machine = gossip_.machine();
+    auto all = machine.linked();
+    std::set<node_id> linked(all.begin(), all.end());
+    linked.erase(context_.writer().node);
+    return {known_,
+            types_.codec.has_file() ? &log_.durable() : nullptr,
+            context_.writer(),
+            linked,
+            cluster_,
+            context_.setup.clock->wall_now(),
+            context_.now() < started_ + look_rarely,
+            machine.synced() && machine.is_level(),
+            [&machine](auto& w, auto n) { return machine.is_claimed_above(w, n); },
+            types_.registry.has_markers()};
+}
+
+bool run_closer::may_step() const {
+    return context_.state.allows(activity::close_runs) && turns_.may_housekeep() && !objects_.is_unknown(*object_) &&
+           !objects_.is_unknown(*types_.schema.get());
+}
+
+void run_closer::cluster_is(cluster_view view_of_roster) {
+    cluster_ = std::move(view_of_roster);
+    due_ = {};
+    if (object_) promised_ = closing::promised(view(), agreement());
+    look();
+}
+
+void run_closer::look() {
+    auto now = context_.now();
+    if (!object_ || now < due_ || !may_step()) return;
+    due_ = now + look_again;
+    auto seen = view();
+    auto what = steps_.next(seen, agreement());
+    if (auto awaited = steps_.waits_for(seen, agreement()); awaited != awaited_) {
+        awaited_ = std::move(awaited);
+        awaited_since_ = now;
+    }
+    look_at_own_runs(seen);
+    if ((what == closing::step::call || what == closing::step::go_on) && now < call_after_) return;
+    if (what == closing::step::none) {
+        if (!steps_.is_wanted(seen, agreement())) due_ = now + look_rarely;
+        return;
+    }
+    // Each step of a closing must be an entry of its own, so earlier changes are sealed first.
+    turns_.seal();
+    steps_.take(what, seen, agreement(), context_.setup.chance->next());
+    turns_.seal_and_hold(); // a crash must not undo a step that peers have seen
+    if (what == closing::step::withdraw || what == closing::step::go_on) call_after_ = now + 10 * look_again;
+}
+
+/// An earlier run of this node may have a higher number than this one, if the clock was ahead then, or after a restore.
+/// The next run must get a number above it, and our next entry must depend on the other runs of this node.
+void run_closer::look_at_own_runs(closing_view const& seen) {
+    auto later = closing::later_run(seen);
+    if (!later) return;
+    auto& setup = context_.setup;
+    auto const self = context_.self;
+    if (setup.run_has_ended) setup.run_has_ended(later, false);
+    context_.table.each_run(setup.node, [&](std::uint32_t slot) {
+        if (slot != self && known_[self].dependencies[slot] < known_[slot].number) log_.dependencies().add(slot);
+    });
+    if (closing::seems_ended(seen))
+        goes_on_since_ = 0;
+    else if (!goes_on_since_)
+        goes_on_since_ = known_.of(seen.own).number;
+    // A caller of release 0.2 compares only run numbers. So it names this run although it has seen that it goes on.
+    if (!goes_on_since_ || closing::own_end(seen, agreement()) < goes_on_since_) return;
+    if (std::exchange(holds_up_, true)) return;
+    context_.needs_restart({alarm_kind::membership,
+                            "an earlier run of this node has a higher number, so a node of release 0.2 cannot close "
+                            "runs in space " +
+                                setup.name + ": restart this node"});
+}
+
+void run_closer::apply() {
+    changed_ = false;
+    due_ = {};
+    awaited_.clear();
+    auto const before = known_.closed().closing();
+    while (auto next = agreement().closings.find(std::to_string(known_.closed().closing() + 1))) {
+        closing_call c;
+        if (!c.read(next->value())) break;
+        auto then = known_.closed();
+        then.close(c.runs, c.at);
+        if (then.closing() <= known_.closed().closing()) break; // the number of the closing has wrapped around
+        runs_.close(then);
+    }
+    if (known_.closed().closing() != before) {
+        if (types_.codec.has_file() && context_.state.is(start_stage::done)) log_.save_heads();
+        // Give this closing time to reach all nodes before the next one begins.
+        due_ = context_.now() + look_again;
+    }
+    promised_ = closing::promised(view(), agreement());
+}
+
+std::set<node_id> run_closer::waits_for() const {
+    if (!object_) return {};
+    auto seen = view();
+    auto all = steps_.waits_for(seen, agreement());
+    bool is_overdue = all == awaited_ && context_.now() >= awaited_since_ + step_time;
+    if (!is_overdue) std::erase_if(all, [&](auto& n) { return seen.linked.contains(n); });
+    return all;
+}
+
+std::optional<std::uint64_t> run_closer::last_of(writer_id const& w) const {
+    if (!promised_.closing() || !promised_.contains(w)) return {};
+    return number_in(promised_.latest(), w);
+}
+
+} // namespace dunlin

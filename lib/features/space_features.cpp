@@ -1,0 +1,144 @@
+#include "space_features.hpp"
+
+namespace dunlin {
+
+space_features::space_features(space_parts const& parts)
+    : waits(parts), closer(parts), leases(parts), indexes(parts), sweeper(parts, leases, indexes), ephemerals(parts),
+      rights(parts), pockets(parts, rights), tombstones(parts, closer), comparisons(parts), watches(parts, sweeper) {
+    parts.context.observe_with(*this);
+}
+
+/// Calls f for each feature, in the order of their declarations.
+template <class F> void space_features::each(F f) {
+    f(waits);
+    f(closer);
+    f(leases);
+    f(indexes);
+    f(sweeper);
+    f(ephemerals);
+    f(rights);
+    f(pockets);
+    f(tombstones);
+    f(comparisons);
+    f(watches);
+    for (auto& weak : attached_)
+        if (auto observer = weak.lock()) f(*observer);
+}
+
+void space_features::attach(std::weak_ptr<space_observer> observer) {
+    std::erase_if(attached_, [](auto& weak) { return weak.expired(); });
+    attached_.push_back(std::move(observer));
+}
+
+void space_features::object_changed(object& o, object_change const& change) {
+    each([&](auto& f) { f.object_changed(o, change); });
+}
+void space_features::cold_object_changed(object_type& type, std::string_view key, object_change const& change) {
+    each([&](auto& f) { f.cold_object_changed(type, key, change); });
+}
+void space_features::type_changed(object_type& type, bool erased) {
+    each([&](auto& f) { f.type_changed(type, erased); });
+}
+void space_features::state_joined(std::map<std::string, changes_by_key> const& changed) {
+    each([&](auto& f) { f.state_joined(changed); });
+}
+void space_features::rows_replaced() {
+    each([](auto& f) { f.rows_replaced(); });
+}
+void space_features::changes_ended() {
+    each([](auto& f) { f.changes_ended(); });
+}
+void space_features::entry_logged(entry const& e, bool remote) {
+    each([&](auto& f) { f.entry_logged(e, remote); });
+}
+void space_features::delta_arrived(object_type& type, std::string_view key, bytes_view delta, entry const& e) {
+    each([&](auto& f) { f.delta_arrived(type, key, delta, e); });
+}
+void space_features::object_flushed(object& o, std::vector<ephemeral_update>& values, bool erased,
+                                    std::uint64_t stamp) {
+    each([&](auto& f) { f.object_flushed(o, values, erased, stamp); });
+}
+void space_features::turn_ended() {
+    each([](auto& f) { f.turn_ended(); });
+}
+void space_features::entries_saved() {
+    each([](auto& f) { f.entries_saved(); });
+}
+void space_features::copies_changed() {
+    each([](auto& f) { f.copies_changed(); });
+}
+void space_features::runs_closed() {
+    each([](auto& f) { f.runs_closed(); });
+}
+void space_features::type_declared(object_type& type) {
+    each([&](auto& f) { f.type_declared(type); });
+}
+void space_features::type_moving(object_type& type) {
+    each([&](auto& f) { f.type_moving(type); });
+}
+void space_features::object_made(object& o) {
+    each([&](auto& f) { f.object_made(o); });
+}
+void space_features::object_loaded(object& o) {
+    each([&](auto& f) { f.object_loaded(o); });
+}
+void space_features::object_unknown(object_type& type) {
+    each([&](auto& f) { f.object_unknown(type); });
+}
+bool space_features::keeps(object& o) {
+    bool any = false;
+    each([&](auto& f) { any = any || f.keeps(o); });
+    return any;
+}
+void space_features::object_evicted(object& o) {
+    each([&](auto& f) { f.object_evicted(o); });
+}
+void space_features::row_queued(std::int64_t ends_ms) {
+    each([&](auto& f) { f.row_queued(ends_ms); });
+}
+void space_features::row_saved() {
+    each([](auto& f) { f.row_saved(); });
+}
+void space_features::peer_up(peer_number p, node_id const& node) {
+    each([&](auto& f) { f.peer_up(p, node); });
+}
+void space_features::peer_down(peer_number p) {
+    each([&](auto& f) { f.peer_down(p); });
+}
+void space_features::contact_changed() {
+    each([](auto& f) { f.contact_changed(); });
+}
+bool space_features::receive(peer_number from, space_message& content) {
+    bool any = false;
+    each([&](auto& f) { any = any || f.receive(from, content); });
+    return any;
+}
+void space_features::tick() {
+    each([](auto& f) { f.tick(); });
+}
+void space_features::synced() {
+    each([](auto& f) { f.synced(); });
+}
+void space_features::file_found(stored_space const& held) {
+    each([&](auto& f) { f.file_found(held); });
+}
+void space_features::run_began() {
+    each([](auto& f) { f.run_began(); });
+}
+void space_features::started() {
+    each([](auto& f) { f.started(); });
+}
+void space_features::file_failed() {
+    each([](auto& f) { f.file_failed(); });
+}
+void space_features::draining() {
+    each([](auto& f) { f.draining(); });
+}
+void space_features::shut_out() {
+    each([](auto& f) { f.shut_out(); });
+}
+void space_features::stopped() {
+    each([](auto& f) { f.stopped(); });
+}
+
+} // namespace dunlin

@@ -1,0 +1,101 @@
+// Space waits: keeps the handlers of callers that wait for a space. A caller can wait until a change is saved, until a
+// change has enough copies, until the space has caught up with the cluster or has some entry, or until it has room.
+//
+// Each handler is called once: with the answer, or with operation_aborted as soon as its caller cancels it. The handler
+// is posted, because it may change objects, seal, stop or destroy the space. Only the handlers that wait for a save
+// of this run are called directly, in entries_saved(), because they are on the path of every saved change.
+//
+// Cost     Waiting for the save of a change of this run costs O(1). Other waits for saves are checked at each commit.
+// Threads  Used only on the executor of the space.
+#pragma once
+#include "space_parts.hpp"
+#include <boost/asio/any_completion_handler.hpp>
+#include <chrono>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <vector>
+
+namespace dunlin {
+
+using done_handler = boost::asio::any_completion_handler<void(boost::system::error_code)>;
+
+class space_waits final : public space_observer {
+public:
+    using error_code = boost::system::error_code;
+    using nanoseconds = std::chrono::nanoseconds;
+
+    explicit space_waits(space_parts const& parts)
+        : context_(parts.context), file_(parts.file), log_(parts.log), gossip_(parts.gossip), turns_(parts.turns) {}
+
+    /// Returns the dot for a receipt that covers this run's entries up to `number`. Returns a null dot if an earlier
+    /// receipt covers them all.
+    dot take_receipt(std::uint64_t number) {
+        if (number <= last_receipt_) return {};
+        last_receipt_ = number;
+        return {context_.self, number};
+    }
+
+    // ---- waits for programs and the node. If there is nothing to wait for, the handler is posted at once
+    void for_saving(dot change, done_handler handler);
+    void for_copies(dot change, std::size_t copies, nanoseconds deadline, done_handler handler);
+    void for_sync(nanoseconds deadline, done_handler handler);
+    void for_room(done_handler handler);
+    /// Waits until the space has applied enough entries that `has_them` returns true.
+    void for_entries(std::function<bool()> has_them, nanoseconds deadline, done_handler handler);
+
+    std::size_t size() const {
+        return saved_.size() + copied_.size() + synced_.size() + for_room_.size() + for_entries_.size();
+    }
+
+    // ---- events
+    void entry_logged(entry const&, bool remote) override {
+        if (remote && !for_entries_.empty()) check_entries();
+    }
+    void state_joined(std::map<std::string, changes_by_key> const&) override { check_entries(); }
+    void runs_closed() override { check_entries(); }
+    void entries_saved() override;
+    void copies_changed() override;
+    void row_saved() override { check_room(); }
+    void synced() override;
+    void file_failed() override { fail_saving(file_.unsaved()); }
+    void draining() override;
+    void shut_out() override { fail_all(context_.ended()); }
+    void stopped() override { fail_all(node_errc::stopped); }
+
+private:
+    using kept = std::shared_ptr<done_handler>;
+    struct wait {
+        kept handler;
+        dot change;
+        std::size_t copies = 0;
+        std::unique_ptr<timer> deadline;
+        std::function<bool()> is_over{};
+    };
+    space_context& context_;
+    space_file& file_;
+    space_log const& log_;
+    gossip_runner const& gossip_;
+    space_turns const& turns_;
+    std::uint64_t last_receipt_ = 0; // the last entry of this run for which the program has got a receipt
+    std::deque<wait> saved_;         // waits for this run's entries to be saved, ordered by entry number
+    std::vector<wait> copied_, synced_, for_room_, for_entries_;
+    bool is_room_asked_ = false;
+
+    /// The number of disks that hold the change.
+    std::size_t copies_of(dot change) const;
+    void check_entries();
+    void check_room();
+    void ask_for_room();
+    void fail_saving(error_code ec);
+    void fail_all(error_code ec);
+    void answer(done_handler handler, error_code ec) const;
+    kept keep(done_handler handler);
+    wait& add_with_deadline(std::vector<wait>& to, nanoseconds deadline, error_code late, done_handler handler);
+    void cancel(kept const& handler);
+    void post(kept const& handler, error_code ec) const;
+    template <class Waits> void fail(Waits& waits, error_code ec);
+    static bool take(std::vector<wait>& from, std::weak_ptr<done_handler> const& handler);
+};
+
+} // namespace dunlin

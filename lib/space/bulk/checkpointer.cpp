@@ -1,0 +1,71 @@
+#include "checkpointer.hpp"
+#include "../../../net/system/rare_path.hpp"
+
+namespace dunlin {
+
+bool checkpointer::is_possible() const {
+    return context_.state.allows(activity::checkpoint) && !objects_.is_unknown(*types_.schema.get());
+}
+
+bool checkpointer::is_due() const {
+    auto& setup = context_.setup;
+    auto wanted = std::min(setup.log_above_checkpoint(),
+                           std::max<std::size_t>(setup.thresholds.log_bytes_least, 4 * objects_.cache().bytes()));
+    return stage_ == stage::unfinished || log_.written_bytes() - log_bytes_before_ > wanted ||
+           objects_.saver().has_many_new();
+}
+
+void checkpointer::begin() {
+    if (stage_ == stage::running || !is_possible()) return;
+    stage_ = stage::running;
+    log_bytes_before_ = log_.written_bytes();
+    objects_.saver().checkpoint_begins();
+    context_.post([this, until = log_.position()] { step(until); });
+}
+
+void checkpointer::begin_in_all_spaces() { context_.setup.on_long_log ? context_.setup.on_long_log() : begin(); }
+
+void checkpointer::log_is_long() {
+    if (log_.entries().last_row() > log_.checkpoint_row()) begin();
+}
+
+/// Writes some objects that were changed before the log position `until`.
+void checkpointer::step(std::uint64_t until) {
+    if (!is_possible()) return void(stage_ = stage::idle);
+    // End the turn first, because a stored state must not hold changes of a running turn.
+    turns_.seal();
+    auto& saver = objects_.saver();
+    auto const chunk = context_.setup.thresholds.checkpoint_step_objects;
+    std::size_t n = 0;
+    for (object* o = nullptr; n < chunk && (o = saver.unsaved().next(until)); ++n) saver.save(*o);
+    while (n < chunk && objects_.deltas().save_older(until)) ++n;
+    rare_path<"checkpoint: it takes several steps">(n == chunk);
+    bool const has_more = objects_.deltas().load_replayed() || n == chunk;
+    // A checkpoint may fill only half of the store's queue. The other half is reserved for changes of users.
+    if (has_more && !file_->half_full()) {
+        auto go_on = [this, until] { step(until); };
+        return n == chunk && !objects_.rows().is_writing_much() ? context_.post(go_on) : objects_.rows().wait(go_on);
+    }
+    stage_ = has_more ? stage::unfinished : stage::idle;
+    raise_checkpoint_row();
+}
+
+/// Raises the checkpoint row to just below the oldest entry that the row of some object still lacks.
+void checkpointer::raise_checkpoint_row() {
+    auto oldest = objects_.saver().unsaved().oldest();
+    auto position = oldest ? oldest->saving.since() : log_.position();
+    log_.checkpoint_at(std::min(position, objects_.deltas().oldest().value_or(position)));
+}
+
+void checkpointer::finish() {
+    constexpr std::size_t bytes_max = 4 << 20;
+    if (!is_possible() || turns_.in_atomic() || file_->half_full() || !objects_.deltas().are_few()) return;
+    if (stage_ == stage::idle && log_.written_bytes() == log_bytes_before_) return;
+    auto& saver = objects_.saver();
+    bool are_few = saver.unsaved().are_at_most(context_.setup.thresholds.checkpoint_at_stop_objects, bytes_max);
+    if (rare_path<"checkpoint: too much has changed for one at a stop">(!are_few)) return;
+    saver.save_all(~std::uint64_t(0));
+    if (objects_.deltas().save_all()) log_.checkpoint_at_end();
+}
+
+} // namespace dunlin

@@ -1,0 +1,64 @@
+#include "object_lister.hpp"
+
+namespace dunlin {
+
+void object_lister::list(object_type* type, std::int64_t after, std::size_t limit, object_page done) {
+    thread_check::scope inside(context_.threads());
+    auto& executor = context_.setup.executor;
+    // A space that is shut out can still be read.
+    if (auto why = context_.ended(); why == node_errc::forked || context_.is_stopped())
+        return boost::asio::post(executor, [done = std::move(done), why] { done(why, {}, -1, true); });
+    if (turns_.in_atomic()) { // a page begins with the end of the running turn
+        auto again = [=, this, done = std::move(done)] { list(type, after, limit, done); };
+        return boost::asio::post(executor, while_alive(context_.life(), std::move(again)));
+    }
+    waiting_.emplace(++requests_, std::move(done));
+    read({requests_, type, after, limit});
+}
+
+void object_lister::read(request const& r) {
+    if (!file_.exists()) return complete(r, no_rows);
+    turns_.seal();
+    if (file_.error()) return fail(r, file_.error());
+    if (context_.state.is(rows_stage::mismatched)) return fail(r, node_errc::object_unknown);
+    if (context_.state.is_rebuilding()) return objects_.rows().wait([this, r] { read(r); });
+    // Free memory now, because pending deltas cannot be written to rows while a page is being read.
+    objects_.make_room();
+    objects_.rows().read_page(pages_.rows_for(r.type, r.after, r.limit), [this, r](auto ec, list_page const& rows) {
+        if (ec) return fail(r, ec);
+        context_.state.is_rebuilding() ? read(r) : complete(r, rows);
+    });
+}
+
+void object_lister::complete(request const& r, list_page const& rows) {
+    turns_.seal();
+    auto page = pages_.objects(r.type, r.after, r.limit, rows);
+    for (auto& name : page.damaged) objects_.set_unknown(*name.type, name.key);
+    if (page.has_nameless) gossip_.want_state();
+    auto ec = page.whole ? boost::system::error_code() : node_errc::object_unknown;
+    if (auto done = waiting_.extract(r.number)) done.mapped()(ec, page.objects, page.last, page.end);
+}
+
+void object_lister::fail(request const& r, boost::system::error_code why) {
+    if (auto done = waiting_.extract(r.number)) done.mapped()(why, {}, r.after, true);
+}
+
+void object_lister::stop() {
+    for (auto& waiting : std::exchange(waiting_, {}))
+        boost::asio::post(context_.setup.executor,
+                          [done = std::move(waiting.second)] { done(node_errc::stopped, {}, -1, true); });
+}
+
+void object_lister::list_states(std::int64_t after, std::size_t limit, std::function<void(state_page&&)> then) {
+    auto states = [this, after, limit, then = std::move(then)](boost::system::error_code ec, list_page const& rows) {
+        if (ec) return then({});
+        turns_.seal();
+        auto page = pages_.states(after, limit, rows);
+        if (!page.whole) gossip_.want_state();
+        then(std::move(page));
+    };
+    if (!file_.exists()) return states({}, no_rows);
+    objects_.rows().read_page({0, 0, after, limit, state_sender::piece_bytes, true}, std::move(states));
+}
+
+} // namespace dunlin

@@ -1,0 +1,60 @@
+// Space setup: the settings and callbacks with which a node, or a test, constructs a space.
+#pragma once
+#include "../../../net/gossip/replication.hpp"
+#include "../../../net/system.hpp"
+#include "../../call/thread_check.hpp"
+#include "../../figures/figures.hpp"
+#include "../../members/closing.hpp"
+#include "../../store/store.hpp"
+#include "../../verify/comparison_budget.hpp"
+
+namespace dunlin {
+
+struct space_setup {
+    std::string name;
+    any_io_executor executor;
+    dunlin::clock* clock = nullptr;
+    dunlin::chance* chance = nullptr;
+    dunlin::store* store = nullptr; // null: the space is only in memory
+    std::string file;               // how error messages name the file, e.g. DUNLIN_DATA 'game.db'
+    node_id node;                   // this node
+    std::size_t memory_bytes = std::size_t(256) << 20;
+    std::string memory_setting = "options.memory"; // how errors name the limit, e.g. DUNLIN_MEMORY '1000000'
+    std::size_t log_bytes = std::size_t(256) << 20;
+    dunlin::thresholds thresholds;
+    std::chrono::milliseconds sync_deadline{3000};
+    closing_pace closing;
+    comparison_pace comparing;
+    std::shared_ptr<comparison_budget> comparing_budget = std::make_shared<comparison_budget>(); // one for each node
+    /// The next run of this node must get a higher number than the first argument, for example because that run is
+    /// closed. If `is_file_spoilt`, no peer accepts the file any more, so the node must not start with it again.
+    std::function<void(std::uint32_t, bool is_file_spoilt)> run_has_ended;
+    /// Tells the node that only a restart can help this space.
+    std::function<void()> needs_restart;
+    /// If true, there is no peer to wait for, so the space counts as synced at once.
+    bool alone = true;
+    std::function<void(peer_number, space_message&&)> send; // sends on a link; called on the space's executor
+    /// Asks the node to call idle() when this link has nothing to send. If empty, the space calls idle() at once.
+    std::function<void(peer_number)> when_idle;
+    std::function<void(node_alarm const&)> alarm = [](auto&) {}; // shows a message to the operator
+    /// Sends the statistics of the space to its node. Empty if both share an executor: the node then reads them itself.
+    std::function<void(space_figures&&)> on_figures;
+    /// Asks the node to reconnect its links after this process was suspended. Empty if there are no links.
+    std::function<void()> renew_links;
+    /// Asks the other spaces of the file to checkpoint too. Until they do, the checkpoint row may be unable to rise.
+    std::function<void()> on_long_log;
+    std::shared_ptr<void const> keep; // owns what the pointers above point to, if the space outlives its node
+    /// The store calls this to run a function on the space's executor. Empty if store and space share an executor.
+    std::function<void(std::function<void()>)> on_executor;
+    /// Detects use by two threads at once. Node and space share this check if they share an executor.
+    std::shared_ptr<thread_check> threads = std::make_shared<thread_check>();
+
+    /// The memory limit for deltas that wait for objects that are not in memory.
+    std::size_t pending_bytes_max() const { return memory_bytes / 4; }
+    /// A checkpoint is due when the log above the last checkpoint has more bytes than this.
+    std::size_t log_above_checkpoint() const {
+        return std::min({std::size_t(64) << 20, log_bytes / 2, memory_bytes / 4});
+    }
+};
+
+} // namespace dunlin

@@ -1,0 +1,36 @@
+// Stored space: the data that the file holds about a space, apart from its objects. The node passes this struct to the
+// space when it starts, and when the file is open again after a failure.
+#pragma once
+#include "../../store/store_rows.hpp"
+#include <deque>
+#include <optional>
+
+namespace dunlin {
+
+struct stored_space {
+    /// While a state for the space NAME is received, its rows are stored in the file under the space name
+    /// `dunlin.staged NAME`.
+    static constexpr char const* staging_prefix = "dunlin.staged ";
+
+    struct row_heads {
+        std::uint64_t row;
+        std::vector<entry_span> spans; // the entries of this space in that row
+    };
+    std::uint32_t number = 0;    // the number of the space in the file
+    std::string joined, heads;   // the bytes of join_progress, and of the heads
+    std::uint64_t as_of = 0;     // the last log row that `joined` and `heads` take into account
+    std::vector<row_heads> rows; // all log rows with entries of the space
+    std::deque<log_row> replay;  // the rows to replay, with entry bytes: mostly rows above the checkpoint row
+
+    std::optional<std::string> file_runs; // the record of file_runs.hpp
+    std::uint32_t last_run = 0;           // the last run that has opened the file
+
+    /// Nonzero if the file may have lost data of the space. The value is the last damaged log row whose entries the
+    /// stored objects may lack. It is 1 if there is no such row, but the heads or a stored name are damaged.
+    std::uint64_t last_hole = 0;
+    /// Nonzero if the stored heads are older than the stored objects. It is then the last log row of the space that the
+    /// objects are known to include.
+    std::uint64_t objects_hold = 0;
+};
+
+} // namespace dunlin

@@ -1,0 +1,307 @@
+#include "space_objects.hpp"
+#include "../../../crdt/type/table.hpp"
+#include "../../../net/explain.hpp"
+#include "../../../net/system/rare_path.hpp"
+#include "../../object/hash_order.hpp"
+#include "../../schema/schema.hpp"
+#include "../context/space_texts.hpp"
+
+namespace dunlin {
+
+space_objects::space_objects(space_context& context, space_file& file, space_types& types, space_log& log,
+                             gossip_runner& gossip)
+    : context_(context), file_(file), types_(types), log_(log), gossip_(gossip), cache_(context, types.codec.host()),
+      cold_(types.codec), trimmer_(log.known()), rows_(context, file, gossip,
+                                                       {.load = [this](auto& name) { load(*name.type, name.key); },
+                                                        .may_append =
+                                                            [this] {
+                                                                make_room();
+                                                                pull_refused();
+                                                            }}),
+      saver_(context, file, log, types.codec, rows_, cache_, cold_, trimmer_),
+      deltas_(context, types.codec, rows_, cache_, cold_, [this](type_and_key const& name) {
+          if (cache_.load(name)) load(*name.type, name.key);
+      }) {
+    reserve(struct_of<schema_object>(), space_schema::key, [this](object& o) { types_.schema.take(o); });
+    reservations_.front().type->described = true;
+    for (auto& line : schema_lines(struct_of<schema_object>())) types_.registry.add_line(line);
+}
+
+// ---- getting an object
+
+object* space_objects::local(object_type& type, std::string_view key) {
+    thread_check::scope inside(context_.threads());
+    auto o = find(type, key);
+    if (!o && file_.exists()) return nullptr;
+    if (!o) o = &cache_.make(type, key);
+    cache_.pin(*o);
+    return o;
+}
+
+void space_objects::unpin(object& o) {
+    context_.threads().look();
+    bool is_idle = cache_.unpin(o);
+    context_.figures.changed();
+    if (!is_idle) return;
+    thread_check::scope inside(context_.threads());
+    if (context_.is_stopped()) return cache_.release(o);
+    if (!file_.exists() && !o.watches && o.fields().vacant(o.value())) return cache_.forget(o);
+    cache_.release(o);
+    make_room();
+}
+
+void space_objects::open(object_type& type, std::string key, open_handler handler) {
+    constexpr std::size_t key_bytes_max = 512;
+    thread_check::scope inside(context_.threads());
+    auto& setup = context_.setup;
+    auto answer = [&](error_code ec, object* o) {
+        boost::asio::post(setup.executor, [h = std::move(handler), ec, o]() mutable { std::move(h)(ec, o); });
+    };
+    if (auto why = context_.ended()) return answer(why, nullptr);
+    if (key.empty() || key.size() > key_bytes_max || !is_utf8(key))
+        return answer(explained(node_errc::bad_name, object_text(type, key), explained_by_others), nullptr);
+    if (rare_path<"open: it waits for the end of a join">(context_.state.is_rebuilding())) {
+        auto shared = std::make_shared<open_handler>(std::move(handler));
+        return after_rebuilding([this, &type, key, shared] { open(type, key, std::move(*shared)); });
+    }
+    ++context_.counts.opens;
+    context_.figures.changed();
+    if (auto o = local(type, key)) {
+        if (type.known) return answer({}, o);
+        // The program has no struct for this type yet. If it declares one before the handler runs, relocate() moves the
+        // pinned object to a new address. So the posted function looks the object up again.
+        auto look_up = [this, &type, key, h = std::move(handler)]() mutable {
+            std::move(h)(error_code(), find(type, key));
+        };
+        return boost::asio::post(setup.executor, while_alive(context_.life(), std::move(look_up)));
+    }
+    auto pinned_bytes = cache_.bytes();
+    for (auto o : reserved_) pinned_bytes -= o->counted_bytes;
+    if (cache_.nothing_is_idle() && pinned_bytes > setup.memory_bytes) return answer(context_.memory_full(), nullptr);
+    if (cache_.load({&type, key}, std::move(handler))) load(type, key);
+}
+
+void space_objects::visit(object_type& type, std::string const& key, std::function<void(object*, bool has_failed)> f) {
+    open_handler look = context_.while_running([this, f = std::move(f)](error_code ec, object* o) {
+        f(o, ec && ec != node_errc::object_unknown);
+        if (o) unpin(*o);
+        context_.observer().changes_ended();
+    });
+    if (context_.ended() || context_.state.is_rebuilding() || find(type, key)) return open(type, key, std::move(look));
+    if (cache_.load({&type, key}, std::move(look))) load(type, key);
+}
+
+// ---- loading
+
+void space_objects::load(object_type& type, std::string const& key) {
+    if (context_.is_stopped()) return;
+    // The file has failed and may lack changes of this run: an object that is loaded from it would lose them.
+    if (file_.error())
+        return context_.post([this, &type, key] { end_load(type, key, store_errc::reopen_needed, nullptr); });
+    if (rare_path<"open: it waits for a write to the row">(rows_.load_after({&type, key}))) {
+        if (file_->state() == store_state::disk_full) context_.post([this] { disk_is_full(); });
+        return;
+    }
+    ++context_.counts.loads;
+    auto name = types_.codec.name_of(type, key);
+    name.space = file_.readable_number();
+    // The store answers at once if it knows that the object has no row. With `behind`, it reads the file anyway. So if
+    // the disk cannot keep up, a program that creates many objects slows down before the space has to refuse changes.
+    // At start, this also makes the load finish after that of the schema, which is needed to change an object.
+    bool behind = !types_.schema.get() || log_.is_half_full() || saver_.has_many_new();
+    auto then = [this, &type, name](auto ec, object_state row) { loaded(type, name, ec, std::move(row)); };
+    file_->load(std::move(name), file_.answer(std::move(then)), behind);
+}
+
+void space_objects::loaded(object_type& type, object_name const& name, error_code ec, object_state&& row) {
+    thread_check::scope inside(context_.threads());
+    auto& key = name.key;
+    auto& state = context_.state;
+    if (state.is_rebuilding()) return after_rebuilding([this, &type, key] { load(type, key); });
+    if (ec) return end_load(type, key, ec, nullptr);
+    if (auto o = find(type, key)) return end_load(type, key, {}, o);
+    // The start reads the reserved objects in any case. take_reserved() decides whether they can be trusted.
+    if (state.is(rows_stage::mismatched) && state.is(start_stage::done))
+        return end_load(type, key, node_errc::object_unknown, nullptr);
+    auto o = row.is == row_presence::damaged ? nullptr : &cache_.make(type, key, name.hash);
+    std::optional<std::uint64_t> since;
+    if (!o || !cold_.complete(*o, row, since)) {
+        if (o) cache_.forget(*o);
+        set_unknown(type, key);
+        return end_load(type, key, node_errc::object_unknown, nullptr);
+    }
+    cache_.measure(*o);
+    if (since) saver_.changed(*o, *since);
+    // The deadline in a row with deltas may be too early. A watch needs the right one when the object is cold again.
+    if (type.may_end && type.watches && !row.deltas.empty()) saver_.changed_without_entry(*o);
+    context_.observer().object_loaded(*o);
+    end_load(type, key, {}, o);
+}
+
+void space_objects::end_load(object_type& type, std::string const& key, error_code ec, object* o) {
+    auto waiting = cache_.end_load({&type, key});
+    if (!waiting) return;
+    if (ec.category() == store_category())
+        ec = explained(ec, context_.setup.file);
+    else if (ec == node_errc::object_unknown)
+        ec = explained(ec, object_text(type, key), explained_by_others);
+    if (o)
+        for (std::size_t k = 0; k < waiting->size(); ++k) pin(*o);
+    for (auto& h : *waiting) {
+        auto call = std::move(h);
+        std::move(call)(ec, o);
+    }
+    if (o) make_room();
+    rows_.moved();
+}
+
+// ---- reserved objects
+
+void space_objects::reserve(struct_ops const& ops, char const* key, std::function<void(object&)> opened) {
+    require(reserved_.empty(), "an object was reserved after the space had started");
+    reservations_.push_back({&types_.registry.of(ops), key, std::move(opened)});
+    types_.schema.declare(ops);
+}
+
+void space_objects::open_reserved(std::function<void()> done) {
+    if (reserved_.size() == reservations_.size()) return done();
+    auto& next = reservations_[reserved_.size()];
+    auto opened = [this, done = std::move(done)](error_code ec, object* o) {
+        take_reserved(ec, o);
+        open_reserved(done);
+    };
+    if (!file_.exists()) return opened({}, local(*next.type, next.key));
+    open(*next.type, next.key, context_.while_running(std::move(opened)));
+}
+
+void space_objects::take_reserved(error_code ec, object* found) {
+    auto& [type, key, opened] = reservations_[reserved_.size()];
+    auto& o = found ? *found : cache_.make(*type, key);
+    if (!found) pin(o);
+    if (ec || context_.state.progress.replaces_rows()) {
+        cold_.set_unknown({type, key}, log_.known().applied());
+        gossip_.want_state();
+    }
+    if (ec && reserved_.empty())
+        context_.setup.alarm("the schema of space " + context_.setup.name + " cannot be read: " + ec.message());
+    reserved_.push_back(&o);
+    opened(o);
+}
+
+// ---- memory
+
+void space_objects::make_room() {
+    if (!file_.exists() || !context_.state.allows(activity::evict)) return;
+    auto& setup = context_.setup;
+    auto others = cold_.received.bytes() + feature_bytes_;
+    bool has_more = evict_some(setup.memory_bytes - std::min(setup.memory_bytes, others));
+    if (has_more && !std::exchange(is_eviction_posted_, true))
+        context_.post([this] {
+            is_eviction_posted_ = false;
+            make_room();
+        });
+    deltas_.limit(std::min(setup.pending_bytes_max(), setup.thresholds.pending_bytes));
+}
+
+/// Looks at a limited number of objects, so that the executor can do other things. Returns true if it has stopped at
+/// that limit after evicting some.
+bool space_objects::evict_some(std::size_t bytes_max) {
+    constexpr int objects_max = 256;
+    bool has_evicted = false;
+    for (int n = 0; n < objects_max; ++n) {
+        auto o = cache_.next_to_evict(bytes_max);
+        if (!o) return false;
+        cache_.release(*o); // if it stays, the next one is tried
+        if (context_.observer().keeps(*o)) continue;
+        evict(*o);
+        has_evicted = true;
+    }
+    return has_evicted;
+}
+
+/// An object stays in memory until its state is on disk. Otherwise a load would find the old state.
+void space_objects::evict(object& o) {
+    require(!o.pins, "a pinned object was evicted");
+    if (o.saving.is(save_state::stage::clean)) return cache_.forget(o);
+    cache_.leave(o);
+    if (rare_path<"eviction: the object is saved first">(o.saving.is_dirty())) saver_.save(o);
+}
+
+void space_objects::pull_refused() {
+    if (cold_.received.bytes() <= context_.setup.pending_bytes_max() / 2) gossip_.pull_refused();
+}
+
+// ---- trouble
+
+void space_objects::set_unknown(object_type& type, std::string const& key) {
+    gossip_.want_state();
+    context_.observer().object_unknown(type);
+    rare_path<"open: a row is damaged">();
+    if (cold_.set_unknown({&type, key}, log_.known().applied()))
+        context_.setup.alarm("the row of " + object_text(type, key) +
+                             " is damaged: it is unknown here until a peer sends it");
+}
+
+void space_objects::disk_is_full() {
+    if (context_.is_stopped()) return;
+    auto waiting = rows_.give_up_loading([this](type_and_key const& name) { return cache_.is_awaited(name); });
+    for (auto& name : waiting) end_load(*name.type, name.key, store_errc::disk_full, nullptr);
+}
+
+void space_objects::resume() {
+    for (auto& f : std::exchange(after_rebuilding_, {})) f();
+    context_.observer().rows_replaced();
+    context_.observer().changes_ended();
+    rows_.moved();
+    gossip_.schedule();
+}
+
+void space_objects::relocate(object_type& type, struct_ops const& ops) {
+    struct kept {
+        std::string key, state;
+        save_state saving;
+        std::uint32_t pins;
+        bool leaving;
+        boost::intrusive_ptr<watch_group> watches;
+    };
+    std::vector<kept> all;
+    for (auto o : type.by_hash->all()) {
+        require(!o->in_turn, "an object was moved in the middle of a turn");
+        all.push_back(
+            {o->key, types_.codec.encode_for_peers(*o), std::move(o->saving), o->pins, o->leaving, o->watches});
+        cache_.forget(*o);
+    }
+    types_.registry.adopt(type, ops);
+    for (auto& k : all) {
+        auto& o = cache_.make(type, k.key);
+        require(types_.codec.decode_from_peer(o, k.state), "an object could not be read with its own schema");
+        rare_path<"types: an object in memory gets the struct of the program">();
+        o.saving.take_over(k.saving.queued_writes());
+        if (k.saving.is_dirty()) saver_.changed(o, k.saving.since());
+        cache_.replace(o, k.pins, k.leaving);
+        o.watches = k.watches;
+        if (o.watches) o.watches->moved(o);
+    }
+}
+
+void space_objects::stop() {
+    rows_.moved();
+    for (auto& h : cache_.end_loads())
+        boost::asio::post(context_.setup.executor,
+                          [h = std::move(h)]() mutable { std::move(h)(node_errc::stopped, nullptr); });
+    for (auto& f : std::exchange(after_rebuilding_, {})) f(); // each call sees that the space has stopped
+}
+
+void space_objects::check_invariants() const {
+    cache_.check_invariants();
+    for (auto o : cache_.all()) {
+        require(o->saving.is_dirty() == o->unsaved.is_linked(), "the list of unsaved objects is wrong");
+        require(file_.exists() || o->saving.is(save_state::stage::clean), "an object is being saved without a file");
+        require(!o->leaving || !o->saving.is(save_state::stage::clean), "an eviction waits for no write");
+        require(!file_.exists() || !cold_.received.contains(types_.codec.number_of(*o->type), o->key),
+                "deltas wait for an object that is in memory");
+    }
+    for (auto o : reserved_) require(o->pins > 0, "a reserved object is not pinned");
+}
+
+} // namespace dunlin

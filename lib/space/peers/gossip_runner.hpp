@@ -1,0 +1,74 @@
+// Gossip runner: runs the replication machine of a space (net/gossip/replication.hpp). The machine has no timer and no
+// links of its own. So the runner tells it of links, messages and ticks, and carries out the actions that it asks for.
+//
+// While there are links, the machine gets a tick when it wants one, but at least ten ticks a second.
+// Threads  Used only on the executor of the space.
+//
+// Folder lib/space/peers/: the links of a space. Read next: cluster_contact.hpp (who can be reached).
+#pragma once
+#include "../context/space_context.hpp"
+#include "cluster_contact.hpp"
+
+namespace dunlin {
+
+class gossip_runner {
+public:
+    gossip_runner(space_context& context, heads const& known);
+
+    /// Creates the machine, once this run has its writer. The machine reads and fills `space`.
+    void own(replica& space);
+    bool has_machine() const { return machine_.has_value(); }
+    replication& machine() { return *machine_; }
+    replication const& machine() const { return *machine_; }
+    cluster_contact const& contact() const { return contact_; }
+    /// True if this node has received everything that its peers had when it asked them.
+    bool synced() const { return machine_ && machine_->synced(); }
+    /// True if this node has all entries that the linked nodes have.
+    bool is_level() const { return machine_ && machine_->is_level(); }
+
+    /// Calls step(machine, actions), and carries out the actions: sends messages, raises alarms, tells the observer.
+    template <class F> void run(F step) {
+        step(*machine_, actions_);
+        act();
+    }
+    /// Makes the machine ask a peer for its state, because something cannot be read here.
+    void want_state() { machine_->want_state(); }
+    /// Tells the peers of a new closing, with the next actions.
+    void announce_closing() { machine_->closed(actions_); }
+    /// If entries of peers were refused for lack of room, and there is room now, pulls them again.
+    void pull_refused();
+
+    // ---- from the node
+    void peer_up(peer_number p, node_id const& node, bool counted);
+    void peer_down(peer_number p);
+    void congested(peer_number p, bool is);
+    void count(node_id const& node, bool counted);
+    /// What the roster says: the number of other members that have a file, and of other nodes without one.
+    void members_are(std::size_t with_file, std::size_t guests);
+    void receive(peer_number from, space_message&& content);
+
+    // ---- time
+    /// Plans the next tick, if none is planned.
+    void schedule();
+    /// Cancels the tick. None is planned after the space has stopped or was shut out.
+    void stop() { timer_->cancel(); }
+    /// If this process was suspended, its links may have missed data. This has the node reconnect them then.
+    void check_suspension();
+
+private:
+    space_context& context_;
+    cluster_contact contact_;
+    replica const* space_ = nullptr;
+    std::optional<replication> machine_;
+    actions actions_;
+    std::unique_ptr<timer> timer_;
+    bool is_tick_planned_ = false;
+    bool was_full_ = false; // entries of peers were refused for lack of room
+
+    bool is_running() const { return machine_ && !context_.is_stopped(); }
+    bool has_ended() const { return context_.is_stopped() || context_.state.is(run_stage::shut_out); }
+    void act();
+    void tick();
+};
+
+} // namespace dunlin

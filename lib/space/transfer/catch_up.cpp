@@ -1,0 +1,93 @@
+#include "catch_up.hpp"
+
+namespace dunlin {
+
+/// A function that reads log rows from the file. Empty if there is no file.
+static log_reader::read_rows rows_of(space_file& file) {
+    if (!file.exists()) return {};
+    return [&file](std::uint64_t from, std::size_t budget_bytes, log_reader::rows_handler handler) {
+        auto answered = [handler = std::move(handler)](auto ec, auto const& rows) { handler(bool(ec), rows); };
+        file->read_rows(from, budget_bytes, file.answer(std::move(answered)));
+    };
+}
+
+catch_up::catch_up(space_context& context, space_file& file, space_types const& types, space_log& log,
+                   gossip_runner& gossip, space_objects const& objects, space_turns& turns, object_lister& lister)
+    : context_(context), file_(file), types_(types), log_(log), gossip_(gossip), objects_(objects), turns_(turns),
+      lister_(lister), reader_(log.entries(), log.known(), rows_of(file)),
+      sender_(log.known(), *this, [this](auto request, auto piece) { state_is_read(request, std::move(piece)); }) {}
+
+// ---- the log
+
+void catch_up::collect_log(id_vector const& have, std::size_t budget_bytes, std::function<void(log_range&&)> answer) {
+    reader_.set_space(file_.number());
+    reader_.collect(have, budget_bytes, std::move(answer));
+}
+
+void catch_up::read_log(std::uint64_t request, id_vector const& have, std::size_t budget_bytes) {
+    auto& known = log_.known();
+    std::uint64_t lacking = 0;
+    for (std::uint32_t s = 0; s < known.size(); ++s) lacking += known[s].number;
+    for (auto& h : have) lacking -= std::min(lacking, std::min(h.number, known.of(h.writer).number));
+    auto& table = known.table();
+    // `have` does not list closed runs. But a peer that asks for entries has all entries of these runs, so add them.
+    auto all = have;
+    for (std::uint32_t s = 0; known.closed().closing() && s < table.size(); ++s)
+        if (known.is_closed(s)) all.push_back({table.id(s), dot::number_max});
+    collect_log(all, budget_bytes, [this, request, lacking](log_range&& range) {
+        auto shared = std::make_shared<log_range>(std::move(range));
+        auto answer = [this, request, shared](bool state_is_less) {
+            shared->state_is_less = state_is_less;
+            context_.post([this, request, shared] {
+                gossip_.run([&](auto& m, auto& out) { m.log_read(request, std::move(*shared), context_.now(), out); });
+            });
+        };
+        load_of_a_peer read;
+        for (auto& s : shared->list) {
+            read.count += double(s.count);
+            read.bytes += double(s.size());
+        }
+        if (!shared->more || !read.count) return answer(false);
+        weigh_state({double(lacking), read.bytes / read.count * double(lacking)}, answer);
+    });
+}
+
+/// Finds out whether sending the state is faster than sending this much of the log. May call `answer` at once.
+void catch_up::weigh_state(load_of_a_peer const& log, std::function<void(bool is_less)> answer) {
+    bool can_send_state = context_.state.allows(activity::read_rows) && !objects_.cold().has_unknown();
+    if (!can_send_state || !state_size::is_worth_a_look(log)) return answer(false);
+    if (size_.is_known(context_.now())) return answer(size_.is_much_less_than(log));
+    read_objects(-1, [this, log, answer = std::move(answer)](state_page&& first) {
+        load_of_a_peer sum{double(first.objects.size()), 0};
+        for (auto& o : first.objects) sum.bytes += double(o.type.size() + o.key.size() + o.state.size());
+        if (first.whole) size_.measure(sum, first.last, first.end, context_.now());
+        answer(first.whole && size_.is_much_less_than(log));
+    });
+}
+
+// ---- the state
+
+void catch_up::read_state(std::uint64_t request, std::uint64_t token, std::string const& cursor) {
+    if (token == 0) turns_.seal();
+    sender_.read(request, token, cursor, context_.now());
+}
+
+bool catch_up::can_continue(version_vector const& have) const {
+    return have.covers(log_.entries().last_dropped()) && context_.state.allows(activity::read_rows);
+}
+
+void catch_up::read_objects(std::int64_t after, std::function<void(state_page&&)> then) {
+    auto listed = [this, then = std::move(then)](state_page&& page) {
+        page.whole = page.whole && !objects_.is_unknown(*types_.schema.get());
+        then(std::move(page));
+    };
+    lister_.list_states(after, context_.setup.thresholds.piece_objects, std::move(listed));
+}
+
+void catch_up::state_is_read(std::uint64_t request, state_piece&& piece) {
+    context_.post([this, request, kept = std::make_shared<state_piece>(std::move(piece))] {
+        gossip_.run([&](auto& m, auto& out) { m.state_read(request, std::move(*kept), context_.now(), out); });
+    });
+}
+
+} // namespace dunlin

@@ -1,0 +1,250 @@
+#include "space_turns.hpp"
+#include "../../../crdt/set.hpp"
+#include "../../../net/system/rare_path.hpp"
+#include "../../entries/entry_delta.hpp"
+#include "../context/space_texts.hpp"
+
+namespace dunlin {
+
+namespace {
+constexpr std::size_t atomic_bytes_max = 3 << 20; // limit for the delta of one atomic; an entry has at most 4 MiB
+
+/// The space whose atomic runs in this thread. An atomic never suspends, so there is at most one.
+thread_local space_context const* atomic_now = nullptr;
+
+[[noreturn]] void refuse_change(boost::system::error_code why, object const& o) {
+    throw boost::system::system_error(why, object_text(*o.type, o.key));
+}
+} // namespace
+
+space_turns::space_turns(space_context& context, space_types& types, space_log& log, gossip_runner& gossip,
+                         space_objects& objects)
+    : context_(context), types_(types), log_(log), gossip_(gossip), objects_(objects),
+      maker_(log.known(), log.dependencies(), context.setup.thresholds) {}
+
+/// Also finds the previous run of this node, which our first entry has to name.
+void space_turns::own() {
+    maker_.own(context_.self);
+    auto& known = log_.known();
+    auto& before = maker_.before;
+    for (std::uint32_t s = 0; s < known.size(); ++s) {
+        auto& w = context_.table.id(s);
+        bool is_earlier_run = known[s].number && w.node == context_.setup.node && s != context_.self;
+        if (is_earlier_run && (!before || before->writer.run < w.run))
+            before = predecessor{w, known[s].number, known[s].hash};
+    }
+}
+
+// ---- changes
+
+void space_turns::touched(object& o) {
+    thread_check::scope inside(context_.threads());
+    require(!turn_.is_applying(), "a struct was changed while an entry was being applied");
+    if (turn_.empty() && context_.setup.keep && context_.is_forked()) refuse_change(node_errc::forked, o);
+    if (!context_.state.allows(activity::change))
+        refuse_change(context_.state.is(run_stage::shut_out) ? context_.ended() : node_errc::stopped, o);
+    require_own_atomic();
+    // The schema is changed when a turn ends, which must not fail. That change is small.
+    if (log_.is_full() && &o != types_.schema.get()) refuse_change(node_errc::overloaded, o);
+    take_in_turn(o);
+}
+
+void space_turns::require_own_atomic() const {
+    if (!atomic_now || atomic_now == &context_) return;
+    throw_bad_call("an atomic of the space " + atomic_now->setup.name + " changes the space " + context_.setup.name +
+                   ": an atomic covers one space; use one for each");
+}
+
+void space_turns::take_in_turn(object& o) {
+    if (turn_.empty()) turn_.begin(log_.stamps().next());
+    if (!turn_.add(o)) return;
+    objects_.pin(o);
+    if (turn_.plan_end()) context_.post([this] { end_turn(); });
+}
+
+/// A space that is shut out can still be read, and its expired objects must read as empty.
+bool space_turns::may_begin_anew(object& o) const {
+    bool is_read = context_.state.allows(activity::change) || context_.state.is(run_stage::shut_out);
+    return is_read && !turn_.is_applying() && (!atomic_now || atomic_now == &context_) &&
+           o.fields().may_erase(o.value()) && !has_too_many_writers(o.fields(), o.value());
+}
+
+void space_turns::erase(object& o) {
+    thread_check::scope inside(context_.threads());
+    if (!o.fields().may_erase(o.value())) refuse_change(node_errc::rights_elsewhere, o);
+    if (o.fields().holds_sequence(o.value())) o.host.changes_sequence();
+    o.fields().erase(o.value());
+    o.past_kept = true;
+}
+
+// ---- the end of a turn
+
+/// Seals the turn. If the disk is behind, the turn instead stays open until the store next commits. More changes then
+/// share one entry, so there is less to write.
+void space_turns::end_turn() {
+    bool waits = log_.is_half_full() && log_.awaits_commit() && turn_.makes_entry();
+    turn_.end_has_come(waits);
+    if (!rare_path<"turn: it stays open until the next commit">(waits)) seal();
+}
+
+void space_turns::end_waiting_turn() {
+    if (!turn_.ends_at_commit()) return;
+    if (context_.state.allows(activity::write)) {
+        turn_.end_has_come(false);
+        seal();
+    } else if (turn_.plan_end()) // the failure may be noticed in the middle of other work
+        context_.post([this] { end_turn(); });
+}
+
+std::uint64_t space_turns::seal() {
+    thread_check::scope inside(context_.threads());
+    if (turn_.is_atomic()) throw_bad_call("seal() or snapshot() was called inside an atomic: call it before or after");
+    return seal_turn(context_.setup.thresholds.entry_bytes);
+}
+
+void space_turns::try_seal() {
+    if (!context_.is_stopped() && may_seal()) seal();
+}
+
+void space_turns::seal_and_hold() {
+    holds_entry_ = true;
+    seal();
+    holds_entry_ = false;
+}
+
+/// Adds the types of the changed objects to the schema. This is done at the end of the turn, when it is known which
+/// objects are in the entry. Ephemeral values need no schema, and neither do expired objects that were only read.
+void space_turns::describe_types() {
+    for (std::size_t k = 0; k < turn_.size(); ++k)
+        if (auto& o = turn_[k]; !o.type->described && o.makes_entry() && !o.was_only_looked_at())
+            types_.schema.describe(*o.type, context_.writer().node);
+}
+
+/// Makes the entries of the running turn: one, or more if it is larger than `entry_bytes`. Returns the number of the
+/// last one; 0 if no entry was made.
+std::uint64_t space_turns::seal_turn(std::size_t entry_bytes) {
+    thread_check::scope inside(context_.threads());
+    auto& observer = context_.observer();
+    for (auto o : turn_.drop_unchanged()) objects_.unpin(*o);
+    if (turn_.empty()) {
+        observer.turn_ended();
+        return 0;
+    }
+    describe_types();
+    // The reserved objects go first, even if they were changed last. The other deltas cannot be read without the
+    // schema, and announcements of presence depend on our lease.
+    auto changed = turn_.take(objects_.reserved());
+    std::uint64_t made = 0;
+    for (std::size_t from = 0; from < changed.size();)
+        if (auto number = make_entry(changed, from, entry_bytes)) made = number;
+    observer.turn_ended();
+    for (auto o : changed) objects_.unpin(*o);
+    tombstones_ += maker_.take_tombstones();
+    observer.changes_ended();
+    return made;
+}
+
+/// Makes an entry of the objects from changed[from] on, until it has about `entry_bytes`. Advances `from` past them.
+std::uint64_t space_turns::make_entry(std::vector<object*> const& changed, std::size_t& from, std::size_t entry_bytes) {
+    auto flushed = [this](object& o, bool erased) {
+        if (erased || !ephemerals_.empty()) context_.observer().object_flushed(o, ephemerals_, erased, turn_.stamp());
+        ephemerals_.clear();
+    };
+    auto written = maker_.flush(changed, from, entry_bytes, turn_.stamp(), ephemerals_, flushed);
+    if (written.empty()) return 0;
+    for (;;) { // too many dependencies for one entry go into extra entries; only the last entry has the deltas
+        auto made = maker_.next();
+        auto position = publish(made);
+        if (rare_path<"turn: an entry has only dependencies">(!made.is_last)) continue;
+        mark_unsaved(written, made.of, position);
+        dot const at(context_.self, made.of.number);
+        for (auto o : written)
+            context_.observer().object_changed(*o, {change_cause::entry, false, std::exchange(o->changed, 0), at});
+        return made.of.number;
+    }
+}
+
+/// Passes our entry to the log and to the peers. Returns its position in the log.
+std::uint64_t space_turns::publish(entry_maker::made const& made) {
+    auto& e = made.of;
+    auto position = log_.append(e, made.prior);
+    sent_.writer = e.writer;
+    sent_.first = e.number;
+    sent_.first_stamp = e.stamp;
+    sent_.prior = made.prior;
+    sent_.count = 0;
+    sent_.bodies.clear();
+    sent_.add(e.body);
+    auto& counts = context_.counts;
+    bool const has_file = types_.codec.has_file();
+    if (!counts.made++) counts.first_stamp = e.stamp;
+    if (has_file) counts.saves.made(position, context_.now());
+    // The first entry of a run names the last entry of the previous run. It is held back from peers until it and all
+    // its dependencies are on disk.
+    bool const hold = has_file && (made.is_first || holds_entry_);
+    gossip_.run([&](auto& m, auto& out) { m.sealed(sent_, hold, out); });
+    context_.observer().entry_logged(e, false);
+    return position;
+}
+
+void space_turns::mark_unsaved(std::vector<object*> const& written, entry const& e, std::uint64_t position) {
+    if (!types_.codec.has_file()) return;
+    auto& saver = objects_.saver();
+    if (objects_.cold().has_unknown())
+        for (auto o : written) objects_.cold().needs(*o->type, o->key, dot(context_.self, e.number));
+    // Only large objects keep their deltas, so the entry is taken apart only for them.
+    if (std::none_of(written.begin(), written.end(), [&](object* o) { return saver.is_large(*o); })) {
+        for (auto o : written) saver.changed(*o, position);
+        return;
+    }
+    each_object_delta(maker_.body().delta, [&](object_delta const& one) {
+        saver.changed(*objects_.find(types_.registry.named(one.type), one.key), position, e, maker_.body(), one.delta);
+        return true;
+    });
+}
+
+// ---- atomics
+
+void space_turns::begin_atomic() {
+    if (atomic_now == &context_)
+        throw_bad_call("an atomic was started inside an atomic of the same space: make all changes in one");
+    require_own_atomic();
+    seal();
+    inside_atomic_.emplace(context_.threads());
+    types_.codec.host().set_undo(&turn_.begin_atomic());
+    atomic_now = &context_;
+}
+
+std::uint64_t space_turns::commit_atomic() {
+    describe_types();
+    auto bytes = turn_.bytes();
+    // An entry can name at most writers_erased_max writers. Count those of the turn only if the space knows more.
+    bool names_too_many = context_.table.size() > writers_erased_max && turn_.writers() > writers_erased_max;
+    if (bytes > atomic_bytes_max || names_too_many) {
+        roll_back();
+        throw boost::system::system_error(node_errc::turn_too_large,
+                                          "an atomic with " + std::to_string(bytes) + " bytes");
+    }
+    end_atomic();
+    turn_.end_atomic();
+    return seal_turn(entry_maker::one_entry);
+}
+
+void space_turns::roll_back() {
+    end_atomic();
+    auto changed = turn_.roll_back();
+    auto schema = types_.schema.get();
+    if (std::find(changed.begin(), changed.end(), schema) != changed.end())
+        for (auto& [name, t] : types_.registry) t->described = t.get() == schema->type;
+    context_.observer().turn_ended();
+    for (auto o : changed) objects_.unpin(*o);
+}
+
+/// After this call, changes are no longer recorded for undo, and other spaces may be changed again.
+void space_turns::end_atomic() {
+    types_.codec.host().set_undo(nullptr);
+    atomic_now = nullptr;
+    inside_atomic_.reset();
+}
+
+} // namespace dunlin

@@ -1,0 +1,91 @@
+// Space turns: collects the changes of this node in turns, and makes an entry of each turn.
+//
+// A turn begins with the first change. It ends when the posted seal runs, when an atomic begins or ends, when seal() is
+// called, or before an entry of a peer is applied. So nothing from peers is ever applied in the middle of a turn.
+//
+// Sealing makes the entry (entry_maker.hpp), gives it to the log and to the gossip, marks the objects as unsaved, and
+// then tells the observer.
+// Threads  Used only on the executor of the space.
+//
+// Folder lib/space/turns/: how a change becomes an entry, and how the entry of a peer is applied. Read next:
+// entry_applier.hpp.
+#pragma once
+#include "../objects/space_objects.hpp"
+#include "entry_maker.hpp"
+#include "turn.hpp"
+
+namespace dunlin {
+
+class space_turns {
+public:
+    space_turns(space_context& context, space_types& types, space_log& log, gossip_runner& gossip,
+                space_objects& objects);
+    /// Called when this run has its writer, and the heads are complete.
+    void own();
+
+    // ---- whether a change is possible
+    /// True if the program's next change would be refused.
+    bool overloaded() const { return !context_.state.allows(activity::change) || log_.is_full(); }
+    bool in_atomic() const { return turn_.is_atomic(); }
+    /// False inside an atomic, and while changes of a peer are applied.
+    bool may_seal() const { return !turn_.is_atomic() && !turn_.is_applying(); }
+    /// True if a feature may change objects now.
+    bool may_housekeep() const { return context_.state.allows(activity::housekeep) && may_seal() && !log_.is_full(); }
+
+    // ---- changes. object_host (object.hpp) explains the first three
+    void touched(object& o);
+    void take_in_turn(object& o);
+    bool may_begin_anew(object& o) const;
+    /// Throws rights_elsewhere if a bounded counter in the object has rights that are not in this run's pocket.
+    void erase(object& o);
+
+    // ---- the end of a turn
+    /// Ends the running turn and makes its entry. Returns the number of the entry, or 0 if nothing was changed.
+    std::uint64_t seal();
+    /// Seals if that is possible now, so that a reader sees the changes. A reader inside an atomic does not.
+    void try_seal();
+    /// Seals. The entry is sent only when it is on disk, so that no peer sees what a crash could undo.
+    void seal_and_hold();
+    /// Called after each commit of the store, and when the file fails. Ends a turn that was waiting for the disk.
+    void end_waiting_turn();
+
+    // ---- atomics
+    void begin_atomic();
+    std::uint64_t commit_atomic();
+    void roll_back();
+
+    // ---- changes of peers
+    /// Calls f, which joins them into objects. Meanwhile no object may be changed in any other way.
+    template <class F> void apply(F f) {
+        turn_.begin_applying();
+        f();
+        turn_.end_applying();
+    }
+    /// Counts the tombstones that entries have made since the start. An applier adds those of peers' entries.
+    std::size_t& tombstones() { return tombstones_; }
+
+private:
+    space_context& context_;
+    space_types& types_;
+    space_log& log_;
+    gossip_runner& gossip_;
+    space_objects& objects_;
+    turn turn_;
+    entry_maker maker_;
+    std::optional<thread_check::scope> inside_atomic_;
+    series sent_;                              // our last entry; kept here so that turns reuse its buffer
+    std::vector<ephemeral_update> ephemerals_; // the values that the object being flushed has set
+    std::size_t tombstones_ = 0;
+    bool holds_entry_ = false; // inside of seal_and_hold()
+
+    void require_own_atomic() const;
+    void end_turn();
+    void describe_types();
+    std::uint64_t seal_turn(std::size_t entry_bytes);
+    std::uint64_t make_entry(std::vector<object*> const& changed, std::size_t& from, std::size_t entry_bytes);
+    std::uint64_t publish(entry_maker::made const& made);
+    void mark_unsaved(std::vector<object*> const& written, entry const& e, std::uint64_t position);
+    void end_atomic();
+};
+
+} // namespace dunlin
