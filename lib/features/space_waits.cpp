@@ -35,6 +35,7 @@ void space_waits::for_copies(dot change, std::size_t copies, nanoseconds deadlin
     thread_check::scope inside(context_.threads());
     if (!change) return answer(std::move(handler), {});
     if (auto why = context_.ended()) return answer(std::move(handler), why);
+    if (file_.error() && !log_.is_saved(change)) return answer(std::move(handler), file_.unsaved());
     auto& w = copied_.emplace_back(wait{keep(std::move(handler)), change, copies, nullptr});
     context_.post([this] { copies_changed(); });
     if (deadline == nanoseconds::max()) return;
@@ -43,8 +44,10 @@ void space_waits::for_copies(dot change, std::size_t copies, nanoseconds deadlin
         auto one = weak.lock();
         // Make the error first, because take() destroys the timer, and this lambda with it.
         auto waited = std::chrono::duration_cast<std::chrono::milliseconds>(deadline).count();
-        auto subject = std::to_string(copies_of(change)) + " of " + std::to_string(copies) + " copies after " +
-                       std::to_string(waited) + " ms";
+        auto have = copies_of(change);
+        auto subject = have < copies ? std::to_string(have) + " of " + std::to_string(copies) + " copies"
+                                     : std::string("the change is not on this node's disk");
+        subject += " after " + std::to_string(waited) + " ms";
         auto ec = explained(node_errc::timed_out, subject, explained_by_others);
         if (take(copied_, weak)) std::move (*one)(ec);
     });
@@ -127,8 +130,8 @@ void space_waits::entries_saved() {
 
 void space_waits::copies_changed() {
     std::erase_if(copied_, [&](wait& w) {
-        bool is = w.copies ? copies_of(w.change) >= w.copies : log_.is_saved(w.change);
-        if (!is) return false;
+        // Peers can be faster than our own disk, but the change must also survive a crash of this node.
+        if (!log_.is_saved(w.change) || (w.copies && copies_of(w.change) < w.copies)) return false;
         post(w.handler, {});
         return true;
     });

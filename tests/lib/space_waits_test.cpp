@@ -100,6 +100,29 @@ TEST_F(space_waiting, for_copies_ends_when_they_are_there_or_with_its_deadline) 
     EXPECT_EQ(waits().size(), 1u) << "without a deadline";
 }
 
+TEST_F(space_waiting, for_copies_needs_our_own_disk_however_many_peers_have_the_change) {
+    change(); // the first entry of a run is sent only when it is on disk
+    later();
+    s.hold_disk();
+    auto made = change();
+    waits().for_copies(made, 2, 5s, note("soon"));
+    waits().for_copies(made, 1, 1min, note("one"));
+    waits().for_copies(made, 2, 1min, note("two"));
+    copy_to(2, made);
+    copy_to(3, made);
+    EXPECT_EQ(later(10s), strings{"soon failed"});
+    EXPECT_NE(error.message().find("not on this node's disk after 5000 ms"), std::string::npos) << error.message();
+    s.release_disk();
+    EXPECT_EQ(later(), (strings{"one", "two"}));
+}
+
+TEST_F(space_waiting, for_copies_fails_at_once_while_the_file_has_failed) {
+    s.fail_file();
+    waits().for_copies(change(), 1, 1min, note("one"));
+    EXPECT_EQ(later(), strings{"one failed"});
+    EXPECT_EQ(error, node_errc::unsaved);
+}
+
 TEST_F(space_waiting, for_what_is_there_ends_at_once) {
     auto saved = change();
     s.settle();
