@@ -46,12 +46,16 @@ void node_links::refresh(std::function<void()> then) {
         }
         if (then) then();
     };
-    each_entry(guest_type_, [this, read](auto, auto const& guests) {
-        guests_.clear();
+    // A node that is missing in these two lists counts as a member, or as an older release. So a failure of the file
+    // ends the reading, and a damaged row leaves what was known.
+    each_entry(guest_type_, [this, read](auto guests_ec, auto const& guests) {
+        if (guests_ec.category() == store_category()) return read(guests_ec, guests);
+        if (!guests_ec) guests_.clear();
         for (auto& o : guests)
             if (node_id n; o->live() && read_hex(o->key, n)) guests_.insert(n);
-        each_entry(reader_type_, [this, read](auto, auto const& readers) {
-            readers_.clear();
+        each_entry(reader_type_, [this, read](auto readers_ec, auto const& readers) {
+            if (readers_ec.category() == store_category()) return read(readers_ec, readers);
+            if (!readers_ec) readers_.clear();
             for (auto& o : readers)
                 if (node_id n; o->live() && read_hex(o->key, n))
                     readers_[n] = static_cast<reader_entry const*>(std::as_const(*o).value())->kinds;
@@ -204,7 +208,9 @@ static void fill_in(object& o, known_peer const& who, bool member) {
 /// node would briefly look like a node of the first release.
 void node_links::write_reader(known_peer const& who, std::function<void()> then) {
     auto known = readers_.find(who.node);
-    if ((known == readers_.end() ? 0 : known->second) == who.kinds) return then();
+    // A node without a file erases both objects when it leaves. readers_ is older than roster_, and may not show it.
+    bool may_be_erased = who.kinds && std::ranges::none_of(roster_, [&](auto& p) { return p.node == who.node; });
+    if (!may_be_erased && (known == readers_.end() ? 0 : known->second) == who.kinds) return then();
     roster_space_->open(*reader_type_, hex_of(who.node),
                         [space = roster_space_, who, then](boost::system::error_code ec, object* o) {
                             if (ec) return;
@@ -244,22 +250,15 @@ void node_links::leave(std::function<void()> done) {
     erase_own({roster_type_, reader_type_, guest_type_}, std::move(done));
 }
 
-/// Erases the object of each of these types that describes this node. Begins with the last type.
+/// Erases the object of each of these types that describes this node. They are in memory, because it has no file. One
+/// entry erases them all: a roster_entry without the others would look like a node of the first release.
 void node_links::erase_own(std::vector<object_type*> types, std::function<void()> then) {
-    if (types.empty()) return then();
-    auto& last = *types.back();
-    types.pop_back();
-    roster_space_->open(last, hex_of(node_.id()),
-                        [this, alive = std::weak_ptr(alive_), space = roster_space_, types, then](auto ec, object* o) {
-                            if (!ec) {
-                                if (o->live() && !space->stopped() && !space->overloaded()) {
-                                    space->turns().erase(*o);
-                                    space->seal();
-                                }
-                                space->unpin(*o);
-                            }
-                            if (alive.lock()) erase_own(types, then);
-                        });
+    auto& space = *roster_space_;
+    if (space.stopped() || space.overloaded()) return then();
+    for (auto type : types)
+        if (auto o = space.find(*type, hex_of(node_.id())); o && o->live()) space.turns().erase(*o);
+    space.seal();
+    then();
 }
 
 /// Tells the spaces which nodes may still write. A run is closed only when all these nodes have agreed. A node without

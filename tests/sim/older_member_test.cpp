@@ -135,3 +135,26 @@ TEST(older_member, prevents_changes_of_texts_and_lists_and_is_named) {
     all_changes_give(c, 1, "");
     ASSERT_SETTLES(c);
 }
+
+// The slow disks make the members read the parts of the roster at different times, while the guest is still linked.
+TEST(older_member, is_not_seen_in_a_node_without_a_file_that_has_left) {
+    for (std::uint64_t k = 0; k < 60; ++k) {
+        cluster c(2, seed(42157) + k);
+        auto guest = c.add([](std::size_t, dunlin::options& o) { o.data(":memory:"); });
+        c.restart(guest);
+        c.advance(5s);
+        for (std::size_t i = 0; i < 2; ++i) c.disk(i).timing.sync_mean = 300ms;
+        c.spawn(0, [](dunlin::node& n) -> awaitable<void> { // reads wait behind these saves
+            dunlin::ref<player> p = co_await n.open<player>("alice");
+            for (int saves = 0; saves < 20; ++saves) {
+                p->score += 1;
+                co_await n.seal().saved();
+            }
+        });
+        c.restart(c.add([](std::size_t, dunlin::options& o) { o.data(":memory:"); })); // the roster is read again
+        c.advance(k % 12 * 200ms);
+        c.stop(guest);
+        c.advance(20s);
+        for (std::size_t i = 0; i < 2; ++i) EXPECT_EQ(refusal(c, i, [](papers& p) { p.note += "x"; }), "") << k;
+    }
+}
