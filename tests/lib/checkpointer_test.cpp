@@ -44,6 +44,17 @@ TEST_F(changed_rows, are_written_up_to_a_position_of_the_log) {
     EXPECT_EQ(space.get<stored_lamp>(waiting[1]).lit.value(), 1);
 }
 
+TEST_F(changed_rows, keep_their_entries_above_the_checkpoint_row_until_they_are_written) {
+    change_many(100);
+    space.hold_disk();
+    while (!objects().rows().is_writing_much()) objects().rows().write(erase_write{name_of("z")}, 0, [](auto&) {});
+    checkpoint();                                                  // it waits for the disk after its first step
+    for (int n = 0; n < 100; ++n) add_resident(std::to_string(n)); // too late for the objects that it has written
+    space.release_disk();
+    space.restart();
+    for (int n = 0; n < 100; ++n) EXPECT_EQ(space.get<stored_lamp>(std::to_string(n)).lit.value(), 2) << n;
+}
+
 TEST_F(changed_rows, are_written_some_at_a_time) {
     change_many(100);
     space.hold_disk();
