@@ -109,7 +109,9 @@ private:
     void roster_unreadable(boost::system::error_code ec);
     void send_members(std::shared_ptr<space_peers> const& side);
     bool all_registered() const;
-    void read_roster(std::vector<std::shared_ptr<object>> const& objects);
+    using object_list = std::vector<std::shared_ptr<object>>;
+    void note_readers(object_list const& readers, object_list const& roster);
+    void read_roster(object_list const& objects);
     void register_nodes();
     void tell_cluster();
     void name_nodes(cluster_view& view) const;

@@ -31,9 +31,13 @@ void node_links::refresh_soon(std::chrono::milliseconds delay) {
 /// can become complete without a sync.
 void node_links::refresh_when_synced(std::chrono::milliseconds at_most) {
     if (std::exchange(awaits_sync_, true)) return;
-    roster_space_->waits().for_sync(at_most, while_alive(std::weak_ptr(alive_), [this](auto) {
+    auto until = node_.seams().clock.steady_now() + at_most;
+    roster_space_->waits().for_sync(at_most, while_alive(std::weak_ptr(alive_), [this, until](auto ec) {
                                         awaits_sync_ = false;
-                                        refresh_soon(std::chrono::milliseconds(0));
+                                        // A space that has stopped fails at once. Reading at once would never end.
+                                        auto left = until - node_.seams().clock.steady_now();
+                                        if (!ec || left < left.zero()) left = left.zero();
+                                        refresh_soon(std::chrono::ceil<std::chrono::milliseconds>(left));
                                     }));
 }
 
@@ -53,15 +57,26 @@ void node_links::refresh(std::function<void()> then) {
         if (!guests_ec) guests_.clear();
         for (auto& o : guests)
             if (node_id n; o->live() && read_hex(o->key, n)) guests_.insert(n);
-        each_entry(reader_type_, [this, read](auto readers_ec, auto const& readers) {
-            if (readers_ec.category() == store_category()) return read(readers_ec, readers);
-            if (!readers_ec) readers_.clear();
-            for (auto& o : readers)
-                if (node_id n; o->live() && read_hex(o->key, n))
-                    readers_[n] = static_cast<reader_entry const*>(std::as_const(*o).value())->kinds;
-            each_entry(roster_type_, read);
+        // A node's reader_entry is written before its roster_entry, so it must be read after it.
+        each_entry(roster_type_, [this, read](auto roster_ec, auto const& roster) {
+            if (roster_ec) return read(roster_ec, roster);
+            each_entry(reader_type_, [this, read, roster](auto readers_ec, auto const& readers) {
+                if (readers_ec.category() == store_category()) return read(readers_ec, readers);
+                note_readers(readers, roster);
+                read(boost::system::error_code(), roster);
+            });
         });
     });
+}
+
+/// A guest may have erased both of its objects since `roster` was read. So a record stays while the roster names it.
+void node_links::note_readers(object_list const& readers, object_list const& roster) {
+    auto before = std::exchange(readers_, {});
+    for (auto& o : roster)
+        if (node_id n; read_hex(o->key, n) && before.contains(n)) readers_[n] = before[n];
+    for (auto& o : readers)
+        if (node_id n; o->live() && read_hex(o->key, n))
+            readers_[n] = static_cast<reader_entry const*>(std::as_const(*o).value())->kinds;
 }
 
 /// Reads all objects of one type in the roster's space. `read` is not called if this node_links is destroyed first.
@@ -103,7 +118,7 @@ void node_links::send_members(std::shared_ptr<space_peers> const& side) {
     boost::asio::post(side->executor(), [side, others, guests, whole = whole_] { side->count(others, guests, whole); });
 }
 
-void node_links::read_roster(std::vector<std::shared_ptr<object>> const& objects) {
+void node_links::read_roster(object_list const& objects) {
     std::vector<known_peer> now;
     std::set<node_id> members;
     for (auto& o : objects) {
@@ -208,7 +223,7 @@ static void fill_in(object& o, known_peer const& who, bool member) {
 /// node would briefly look like a node of the first release.
 void node_links::write_reader(known_peer const& who, std::function<void()> then) {
     auto known = readers_.find(who.node);
-    // A node without a file erases both objects when it leaves. readers_ is older than roster_, and may not show it.
+    // A node without a file erases both objects when it leaves. readers_ may not show that yet.
     bool may_be_erased = who.kinds && std::ranges::none_of(roster_, [&](auto& p) { return p.node == who.node; });
     if (!may_be_erased && (known == readers_.end() ? 0 : known->second) == who.kinds) return then();
     roster_space_->open(*reader_type_, hex_of(who.node),
