@@ -2,6 +2,9 @@
 # Fewer tests would need less CPU time in total, but could not be spread evenly over two cores.
 function(dunlin_clang_tidy name)
   file(GLOB_RECURSE files CONFIGURE_DEPENDS ${ARGN})
+  if(NOT TARGET stack_redis_service) # hiredis is not installed
+    list(FILTER files EXCLUDE REGEX "/redis_service\\.cpp$")
+  endif()
   dunlin_test(long clang_tidy_${name} bash ${PROJECT_SOURCE_DIR}/tests/clang_tidy.sh ${dunlin_include} ${files})
 endfunction()
 dunlin_clang_tidy(crdt_net crdt/*.cpp net/*.cpp)

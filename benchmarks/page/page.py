@@ -22,11 +22,12 @@ TOP = Path(__file__).resolve().parents[2]
 OUTPUT = TOP / "build" / "page"
 DATA = OUTPUT / "data"  # the files of nodes and servers
 IDLE_CORES = 0.15  # a machine on which more cores work is not idle
-WHOLE_SECONDS = 580
-PART_SECONDS = {"stack": 150, "peers": 270, "dunlin": WHOLE_SECONDS}  # in order; the last part gets the rest
+WHOLE_SECONDS = 760
+PART_SECONDS = {"stack": 180, "cluster": 180, "peers": 270, "dunlin": WHOLE_SECONDS}  # in order; the last gets the rest
 QUICK_SECONDS = 45  # for one run of a benchmark that is not long
 STACK_PACKAGES = {"python3-fastapi": "FastAPI", "python3-uvicorn": "uvicorn", "postgresql": "PostgreSQL",
-                  "redis-tools": "Redis", "wrk": "wrk"}
+                  "redis-tools": "Redis", "libhiredis-dev": "hiredis", "wrk": "wrk"}
+CLUSTER_PACKAGES = {"redis-tools": "Redis", "wrk": "wrk"}
 
 
 class Failed(Exception):
@@ -87,10 +88,19 @@ class Run:
         rounds = 1 if self.is_short else 3
         printed = execute("stack", [sys.executable, "-B", TOP / "benchmarks/stack/bench.py",
                                     self.programs / "stack_service", "--seconds=1", f"--rounds={rounds}",
-                                    f"--folder={DATA}"], deadline)
-        loads, _, sizes = (block for block in printed.strip().split("\n\n") if block.startswith("|"))
-        return (f"{loads}\n\n{sizes}\n\n"
+                                    f"--redis-service={self.programs / 'stack_redis_service'}", f"--folder={DATA}"],
+                          deadline)
+        python, redis, _, sizes = (block for block in printed.strip().split("\n\n") if block.startswith("|"))
+        return (f"{python}\n\n{redis}\n\n{sizes}\n\n"
                 f"Rounds: {rounds}, of one second each. Versions: {machine.package_versions(STACK_PACKAGES)}.")
+
+    def cluster(self, deadline: float) -> str:
+        rounds, seconds = (1, 1) if self.is_short else (3, 2)
+        printed = execute("cluster", [sys.executable, "-B", TOP / "benchmarks/cluster/cluster.py", "writes",
+                                      f"--service={self.programs / 'stack_service'}", f"--seconds={seconds}",
+                                      f"--rounds={rounds}", f"--folder={DATA}"], deadline)
+        return (f"{printed.strip()}\n\n"
+                f"Rounds: {rounds}, of {seconds} s each. Versions: {machine.package_versions(CLUSTER_PACKAGES)}.")
 
     def peers(self, deadline: float) -> str:
         table = OUTPUT / "peers.md"
@@ -164,12 +174,20 @@ def write(page: Path, name: str, markdown: str) -> None:
     page.write_text(f"{text[:begin]}\n{markdown}\n\n{text[end:]}")
 
 
+def what_differs(page: Path, description: str) -> str:
+    """The lines of the description that are not at the top of the page, for a table that is newer than the others."""
+    known = place_of("machine", page.read_text())[1].splitlines()
+    lines = [line for line in description.splitlines() if line not in known]
+    return "\n".join([" Unlike at the top of this page:\n", *lines]) if lines else ""
+
+
 def read_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="./run bench page", description=__doc__.splitlines()[0], allow_abbrev=False)
     parser.add_argument("--busy", action="store_true", help="measure even if the machine is not idle")
-    parser.add_argument("--only", action="append", choices=list(PART_SECONDS), help="keep the other parts' tables")
+    parser.add_argument("--only", action="extend", nargs="+", choices=list(PART_SECONDS), metavar="PART",
+                        help="measure only these of %(choices)s, and keep the other tables")
     parser.add_argument("--programs", type=Path, default=TOP / "build/release", metavar="FOLDER",
-                        help="use crdt_bench, lib_bench and stack_service of this build folder, and build nothing")
+                        help="use the programs of this build folder, and build nothing")
     parser.add_argument("--page", type=Path, default=TOP / "docs/performance.md", metavar="FILE")
     parser.add_argument("--short", action="store_true",
                         help="only check that the command works, and write to a copy of the page in build/page")
@@ -196,7 +214,9 @@ def main() -> int:
     run = Run(wanted.programs.resolve(), wanted.short)
     os.environ.update(DUNLIN_BENCH=str(run.programs / "crdt_bench"), DUNLIN_BENCH_DIR=str(DATA))
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("Ended by a signal."))
-    write(page, "machine", machine.describe(run.programs, DATA))
+    description = machine.describe(run.programs, DATA)
+    if not wanted.only:  # otherwise the top of the page must still describe the tables that are kept
+        write(page, "machine", description)
     for name, seconds in PART_SECONDS.items():
         if wanted.only and name not in wanted.only:
             continue
@@ -210,7 +230,7 @@ def main() -> int:
             continue
         before, busy = busy, machine.busy_cores(2)
         write(page, name, f"{markdown}\n\nMeasured at {begun}. Other programs used {before:.0%} of a core before, "
-                          f"and {busy:.0%} after.")
+                          f"and {busy:.0%} after.{what_differs(page, description)}")
     say(f"Wrote {page}. Problems: {len(run.problems)}")
     for text in run.problems:
         say(f"- {text}")

@@ -1,6 +1,6 @@
-"""Runs the same service on the usual stack and on dunlin, in turn, and prints what each needs. See `./run bench stack`.
+"""Runs the same service on FastAPI, in C++ with Redis, and on dunlin, in turn, and prints what each needs.
 
-All figures are medians. Ends with status 2 if something is not installed.
+See `./run bench stack`. All figures are medians. Ends with status 2 if something is not installed.
 """
 import argparse
 import asyncio
@@ -9,18 +9,16 @@ import http.client
 import importlib.util
 import json
 import os
-import shutil
-import signal
 import statistics
 import subprocess
 import sys
-import tempfile
 
 import servers
+from servers import figure
 
 COUNT = 1000  # counters and carts; load.lua has the same number
 SKUS = 5  # items in each cart at the start
-LOADS = [  # title, load of the stack, load of dunlin, connections
+LOADS = [  # title, load of the stack, load of the two C++ services, connections
     ("constant answer", "constant", "constant", 50),
     ("read", "read", "read", 50),
     ("nine reads per write", "mixed", "mixed", 50),
@@ -29,8 +27,9 @@ LOADS = [  # title, load of the stack, load of dunlin, connections
     ("write, saved", "write", "write_saved", 50),
     ("write, saved, 1 connection", "write", "write_saved", 1),
 ]
-CODE = {"stack": ["app.py", "schema.sql"], "dunlin": ["service.cpp"]}
-COMPONENTS = {"stack": "3: FastAPI, PostgreSQL, Redis", "dunlin": "1"}
+TITLES = {"stack": "FastAPI stack", "redis": "C++ with Redis", "dunlin": "dunlin"}
+CODE = {"stack": ["app.py", "schema.sql"], "redis": ["redis_service.cpp"], "dunlin": ["service.cpp"]}
+COMPONENTS = {"stack": "3: FastAPI, PostgreSQL, Redis", "redis": "2: the service, Redis", "dunlin": "1"}
 
 
 def missing():
@@ -68,28 +67,35 @@ def asker(side):
     return ask
 
 
-def fill_dunlin(ask):
+def fill_service(ask):
+    """For dunlin and for the service with Redis, which have the same routes."""
     for k in range(1, COUNT + 1):
         ask("PATCH", f"/v1/main/counter/{k}?wait=no", {"op": "add", "path": "/n", "value": 1})
-        items = [{"op": "add", "path": f"/items/sku{s}", "value": 1} for s in range(1, SKUS + 1)]
-        ask("PATCH", f"/v1/main/cart/{k}?wait=no", items)
+        for s in range(1, SKUS + 1):
+            ask("PATCH", f"/v1/main/cart/{k}?wait=no", {"op": "add", "path": f"/items/sku{s}", "value": 1})
 
 
-def compare(stack, dunlin):
-    """Both must give the same answers, also after a change."""
-    one_more = {"op": "add", "path": "/n", "value": 1}
+def answers(side):
+    """What the side answers to some requests, before and after a change."""
+    ask, found = asker(side), []
     for _ in range(2):
-        pairs = [
-            (stack("GET", "/constant"), dunlin("GET", "/constant")),
-            (stack("POST", "/counter/7"), dunlin("PATCH", "/v1/main/counter/7", one_more)),
-            (stack("GET", "/counter/7"), dunlin("GET", "/v1/main/counter/7")),
-            (stack("GET", "/cart/7"), dunlin("GET", "/v1/main/cart/7")),
-        ]
-        for one, other in pairs:
-            if one != other:
-                raise servers.Failed(f"The two services do not give the same answer: {one} and {other}")
-        stack("POST", "/cart/7", {"sku": "sku9", "quantity": 2})
-        dunlin("PATCH", "/v1/main/cart/7", {"op": "add", "path": "/items/sku9", "value": 2})
+        if side.name == "stack":
+            found += [ask("GET", "/constant"), ask("POST", "/counter/7"), ask("GET", "/counter/7"),
+                      ask("GET", "/cart/7")]
+            ask("POST", "/cart/7", {"sku": "sku9", "quantity": 2})
+        else:
+            found += [ask("GET", "/constant"),
+                      ask("PATCH", "/v1/main/counter/7", {"op": "add", "path": "/n", "value": 1}),
+                      ask("GET", "/v1/main/counter/7"), ask("GET", "/v1/main/cart/7")]
+            ask("PATCH", "/v1/main/cart/7", {"op": "add", "path": "/items/sku9", "value": 2})
+    return found
+
+
+def compare(sides):
+    expected = answers(sides[-1])
+    for side in sides[:-1]:
+        if (found := answers(side)) != expected:
+            raise servers.Failed(f"{TITLES[side.name]} and dunlin do not give the same answers: {found} and {expected}")
 
 
 # ---- measuring ------------------------------------------------------------------------------------------------------
@@ -99,6 +105,8 @@ def run_load(side, load, connections, seconds):
     """Requests per second, p50 and p99 in µs, and the CPU time of each server in µs per request."""
     script = os.path.join(servers.HERE, "load.lua")
     command = ["wrk", "-t1", f"-c{connections}", f"-d{seconds}s", "-s", script, side.url, "--", side.name, load]
+    if side.name == "redis":  # as durable as dunlin is in this load
+        side.primary.set("appendfsync", "always" if load.endswith("_saved") else "everysec")
     before = side.cpu()
     output = subprocess.run(command, check=True, capture_output=True, text=True, timeout=seconds + 30).stdout
     after = side.cpu()
@@ -115,45 +123,43 @@ def medians(results):
 
 
 def measure(sides, seconds, rounds):
-    """A row for each load: its title, and the medians of each side."""
-    for title, *loads, connections in LOADS:
-        results = [[], []]
+    """A row for each load: its title, and the medians by the name of the side."""
+    for title, stack_load, load, connections in LOADS:
+        results = {side.name: [] for side in sides}
         for _ in range(rounds + 1):
-            for side, load, found in zip(sides, loads, results):
-                found.append(run_load(side, load, connections, seconds))
-        yield title, *(medians(found[1:]) for found in results)  # the first run fills caches
+            for side in sides:
+                own_load = stack_load if side.name == "stack" else load
+                results[side.name].append(run_load(side, own_load, connections, seconds))
+        row = {name: medians(found[1:]) for name, found in results.items()}  # the first run fills caches
+        rates = ", ".join(f"{TITLES[name]} {figure(result['rate'])}" for name, result in row.items())
+        print(f"  {title}, per second: {rates}", file=sys.stderr, flush=True)
+        yield title, row
 
 
 # ---- the tables -----------------------------------------------------------------------------------------------------
 
 
-def figure(number):
-    """With three digits that count."""
-    text = f"{number:.3g}"
-    return f"{float(text):,.0f}" if "e" in text else text
-
-
-def print_loads(rows):
-    """Prints each row as soon as it was measured, and returns them all."""
-    print("stack / dunlin, and how many times better dunlin is\n")
-    print("| Load | Requests per second | | p50, ms | p99, ms | CPU time per request, µs | |")
+def print_loads(name, rows):
+    """Compares one side with dunlin. Bold numbers say how many times better dunlin is."""
+    print(f"| {TITLES[name]} / dunlin | Requests per second | | p50, ms | p99, ms | CPU time per request, µs | |")
     print("|---" * 7 + "|")
-    done = []
-    for title, stack, dunlin in rows:
+    for title, row in rows:
+        other, dunlin = row[name], row["dunlin"]
+
         def both(key, unit=1):
-            return f"{figure(stack[key] / unit)} / {figure(dunlin[key] / unit)}"
-        rate, cpu = dunlin["rate"] / stack["rate"], stack["cpu"] / dunlin["cpu"]
+            return f"{figure(other[key] / unit)} / {figure(dunlin[key] / unit)}"
+        rate, cpu = dunlin["rate"] / other["rate"], other["cpu"] / dunlin["cpu"]
         print(f"| {title} | {both('rate')} | **{rate:.1f}** | {both('p50', 1000)} | {both('p99', 1000)} "
-              f"| {both('cpu')} | **{cpu:.1f}** |", flush=True)
-        done.append((title, stack | dunlin))
-    return done
+              f"| {both('cpu')} | **{cpu:.1f}** |")
+    print()
 
 
 def print_servers(sides, rows):
-    names = [server.name for side in sides for server in side.servers]
-    print("\n| CPU time per request, µs | " + " | ".join(names) + " |\n" + "|---" * (len(names) + 1) + "|")
-    for title, result in rows:
-        print(f"| {title} | " + " | ".join(figure(result[name]) for name in names) + " |")
+    columns = [(side.name, server.name) for side in sides for server in side.servers]
+    print("| CPU time per request, µs | " + " | ".join(server for _, server in columns) + " |")
+    print("|---" * (len(columns) + 1) + "|")
+    for title, row in rows:
+        print(f"| {title} | " + " | ".join(figure(row[side][server]) for side, server in columns) + " |")
 
 
 def lines_of_code(files):
@@ -163,12 +169,12 @@ def lines_of_code(files):
     for name in files:
         with open(os.path.join(servers.HERE, name)) as file:
             comment = comments[os.path.splitext(name)[1]]
-            count += sum(1 for line in file if line.strip() and not line.startswith(comment))
+            count += sum(1 for line in file if line.strip() and not line.lstrip().startswith(comment))
     return count
 
 
 def print_sizes(sides):
-    print("\n| | " + " | ".join(side.name for side in sides) + " |\n|---|---|---|")
+    print("\n| | " + " | ".join(TITLES[side.name] for side in sides) + " |\n" + "|---" * (len(sides) + 1) + "|")
     cells = []
     for side in sides:
         memory = {server.name: server.memory() for server in side.servers}
@@ -179,16 +185,21 @@ def print_sizes(sides):
     print("| components | " + " | ".join(COMPONENTS[side.name] for side in sides) + " |", flush=True)
 
 
-def run(folder, program, seconds, rounds):
-    sides = []
+def run(folder, wanted):
+    sides = []  # dunlin is the last
     try:
         sides.append(servers.start_stack(folder))
-        sides.append(servers.start_dunlin(folder, program))
-        stack, dunlin = map(asker, sides)
+        if wanted.redis_service:
+            sides.append(servers.start_redis_service(folder, wanted.redis_service))
+        sides.append(servers.start_dunlin(folder, wanted.program))
         asyncio.run(fill_stack(sides[0].database))
-        fill_dunlin(dunlin)
-        compare(stack, dunlin)
-        rows = print_loads(measure(sides, seconds, rounds))
+        for side in sides[1:]:
+            fill_service(asker(side))
+        compare(sides)
+        rows = list(measure(sides, wanted.seconds, wanted.rounds))
+        print("Bold numbers say how many times better dunlin is.\n")
+        for side in sides[:-1]:
+            print_loads(side.name, rows)
         print_servers(sides, rows)
         print_sizes(sides)
     finally:
@@ -196,15 +207,11 @@ def run(folder, program, seconds, rounds):
             side.stop()
 
 
-def end(*_):
-    for one in (signal.SIGINT, signal.SIGTERM):  # a second signal must not stop the end of the servers
-        signal.signal(one, signal.SIG_IGN)
-    sys.exit("ended by a signal")
-
-
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("program", help="the service with dunlin, compiled from service.cpp")
+    parser.add_argument("program", type=os.path.abspath, help="the service with dunlin, compiled from service.cpp")
+    parser.add_argument("--redis-service", type=os.path.abspath, metavar="PROGRAM",
+                        help="compiled from redis_service.cpp; without it, that side is left out")
     parser.add_argument("--seconds", type=int, default=3, help="for each load, side and round")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--folder", help="where the servers keep their data (default: beside the program)")
@@ -212,20 +219,8 @@ def main():
     if missing():
         print("skipped stack: not installed:", *missing())
         return 2
-    for one in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(one, end)
-    program = os.path.abspath(wanted.program)
-    folder = tempfile.mkdtemp(prefix="stack-", dir=os.path.abspath(wanted.folder or os.path.dirname(program)))
-    try:
-        run(folder, program, wanted.seconds, wanted.rounds)
-    except servers.Failed as problem:
-        folder = None  # the output of the servers is kept
-        print(problem, file=sys.stderr)
-        return 1
-    finally:
-        if folder:
-            shutil.rmtree(folder, ignore_errors=True)  # initdb may still be deleting its files
-    return 0
+    parent = wanted.folder or os.path.dirname(wanted.program)
+    return servers.run_in_folder("stack-", parent, lambda folder: run(folder, wanted))
 
 
 if __name__ == "__main__":

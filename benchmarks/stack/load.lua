@@ -1,7 +1,7 @@
 -- The load for wrk: wrk -s load.lua URL -- SIDE LOAD. Prints the result as JSON.
---   SIDE  stack or dunlin: the same requests, each in its own form
---   LOAD  constant, read, mixed (nine reads of a cart for each item that is added), write; dunlin also has
---         mixed_saved and write_saved, whose answers wait for the disk as those of PostgreSQL do
+--   SIDE  stack, redis or dunlin: the same requests, each in its own form
+--   LOAD  constant, read, mixed (nine reads of a cart for each item that is added), write; dunlin and redis also
+--         have mixed_saved and write_saved, whose answers wait for the disk as those of PostgreSQL do
 local count = 1000 -- counters and carts
 local json = {["Content-Type"] = "application/json"}
 
@@ -25,6 +25,7 @@ local sides = {
       end,
    },
 }
+sides.redis = sides.dunlin -- redis_service.cpp has the routes of dunlin's gateway
 
 -- The requests are made before the run, so that wrk needs little time for each.
 local function all(make, wait)
@@ -51,7 +52,7 @@ end
 
 function done(summary, latency)
    local e = summary.errors
-   io.write(string.format('{"requests":%d,"seconds":%f,"p50":%d,"p99":%d,"errors":%d}\n', summary.requests,
+   io.write(string.format('{"requests":%d,"seconds":%f,"p50":%d,"p99":%d,"errors":%d,"refused":%d}\n', summary.requests,
       summary.duration / 1e6, latency:percentile(50), latency:percentile(99),
-      e.status + e.connect + e.read + e.write + e.timeout))
+      e.status + e.connect + e.read + e.write + e.timeout, e.status))
 end

@@ -1,14 +1,17 @@
-"""Starts the servers of both sides on loopback, says what they use, and ends them.
+"""Starts the servers of all sides on loopback, says what they use, and ends them.
 
-Each server gets a free port, and a new password where it has passwords. The caller deletes the folder with all data.
+Each server gets a free port, and a new password where it has passwords. run_in_folder() deletes all data.
 """
 import glob
 import os
 import secrets
+import select
+import shutil
 import signal
 import socket
 import subprocess
 import sys
+import tempfile
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -22,6 +25,36 @@ class Failed(Exception):
     """Its text says what to do."""
 
 
+def figure(number):
+    """With three digits that count."""
+    text = f"{number:.3g}"
+    return f"{float(text):,.0f}" if "e+" in text else text
+
+
+def end(*_):
+    for one in (signal.SIGINT, signal.SIGTERM):  # a second signal must not stop the end of the servers
+        signal.signal(one, signal.SIG_IGN)
+    sys.exit("ended by a signal")
+
+
+def run_in_folder(prefix, parent, work):
+    """Calls `work` with a new folder, and returns the status for the program. After Failed, the folder stays."""
+    for one in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(one, end)
+    os.makedirs(parent, exist_ok=True)
+    folder = tempfile.mkdtemp(prefix=prefix, dir=os.path.abspath(parent))
+    try:
+        work(folder)
+    except Failed as problem:
+        folder = None  # the output of the servers is kept
+        print(problem, file=sys.stderr)
+        return 1
+    finally:
+        if folder:
+            shutil.rmtree(folder, ignore_errors=True)  # initdb may still be deleting its files
+    return 0
+
+
 def free_port():
     with socket.socket() as s:
         s.bind(("127.0.0.1", 0))
@@ -30,8 +63,8 @@ def free_port():
 
 def wait_for_port(port, server):
     """Waits until the server listens. Another program that has taken the port meanwhile makes the server end."""
-    end = time.monotonic() + START_LIMIT
-    while time.monotonic() < end:
+    limit = time.monotonic() + START_LIMIT
+    while time.monotonic() < limit:
         if server.process.poll() is not None:
             break
         try:
@@ -72,6 +105,16 @@ class Server:
         if text is not None:
             self.process.stdin.write(text)
             self.process.stdin.close()
+
+    def read_line(self, seconds=START_LIMIT, otherwise="did not start"):
+        """The next line that it prints. A buffered read would hide a later line from select()."""
+        line, output, limit = b"", self.process.stdout.fileno(), time.monotonic() + seconds
+        while not line.endswith(b"\n"):
+            byte = select.select([output], [], [], max(0, limit - time.monotonic()))[0] and os.read(output, 1)
+            if not byte:
+                raise Failed(f"{self.name} {otherwise}. Its output is in {self.log}.")
+            line += byte
+        return line.decode().strip()
 
     def processes(self, known):
         def is_ours(pid):
@@ -119,6 +162,21 @@ class Side:
     def cpu(self):
         return {server.name: server.cpu() for server in self.servers}
 
+    def check_running(self):
+        for server in self.servers:
+            if server.process.poll() is not None:
+                raise Failed(f"{server.name} ended with status {server.process.returncode}. "
+                             f"Its output is in {server.log}.")
+
+    def wait_until(self, is_done, seconds, otherwise, pause=0):
+        limit = time.monotonic() + seconds
+        self.check_running()
+        while not is_done():
+            if time.monotonic() > limit:
+                raise Failed(f"{self.name}: {otherwise}, even after {seconds} s. The logs are in {self.folder}.")
+            time.sleep(pause)
+            self.check_running()
+
     def stop(self):
         for server in reversed(self.servers):
             server.stop()
@@ -144,19 +202,49 @@ def start_postgres(side):
     return f"postgresql://bench:{password}@127.0.0.1:{port}/postgres"
 
 
-def start_redis(side):
-    """Returns its URL. The package redis-tools has the server too, and starts no service."""
-    program, password, port = os.path.join(side.folder, "redis-server"), secrets.token_hex(16), free_port()
-    os.symlink(REDIS, program)
-    settings = f'bind 127.0.0.1\nport {port}\nrequirepass {password}\nsave ""\nappendonly no\ndir {side.folder}\n'
-    wait_for_port(port, side.start("Redis", [program, "-"], text=settings))
-    return f"redis://:{password}@127.0.0.1:{port}"
+class Redis:
+    """Starts a server of Redis. The package redis-tools has the server too, and starts no service."""
+
+    def __init__(self, side, name, settings, password=None):
+        self.port, self.password = free_port(), password or secrets.token_hex(16)
+        self.url = f"redis://:{self.password}@127.0.0.1:{self.port}"
+        data = os.path.join(side.folder, name.replace(" ", "_"))
+        os.mkdir(data)
+        program = os.path.join(data, "redis-server")
+        os.symlink(REDIS, program)
+        settings = ["bind 127.0.0.1", f"port {self.port}", f"requirepass {self.password}", 'save ""', f'dir "{data}"',
+                    *settings]
+        wait_for_port(self.port, side.start(name, [program, "-"], text="\n".join(settings) + "\n"))
+
+    def ask(self, *command):
+        """The reply, with a line for each element."""
+        printed = subprocess.run(["redis-cli", "-h", "127.0.0.1", "-p", str(self.port), "--raw", *command], check=True,
+                                 env={**os.environ, "REDISCLI_AUTH": self.password}, capture_output=True, text=True)
+        return printed.stdout.removesuffix("\n")
+
+    def set(self, name, value):
+        if (reply := self.ask("CONFIG", "SET", name, value)) != "OK":
+            raise Failed(f"Redis did not set {name} to {value}: {reply}")
+
+
+def start_redis_with_replicas(side, count):
+    """Returns the primary and the replicas, once these receive its writes. Each syncs its log once a second."""
+    settings = ["appendonly yes", "appendfsync everysec", "repl-diskless-sync-delay 0"]
+    primary = Redis(side, "Redis primary", settings)
+    settings += [f"replicaof 127.0.0.1 {primary.port}", f"masterauth {primary.password}"]
+    replicas = [Redis(side, f"Redis replica {i + 1}", settings, primary.password) for i in range(count)]
+    # The first value may come with the replica's copy of the whole state. Only the second proves that writes follow.
+    for value in ("1", "2"):
+        primary.ask("SET", "ready", value)
+        side.wait_until(lambda: all(replica.ask("GET", "ready") == value for replica in replicas), START_LIMIT,
+                        "not all replicas follow the primary", pause=0.1)
+    return [primary, *replicas]
 
 
 def start_stack(folder):
     side = Side("stack", folder)
     try:
-        urls = {"DATABASE_URL": start_postgres(side), "REDIS_URL": start_redis(side)}
+        urls = {"DATABASE_URL": start_postgres(side), "REDIS_URL": Redis(side, "Redis", ["appendonly no"]).url}
         port = free_port()
         command = [sys.executable, "-m", "uvicorn", "app:app", "--host", "127.0.0.1", "--port", str(port),
                    "--workers", "2", "--loop", "uvloop", "--http", "httptools", "--no-access-log",
@@ -170,22 +258,35 @@ def start_stack(folder):
     return side
 
 
+def start_redis_service(folder, program):
+    """redis_service.cpp. Redis has one replica, because dunlin has a second node."""
+    side = Side("redis", folder)
+    try:
+        side.primary, _ = start_redis_with_replicas(side, 1)
+        settings = {"REDIS_PORT": str(side.primary.port), "REDIS_PASSWORD": side.primary.password}
+        side.url = "http://" + side.start("C++ service", [program], env={**os.environ, **settings}).read_line()
+    except BaseException:
+        side.stop()
+        raise
+    return side
+
+
+def start_node(side, name, command, join):
+    """Starts a program with a node of dunlin, and returns the first line that it prints. `join` may be None."""
+    settings = {k: v for k, v in os.environ.items() if not k.startswith("DUNLIN_")}
+    settings.update(DUNLIN_DATA=os.path.join(side.folder, name.replace(" ", "_") + ".db"), DUNLIN_LISTEN="127.0.0.1:0")
+    if join:
+        settings["DUNLIN_JOIN"] = join
+    return side.start(name, command, env=settings).read_line()
+
+
 def start_dunlin(folder, program):
     """Two nodes: the second one receives all changes, and has a file of its own."""
-    side, clean = Side("dunlin", folder), {k: v for k, v in os.environ.items() if not k.startswith("DUNLIN_")}
+    side = Side("dunlin", folder)
     try:
-        first = None
-        for name in ("dunlin", "second node"):
-            data = os.path.join(folder, name.replace(" ", "_") + ".db")
-            settings = {"DUNLIN_DATA": data, "DUNLIN_LISTEN": "127.0.0.1:0"}
-            if first:
-                settings["DUNLIN_JOIN"] = first
-            server = side.start(name, [program], env={**clean, **settings})
-            line = server.process.stdout.readline().split()
-            if len(line) != 2:
-                raise Failed(f"{program} did not start. Its output is in {server.log}.")
-            if not first:
-                side.url, first = f"http://{line[0]}", line[1]
+        web, link = start_node(side, "dunlin", [program], None).split()
+        start_node(side, "second node", [program], link)
+        side.url = f"http://{web}"
     except BaseException:
         side.stop()
         raise
