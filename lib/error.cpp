@@ -63,6 +63,12 @@ constexpr std::pair<node_errc, char const*> messages[] = {
      "dunlin.node.bad_call: this call is not allowed here; it has changed nothing; correct the program"},
     {node_errc::bad_token, "dunlin.node.bad_token: this is no token of a change in this space; pass it on unchanged"},
     {node_errc::forbidden, "dunlin.node.forbidden: you may not do this; sign in as a user who may"},
+    {node_errc::closed,
+     "dunlin.node.closed: the space was closed or dropped on this node, or that is under way; when it is done, open "
+     "the space again with node.space(name), and get new refs from there"},
+    {node_errc::last_copy,
+     "dunlin.node.last_copy: too few other nodes have confirmed that they keep this space, so it stays open here; open "
+     "it on another node, or pass drop_options().copies_left(0) to drop() if the last copy may go"},
 };
 
 class category final : public boost::system::error_category {

@@ -33,6 +33,8 @@ enum class node_errc {
     bad_call,         // the call is not allowed on this handle or at this moment
     bad_token,        // a token of a change, or a version of a text, cannot be understood
     forbidden,        // the program does not let this client of the gateway do that
+    closed,           // the space was closed or dropped, or is being dropped
+    last_copy,        // drop(): too few other nodes have confirmed that they keep the space
 };
 
 /// The category of node errors. Errors of values have crdt_category().

@@ -67,6 +67,9 @@ void add_node(exposition& out, node_stats const& s) {
     out.gauge("dunlin_log_budget_bytes", "The option log_budget.", s.log_budget_bytes);
     out.gauge("dunlin_save_queue_bytes", "Bytes that wait to be written to the data file.", s.save_queue_bytes);
     out.gauge("dunlin_memory_limit_bytes", "The option memory. It applies to each space.", s.memory_limit_bytes);
+    out.gauge("dunlin_node_memory_limit_bytes", "The option node_memory. 0 means no limit.", s.node_memory_limit_bytes);
+    out.gauge("dunlin_closed_spaces", "Spaces that are in the data file, but not open.", s.closed_spaces);
+    out.gauge("dunlin_detects_failures", "Whether the failure detector is on.", s.detects_failures);
     out.family("dunlin_alarms_total", "counter", "Alarms by what they are about.");
     for (auto& [kind, times] : s.alarms) out.add({{"kind", kind}}, times);
 }
@@ -104,6 +107,8 @@ void add_peers(exposition& out, std::vector<peer_stats> const& peers) {
     };
     each("dunlin_peer_linked", "Whether the peer is linked to this node.",
          [](auto& p) { return std::uint64_t(p.linked); });
+    each("dunlin_peer_suspected", "Whether the peer is linked, but does not answer the failure detector.",
+         [](auto& p) { return std::uint64_t(p.suspected); });
     each("dunlin_peer_lag_changes", "Changes that the peer has not confirmed to have.",
          [](auto& p) { return p.lag_changes; });
     each("dunlin_peer_lag_seconds", "Age of the oldest change that the peer has not confirmed to have.",

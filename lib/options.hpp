@@ -45,9 +45,32 @@ public:
         name_ = std::move(n);
         return *this;
     }
-    /// The memory for objects. When they need more, objects without a ref are evicted. Default 256 MiB.
+    /// The memory for the objects of each space. When they need more, objects without a ref are evicted. Default 256 MiB.
     options& memory(std::size_t bytes) {
         memory_ = bytes;
+        return *this;
+    }
+    /// The memory for the objects of all spaces together. `memory` applies to each space too. Default 0: no limit.
+    options& node_memory(std::size_t bytes) {
+        node_memory_ = bytes;
+        return *this;
+    }
+    /// How long a change may wait in memory before it is written to the file, if nobody waits for that. Longer delays
+    /// need fewer commits, and a crash loses more unconfirmed changes. From 0 to 10 s. Default 100 ms.
+    options& save_delay(time_span<std::chrono::milliseconds> d) {
+        save_delay_ = d;
+        return *this;
+    }
+    /// This node hides the `presence` of another node when it has not heard from it for this long. From 5 s to 90 s.
+    /// Default 90 s, which needs no failure detector.
+    options& presence_timeout(time_span<std::chrono::seconds> silence) {
+        presence_timeout_ = silence;
+        return *this;
+    }
+    /// Keeps the failure detector on, so that the statistics show a silent peer within 2 s. Default: it runs only while
+    /// a feature needs it.
+    options& detect_failures(bool always) {
+        detect_failures_ = always;
         return *this;
     }
     /// At most so many bytes of past changes are kept, for peers that have missed them. Default 256 MiB.
@@ -67,8 +90,9 @@ public:
         return *this;
     }
 
-    /// Reads the variables DUNLIN_DATA, _LISTEN, _ANNOUNCE, _JOIN, _KEY_FILE, _NAME, _MEMORY, _LOG_BUDGET (bytes),
-    /// _SYNC_DEADLINE (milliseconds) and _REMOVE_AFTER (seconds). Throws bad_option with the variable's name.
+    /// Reads the variables DUNLIN_DATA, _LISTEN, _ANNOUNCE, _JOIN, _KEY_FILE, _NAME; _MEMORY, _NODE_MEMORY and
+    /// _LOG_BUDGET (bytes); _SYNC_DEADLINE and _SAVE_DELAY (milliseconds); _REMOVE_AFTER and _PRESENCE_TIMEOUT
+    /// (seconds); and _DETECT_FAILURES (0 or 1). Throws bad_option with the variable's name.
     static options from_env();
 
     ///@{
@@ -83,6 +107,10 @@ public:
     std::size_t log_budget() const { return log_budget_; }
     std::chrono::milliseconds sync_deadline() const { return sync_deadline_; }
     std::chrono::seconds remove_after() const { return remove_after_; }
+    std::size_t node_memory() const { return node_memory_; }
+    std::chrono::milliseconds save_delay() const { return save_delay_; }
+    std::chrono::seconds presence_timeout() const { return presence_timeout_; }
+    bool detect_failures() const { return detect_failures_; }
     ///@}
 
 private:
@@ -91,6 +119,10 @@ private:
     std::size_t memory_ = std::size_t(256) << 20, log_budget_ = std::size_t(256) << 20;
     std::chrono::milliseconds sync_deadline_{3000};
     std::chrono::seconds remove_after_{0};
+    std::size_t node_memory_ = 0;
+    std::chrono::milliseconds save_delay_{100};
+    std::chrono::seconds presence_timeout_{90};
+    bool detect_failures_ = false;
 };
 
 } // namespace dunlin

@@ -44,7 +44,7 @@ call_start<std::optional<index_page>> query_body::next(std::shared_ptr<reported_
             last->waits = false;
             std::optional<index_page> rows;
             if (!ec) rows = std::move(p);
-            if (ec == node_errc::stopped) ec = {};
+            if (ec == node_errc::stopped || ec == node_errc::closed) ec = {};
             std::move(h)(ec, std::move(rows));
         };
         what.read_others({last, &last->page}, boost::asio::bind_cancellation_slot(slot, std::move(answer)));

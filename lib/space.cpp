@@ -109,11 +109,31 @@ call_start<std::string> space::digesting() const {
     };
 }
 
+call_start<nothing> space::ending(std::optional<drop_options> drop) const {
+    if (name() == "main" || name() == "dunlin")
+        throw_bad_call("the space " + name() + " cannot be closed or dropped, because every node holds it");
+    return [s = *this, drop](auto who) {
+        auto h = std::make_shared<done_handler>(handler_of(std::move(who)));
+        auto answer = [h, to = s.executor()](boost::system::error_code ec) {
+            boost::asio::post(to, [h, ec] { std::move (*h)(ec); });
+        };
+        s.when_started([s, drop, answer](boost::system::error_code failed) {
+            auto node = s.node_.lock();
+            if (failed || !node) return answer(failed ? failed : node_errc::stopped);
+            boost::asio::post(node->executor(), [weak = s.node_, body = s.body_, drop, answer] {
+                auto alive = weak.lock();
+                alive ? alive->end_space(body, drop, answer) : answer(node_errc::stopped);
+            });
+        });
+    };
+}
+
 void space::when_started(std::function<void(boost::system::error_code)> then) const {
     auto node = node_.lock();
     auto to = body()->executor();
     if (!node) return boost::asio::post(to, [then = std::move(then)] { then(node_errc::stopped); });
-    if (node->started()) return then({});
+    if (node->started() && body_->context().state.is(start_stage::done)) return then({});
+    if (node->started()) return body_->waits().for_start(std::move(then));
     boost::asio::post(node->executor(), [node, then = std::move(then), to] {
         node->start([then, to](boost::system::error_code ec) { boost::asio::post(to, [then, ec] { then(ec); }); });
     });

@@ -4,6 +4,7 @@
 // space and its refs only there. The node's own functions open, atomic, ... work on the space `main`.
 #pragma once
 #include "../net/system/seams.hpp"
+#include "drop_options.hpp"
 #include "ref.hpp"
 
 namespace dunlin {
@@ -97,6 +98,24 @@ public:
     template <class Token = default_token> auto digest(Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, std::string)>(std::forward<Token>(token), digesting());
     }
+    /// Saves the space, stops replicating it and frees its memory. The copy stays in the file, and node::space() opens
+    /// it again. Changes, opens and waits through old handles fail with `closed`, and watches end. Without a file, this
+    /// is drop(). Throws bad_call for the space `main`.
+    template <class Token = default_token> auto close(Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code)>(std::forward<Token>(token), ending(std::nullopt));
+    }
+    ///@{
+    /// Like close(), but deletes this node's copy, once another node has confirmed that it has everything. If none
+    /// does, it fails with last_copy, and the space goes on. It fails with older_member while a node of release 0.2
+    /// or older may hold the space.
+    template <class Token = default_token>
+    requires(!std::is_convertible_v<Token, drop_options>) auto drop(Token&& token = Token()) const {
+        return drop(drop_options(), std::forward<Token>(token));
+    }
+    template <class Token = default_token> auto drop(drop_options const& o, Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code)>(std::forward<Token>(token), ending(o));
+    }
+    ///@}
     bool synced() const;
     /// Throws bad_call if this handle is empty.
     std::shared_ptr<space_body> const& body() const { return not_empty(body_, "space or node"); }
@@ -115,13 +134,14 @@ private:
         ~atomic_scope();
         dot commit();
     };
-    /// Calls `then` on the space's executor when the node has started; at once if it has started already.
+    /// Calls `then` on the space's executor when the node and the space have started; at once if they have.
     void when_started(std::function<void(boost::system::error_code)> then) const;
     call_start<pinned> opening(struct_ops const& type, std::string key, std::chrono::nanoseconds deadline) const;
     call_start<listed_keys> listing(struct_ops const& type, page_cursor cursor, std::size_t limit) const;
     call_start<nothing> wait_ready() const;
     call_start<nothing> reaching(std::string token, std::chrono::nanoseconds deadline) const;
     call_start<std::string> digesting() const;
+    call_start<nothing> ending(std::optional<drop_options> drop) const;
     pinned find(struct_ops const& type, std::string_view key) const;
     std::unique_ptr<object_watch> watching(struct_ops const& type, object_watch::when w) const;
 };

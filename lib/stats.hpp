@@ -67,13 +67,16 @@ struct peer_stats {
     std::string name, address;
     bool linked = false;
     /// How many changes the peer has not confirmed, and the age of the oldest. If the peer was never linked since this
-    /// node started, only the changes that this node has made since its start are counted.
+    /// node started, only the changes that this node has made since its start are counted. In a cluster of more
+    /// than four nodes, a linked peer is measured only by the changes of this node.
     std::uint64_t lag_changes = 0;
     double lag_seconds = 0;
     std::uint64_t unsent_bytes = 0; // queued on the link to this peer
     /// How many objects differ from those of the peer, in all spaces, although both nodes have the same changes. The
     /// number falls when a later comparison finds fewer.
     std::uint64_t differing_objects = 0;
+    /// The peer is linked, but has not answered for more than 1.5 s. Always false while the failure detector is off.
+    bool suspected = false;
 };
 
 struct node_stats {
@@ -87,7 +90,10 @@ struct node_stats {
     std::uint64_t save_queue_bytes = 0;   // bytes that wait to be written to the disk
     std::map<std::string, std::uint64_t> alarms; // by kind, see log.hpp
     std::vector<space_stats> spaces;
-    std::vector<peer_stats> peers; // all other nodes of the cluster that this node knows
+    std::vector<peer_stats> peers;             // all other nodes of the cluster that this node knows
+    std::uint64_t node_memory_limit_bytes = 0; // options.node_memory; 0: there is none
+    std::uint64_t closed_spaces = 0;           // spaces that are in the file, but not open
+    bool detects_failures = false;             // the failure detector is on
 };
 
 } // namespace dunlin

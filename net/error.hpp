@@ -54,7 +54,11 @@
       "the file for the cluster key cannot be written; name one in a folder where this user may write")                \
     X(copied,                                                                                                          \
       "two nodes run with one identity and take each other's links: a data folder was copied with the file "           \
-      "FILE.identity; stop the copy, delete that file there, and start it again: it is a node of its own then")
+      "FILE.identity; stop the copy, delete that file there, and start it again: it is a node of its own then")        \
+    X(cluster_full, "the cluster has its greatest number of nodes, and takes no further one; `dunlin remove` members " \
+                    "that never return, or use a second cluster")                                                      \
+    X(too_many_spaces, "the other node names more than 65,536 spaces, and the further ones are not replicated with "   \
+                       "it; close or drop spaces there")
 
 namespace dunlin {
 

@@ -1,5 +1,6 @@
 // New dependencies: the set of writers that the next entry of this node must list as dependencies. A writer is in the
-// set if this node has applied entries of it that none of our own entries depends on yet.
+// set if this node has applied entries of it that none of our own entries depends on yet. A writer leaves the set when
+// an entry of another writer in the set depends on these entries.
 #pragma once
 #include <algorithm>
 #include <cstdint>
@@ -17,6 +18,11 @@ public:
         if (contains_[slot]) return;
         contains_[slot] = true;
         slots_.push_back(slot);
+    }
+    void remove(std::uint32_t slot) {
+        if (!contains(slot)) return;
+        contains_[slot] = false;
+        slots_.erase(std::find(slots_.begin(), slots_.end(), slot));
     }
     bool contains(std::uint32_t slot) const { return slot < contains_.size() && contains_[slot]; }
     std::size_t size() const { return slots_.size(); }

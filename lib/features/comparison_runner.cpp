@@ -3,8 +3,8 @@
 namespace dunlin {
 
 comparison_runner::comparison_runner(space_parts const& parts)
-    : context_(parts.context), objects_(parts.objects),
-      lister_(parts.lister), source_{parts.log.known(),     context_.table,
+    : context_(parts.context), objects_(parts.objects), lister_(parts.lister),
+      gossip_(parts.gossip), source_{parts.log.known(),     context_.table,
                                      parts.types.registry,  parts.types.codec,
                                      *context_.setup.clock, [&objects = parts.objects](object& o) { objects.fold(o); }},
       asking_(parts.log.known(), context_.setup.comparing, *context_.setup.comparing_budget),
@@ -23,6 +23,7 @@ template <class Machine, class F> void comparison_runner::run(Machine& machine, 
         a.cause = "difference " + hex_of(r.peer) + " " + context_.setup.name;
         context_.setup.alarm(a);
     }
+    if (!out.messages.empty() || out.read_from) gossip_.schedule();
     if (out.read_from) context_.post([this, &machine, from = *out.read_from] { read(machine, from); });
 }
 
@@ -54,6 +55,7 @@ bool comparison_runner::receive(peer_number from, space_message& content) {
     if (auto question = std::get_if<word::compare>(&content)) {
         asking_.heard(from);
         run(serving_, [&](auto& out) { serving_.receive(from, std::move(*question), now(), out); });
+        gossip_.schedule();
         return true;
     }
     auto answer = std::get_if<word::compared>(&content);

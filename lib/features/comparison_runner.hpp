@@ -25,11 +25,13 @@ public:
         if (!followed_.expired() || serving_.awaits_entries()) follow(e);
     }
     void tick() override;
+    instant tick_due() override { return serving_.has_questions() ? instant() : asking_.tick_due(); }
 
 private:
     space_context& context_;
     space_objects const& objects_;
     object_lister& lister_;
+    gossip_runner& gossip_;
     page_copy::source source_;
     comparison asking_;
     comparison_server serving_;

@@ -121,7 +121,7 @@ void ended_pockets::stopped() {
     auto waiting = std::exchange(asked_, {});
     if (scan_) waiting.insert(waiting.end(), scan_->asked.begin(), scan_->asked.end());
     scan_.reset();
-    for (auto& done : waiting) done(node_errc::stopped, 0);
+    for (auto& done : waiting) done(context_.stop_reason, 0);
 }
 
 } // namespace dunlin

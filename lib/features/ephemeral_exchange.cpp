@@ -183,6 +183,7 @@ void ephemeral_exchange::ask_links() {
     auto& when_idle = context_.setup.when_idle;
     for (auto p : table_.wanting())
         if (!context_.is_stopped()) when_idle ? when_idle(p) : idle(p);
+    if (table_.needs_tick()) gossip_.schedule();
 }
 
 void ephemeral_exchange::draining() {

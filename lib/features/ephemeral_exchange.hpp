@@ -21,7 +21,7 @@ class ephemeral_exchange final : public space_observer {
 public:
     explicit ephemeral_exchange(space_parts const& parts)
         : context_(parts.context), types_(parts.types.registry), stamps_(parts.log.stamps()), objects_(parts.objects),
-          turns_(parts.turns), table_({.bytes = parts.context.setup.memory_bytes / 8}) {}
+          turns_(parts.turns), gossip_(parts.gossip), table_({.bytes = parts.context.setup.memory_bytes / 8}) {}
 
     /// Called when the link to `p` has nothing else to send. Sends the next values that this peer lacks.
     void idle(peer_number p);
@@ -45,6 +45,7 @@ public:
     void peer_up(peer_number p, node_id const& node) override;
     void peer_down(peer_number p) override;
     void tick() override;
+    instant tick_due() override { return table_.needs_tick() ? next_tick_ : instant::max(); }
     /// Sends each peer the values that it lacks, in at most 16 messages.
     void draining() override;
 
@@ -58,6 +59,7 @@ private:
     stamp_clock& stamps_;
     space_objects& objects_;
     space_turns& turns_;
+    gossip_runner& gossip_;
     ephemeral_table table_;
     std::vector<change> collected_;
     instant next_tick_{};

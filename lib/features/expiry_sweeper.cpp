@@ -54,6 +54,11 @@ void expiry_sweeper::deadlines_changed(object& o) {
     report_leases();
 }
 
+void expiry_sweeper::review_leases() {
+    deadlines_changed(leases_.holder());
+    end_step();
+}
+
 /// Tells the observer that the object, or something in it, has expired or has come back. end_step() must follow.
 void expiry_sweeper::report(object& o) {
     if (leases_.is(o)) report_leases();
@@ -184,7 +189,8 @@ void expiry_sweeper::look_at_clock() {
 
 void expiry_sweeper::step() {
     auto now = now_ms();
-    gossip_.check_suspension();
+    // A space that sleeps is not woken by a step that only looks at the clock.
+    if (sweep_ms_ <= now || (!due_.empty() && std::get<0>(*due_.begin()) <= now)) gossip_.check_suspension();
     note_contact();
     look_at_clock();
     std::size_t visited = 0;

@@ -47,6 +47,8 @@ public:
     /// Called when a type gets its first watch, and when it loses its last one.
     void watch_begins(object_type& type);
     void watch_ends(object_type& type) { watched_.erase(&type); }
+    /// Call it after leases::end_here(). Reports what has disappeared or come back.
+    void review_leases();
     /// The number of objects in memory that have a deadline.
     std::size_t size() const { return all_.size(); }
 

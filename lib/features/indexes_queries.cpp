@@ -60,7 +60,7 @@ void indexes::read(field_index& x, index_range const& range, std::uint64_t versi
             }));
     x.waiting.push_back(std::move(q));
     x.wanted = true;
-    if (context_.is_stopped()) return refuse(x, node_errc::stopped, true);
+    if (context_.is_stopped()) return refuse(x, context_.stop_reason, true);
     if (x.is == field_index::none) begin(x);
     x.of.loads.resume();
     load_more(x.of);
@@ -113,7 +113,7 @@ void indexes::stopped() {
     timer_->cancel();
     hold_ = false;
     for (auto& t : all_)
-        for (auto& x : t->all) refuse(*x, node_errc::stopped, true);
+        for (auto& x : t->all) refuse(*x, context_.stop_reason, true);
 }
 
 void indexes::notify() {

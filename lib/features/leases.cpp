@@ -69,6 +69,9 @@ leases::news leases::changed() {
         if (slot >= until_ms_.size()) until_ms_.resize(slot + 1);
         until_ms_[slot] = std::min<std::int64_t>(until.deadline_ms(), most);
     });
+    written_ms_ = until_ms_;
+    for (auto [slot, end] : ends_here_ms_)
+        if (line(slot)) until_ms_[slot] = std::min(until_ms_[slot], end);
     for (std::uint32_t s = 0; s < std::max(before.size(), until_ms_.size()); ++s) {
         auto was = s < before.size() ? before[s] : 0, is = line(s);
         if (was > now && is < was) changes.ended_ms = std::min(changes.ended_ms, is);
@@ -77,6 +80,14 @@ leases::news leases::changed() {
         present_.erase(s); // a busy space may not have noticed that the lease had ended
     }
     return changes;
+}
+
+std::vector<std::uint32_t> leases::leased_runs() const {
+    std::vector<std::uint32_t> slots;
+    auto now = time_.wall_now().count();
+    for (std::uint32_t s = 0; s < written_ms_.size(); ++s)
+        if (s != self_ && written_ms_[s] > now) slots.push_back(s);
+    return slots;
 }
 
 std::set<std::uint32_t> leases::take_changed_runs() {

@@ -19,6 +19,7 @@
 #include "../../crdt/map.hpp"
 #include "../../crdt/object.hpp"
 #include "space_parts.hpp"
+#include <map>
 #include <set>
 
 namespace dunlin {
@@ -47,6 +48,11 @@ public:
     news changed();
     /// The slots of the other runs that have got or lost their lease since the last call.
     std::set<std::uint32_t> take_changed_runs();
+    /// The slots of the other runs whose written leases have not ended.
+    std::vector<std::uint32_t> leased_runs() const;
+    /// On this node, the leases of these slots end at these times (silent_runs.hpp). changed() must follow.
+    void end_here(std::map<std::uint32_t, std::int64_t> ends_ms) { ends_here_ms_ = std::move(ends_ms); }
+    object& holder() const { return *runs_; }
     /// The time at which an announcement expires, given the slot of its writer and its stamp.
     std::int64_t of(std::uint32_t slot, std::uint64_t stamp) const;
     /// True if `o` is the object that holds the leases.
@@ -65,8 +71,10 @@ private:
     writers const& table_;
     std::uint32_t const& self_;
     object* runs_ = nullptr;
-    std::vector<std::int64_t> until_ms_; // when the lease of each slot ends; 0: it has none
-    std::set<std::uint32_t> present_;    // the other runs that had a lease at the last take_changed_runs()
+    std::vector<std::int64_t> until_ms_;   // when the lease of each slot ends; 0: it has none
+    std::vector<std::int64_t> written_ms_; // the same, without end_here()
+    std::map<std::uint32_t, std::int64_t> ends_here_ms_;
+    std::set<std::uint32_t> present_; // the other runs that had a lease at the last take_changed_runs()
     std::unique_ptr<timer> timer_;
     bool wanted_ = false, ended_ = false, is_waking_ = false;
 

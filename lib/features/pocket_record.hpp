@@ -28,6 +28,7 @@ public:
     void set_checked(std::uint32_t run);
     /// Writes the record if the file lacks it.
     void save();
+    std::string as_stored() const { return runs_.write(); }
 
 private:
     space_context const& context_;

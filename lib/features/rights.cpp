@@ -281,7 +281,7 @@ void rights::spend(object& o, bounded_counter& c, std::int64_t n, std::chrono::n
         return end(s, bad_call("spend() was given a counter of another object; name it through the same ref"), dot());
     if (turns_.in_atomic())
         return end(s, bad_call("spend() waits and cannot be part of an atomic; use try_spend() there"), dot());
-    if (stopped_) return end(s, node_errc::stopped, dot());
+    if (stopped_) return end(s, context_.stop_reason, dot());
     auto place = *found;
     auto a = find_or_make(o, c, place);
     if (!a) return end(s, node_errc::overloaded, dot());
@@ -355,7 +355,7 @@ void rights::stop() {
     for (auto it = accounts_.begin(); it != accounts_.end();) {
         auto& a = it->second;
         auto o = a.of;
-        for (auto& s : a.spenders) end(s, node_errc::stopped, dot());
+        for (auto& s : a.spenders) end(s, context_.stop_reason, dot());
         a.spenders.clear();
         waiting_.erase(it->first);
         if (a.under_way.amount)

@@ -27,6 +27,7 @@ void rights::begin_move(account& a, std::int64_t own, std::int64_t others) {
     if (!made.amount) return;
     made.number = turns_.seal();
     require(made.number, "a move of rights said nothing");
+    if (has_file_) turns_.hurry_copies(dot(self_, made.number));
     m = std::move(made);
     check_move(a);
 }

@@ -27,7 +27,7 @@ closing_view run_closer::view() const {
             types_.codec.has_file() ? &log_.durable() : nullptr,
             context_.writer(),
             linked,
-            cluster_,
+            context_.cluster,
             context_.setup.clock->wall_now(),
             context_.now() < started_ + look_rarely,
             machine.synced() && machine.is_level(),
@@ -41,7 +41,7 @@ bool run_closer::may_step() const {
 }
 
 void run_closer::cluster_is(cluster_view view_of_roster) {
-    cluster_ = std::move(view_of_roster);
+    context_.cluster = std::move(view_of_roster);
     due_ = {};
     if (object_) promised_ = closing::promised(view(), agreement());
     look();
@@ -119,7 +119,8 @@ std::set<node_id> run_closer::waits_for() const {
     if (!object_) return {};
     auto seen = view();
     auto all = steps_.waits_for(seen, agreement());
-    bool is_overdue = all == awaited_ && context_.now() >= awaited_since_ + step_time;
+    auto const patience = step_time + (context_.setup.may_sleep ? 2 * gossip_runner::sleep_time : instant());
+    bool is_overdue = all == awaited_ && context_.now() >= awaited_since_ + patience;
     if (!is_overdue) std::erase_if(all, [&](auto& n) { return seen.linked.contains(n); });
     return all;
 }

@@ -27,7 +27,7 @@ public:
     void look();
 
     void cluster_is(cluster_view view);
-    cluster_view const& cluster() const { return cluster_; }
+    cluster_view const& cluster() const { return context_.cluster; }
     /// The nodes for which the next closing waits: they are not linked, or their step is overdue.
     std::set<node_id> waits_for() const;
     /// If this node has agreed to close the run `w`, returns the last entry of `w` that it may accept. Otherwise
@@ -59,7 +59,6 @@ private:
     heads const& known_;
     common_entries common_;
     closing steps_;
-    cluster_view cluster_;
     object* object_ = nullptr;
     closed_runs promised_;
     bool changed_ = false;  // the object has changed since the last apply()

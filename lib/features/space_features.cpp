@@ -3,8 +3,9 @@
 namespace dunlin {
 
 space_features::space_features(space_parts const& parts)
-    : waits(parts), closer(parts), leases(parts), indexes(parts), sweeper(parts, leases, indexes), ephemerals(parts),
-      rights(parts), pockets(parts, rights), tombstones(parts, closer), comparisons(parts), watches(parts, sweeper) {
+    : waits(parts), closer(parts), leases(parts), indexes(parts), sweeper(parts, leases, indexes),
+      silence(parts, leases, sweeper), ephemerals(parts), rights(parts), pockets(parts, rights),
+      tombstones(parts, closer), comparisons(parts), watches(parts, sweeper) {
     parts.context.observe_with(*this);
 }
 
@@ -15,6 +16,7 @@ template <class F> void space_features::each(F f) {
     f(leases);
     f(indexes);
     f(sweeper);
+    f(silence);
     f(ephemerals);
     f(rights);
     f(pockets);
@@ -105,6 +107,9 @@ void space_features::peer_up(peer_number p, node_id const& node) {
 void space_features::peer_down(peer_number p) {
     each([&](auto& f) { f.peer_down(p); });
 }
+void space_features::peer_suspected(peer_number p, bool is) {
+    each([&](auto& f) { f.peer_suspected(p, is); });
+}
 void space_features::contact_changed() {
     each([](auto& f) { f.contact_changed(); });
 }
@@ -115,6 +120,11 @@ bool space_features::receive(peer_number from, space_message& content) {
 }
 void space_features::tick() {
     each([](auto& f) { f.tick(); });
+}
+instant space_features::tick_due() {
+    auto due = instant::max();
+    each([&](auto& f) { due = std::min(due, f.tick_due()); });
+    return due;
 }
 void space_features::synced() {
     each([](auto& f) { f.synced(); });

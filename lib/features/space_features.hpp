@@ -20,6 +20,7 @@
 #include "expiry_sweeper.hpp"
 #include "indexes.hpp"
 #include "run_closer.hpp"
+#include "silent_runs.hpp"
 #include "space_waits.hpp"
 #include "tombstone_collector.hpp"
 #include "watch_notifier.hpp"
@@ -35,6 +36,7 @@ public:
     dunlin::leases leases;          // which runs are present
     dunlin::indexes indexes;        // objects in the order of a field
     expiry_sweeper sweeper;         // reports and erases what has expired
+    silent_runs silence;            // hides the presence of nodes that do not answer
     ephemeral_exchange ephemerals;  // values that are sent, but not saved
     dunlin::rights rights;          // moves the rights of bounded counters
     ended_pockets pockets;          // releases the rights that closed runs have left
@@ -70,9 +72,11 @@ public:
     void row_saved() override;
     void peer_up(peer_number p, node_id const& node) override;
     void peer_down(peer_number p) override;
+    void peer_suspected(peer_number p, bool is) override;
     void contact_changed() override;
     bool receive(peer_number from, space_message& content) override;
     void tick() override;
+    instant tick_due() override;
     void synced() override;
     void file_found(stored_space const& held) override;
     void run_began() override;

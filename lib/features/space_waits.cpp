@@ -25,6 +25,7 @@ void space_waits::for_saving(dot change, done_handler handler) {
     if (!forked && (!change || log_.is_saved(change))) return answer(std::move(handler), {});
     if (!why) why = file_.unsaved();
     if (why) return answer(std::move(handler), why);
+    log_.hurry();
     // The changes of this run reach the disk in the order of their numbers.
     bool in_order = change.slot() == context_.self && (saved_.empty() || !(saved_.back().change > change));
     wait w{keep(std::move(handler)), change, 0, nullptr};
@@ -36,6 +37,8 @@ void space_waits::for_copies(dot change, std::size_t copies, nanoseconds deadlin
     if (!change) return answer(std::move(handler), {});
     if (auto why = context_.ended()) return answer(std::move(handler), why);
     if (file_.error() && !log_.is_saved(change)) return answer(std::move(handler), file_.unsaved());
+    bool const needs_peers = copies > (file_.exists() ? 1u : 0u) && copies_of(change) < copies;
+    needs_peers ? turns_.hurry_copies(change) : log_.hurry();
     auto& w = copied_.emplace_back(wait{keep(std::move(handler)), change, copies, nullptr});
     context_.post([this] { copies_changed(); });
     if (deadline == nanoseconds::max()) return;
@@ -62,10 +65,18 @@ void space_waits::for_sync(nanoseconds deadline, done_handler handler) {
 
 void space_waits::for_room(done_handler handler) {
     thread_check::scope inside(context_.threads());
-    auto why = context_.state.is(run_stage::draining) ? make_error_code(node_errc::stopped) : context_.ended();
+    bool const is_ending = context_.state.is(run_stage::draining) || context_.state.is(run_stage::leaving);
+    auto why = is_ending ? context_.stop_reason : context_.ended();
     if (why || !turns_.overloaded()) return answer(std::move(handler), why);
     for_room_.push_back(wait{keep(std::move(handler)), dot(), 0, nullptr});
     ask_for_room();
+}
+
+void space_waits::for_start(done_handler handler) {
+    thread_check::scope inside(context_.threads());
+    auto why = context_.ended();
+    if (why || context_.state.is(start_stage::done)) return answer(std::move(handler), why);
+    for_start_.push_back(wait{std::make_shared<done_handler>(std::move(handler)), dot(), 0, nullptr});
 }
 
 void space_waits::for_entries(std::function<bool()> has_them, nanoseconds deadline, done_handler handler) {
@@ -151,6 +162,8 @@ template <class Waits> void space_waits::fail(Waits& waits, error_code ec) {
 
 void space_waits::synced() { fail(synced_, {}); }
 
+void space_waits::started() { fail(for_start_, {}); }
+
 void space_waits::check_room() {
     if (for_room_.empty()) return;
     turns_.overloaded() ? ask_for_room() : fail(for_room_, {});
@@ -168,7 +181,7 @@ void space_waits::ask_for_room() {
     });
 }
 
-void space_waits::draining() { fail(for_room_, node_errc::stopped); }
+void space_waits::draining() { fail(for_room_, context_.stop_reason); }
 
 void space_waits::fail_saving(error_code ec) {
     fail(saved_, ec);
@@ -179,6 +192,7 @@ void space_waits::fail_all(error_code ec) {
     fail(synced_, ec);
     fail(for_entries_, ec);
     fail(for_room_, ec);
+    fail(for_start_, ec);
 }
 
 } // namespace dunlin

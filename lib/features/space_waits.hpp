@@ -41,11 +41,14 @@ public:
     void for_copies(dot change, std::size_t copies, nanoseconds deadline, done_handler handler);
     void for_sync(nanoseconds deadline, done_handler handler);
     void for_room(done_handler handler);
+    /// Waits until the space has read from the file what it needs to begin.
+    void for_start(done_handler handler);
     /// Waits until the space has applied enough entries that `has_them` returns true.
     void for_entries(std::function<bool()> has_them, nanoseconds deadline, done_handler handler);
 
     std::size_t size() const {
-        return saved_.size() + copied_.size() + synced_.size() + for_room_.size() + for_entries_.size();
+        return saved_.size() + copied_.size() + synced_.size() + for_room_.size() + for_entries_.size() +
+               for_start_.size();
     }
 
     // ---- events
@@ -58,10 +61,11 @@ public:
     void copies_changed() override;
     void row_saved() override { check_room(); }
     void synced() override;
+    void started() override;
     void file_failed() override { fail_saving(file_.unsaved()); }
     void draining() override;
     void shut_out() override { fail_all(context_.ended()); }
-    void stopped() override { fail_all(node_errc::stopped); }
+    void stopped() override { fail_all(context_.stop_reason); }
 
 private:
     using kept = std::shared_ptr<done_handler>;
@@ -76,10 +80,10 @@ private:
     space_file& file_;
     space_log const& log_;
     gossip_runner const& gossip_;
-    space_turns const& turns_;
+    space_turns& turns_;
     std::uint64_t last_receipt_ = 0; // the last entry of this run for which the program has got a receipt
     std::deque<wait> saved_;         // waits for this run's entries to be saved, ordered by entry number
-    std::vector<wait> copied_, synced_, for_room_, for_entries_;
+    std::vector<wait> copied_, synced_, for_room_, for_entries_, for_start_;
     bool is_room_asked_ = false;
 
     /// The number of disks that hold the change.

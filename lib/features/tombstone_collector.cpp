@@ -43,6 +43,7 @@ bool tombstone_collector::may_free() const {
     auto& cluster = closer_.cluster();
     auto is_away = [this](node_id const& n) { return n != setup_.node && !contact_.is_linked(n); };
     bool may_be_needed = !cluster.is_known || !cluster.older.empty() || !cluster.absent.empty() ||
+                         std::any_of(cluster.members.begin(), cluster.members.end(), is_away) ||
                          std::any_of(cluster.others.begin(), cluster.others.end(), is_away);
     if (may_be_needed && !log_.known().closed().closing()) return false;
     return turns_.may_housekeep() && (!file_.exists() || (checkpoints_.is_possible() && !file_->half_full()));

@@ -27,7 +27,10 @@ void watch_notifier::remove(object_watch& w, object* o, object_type* t) {
 
 /// A change that no entry has made counts as saved.
 void watch_notifier::note(watch_group* group, change_record const& c) {
-    if (group && group->note(c, !c.last || log_.is_saved(c.last))) noted_.emplace_back(group);
+    if (!group) return;
+    bool const is_saved = !c.last || log_.is_saved(c.last);
+    if (!is_saved && group->with_saved.is_linked()) log_.hurry();
+    if (group->note(c, is_saved)) noted_.emplace_back(group);
 }
 
 void watch_notifier::note(object& o, object_change const& change) {

@@ -66,7 +66,7 @@ json::object peer_json(peer_stats const& p) {
     return {{"node", hex_of(p.node)},          {"name", json_name(p.name)},
             {"address", json_name(p.address)}, {"linked", p.linked},
             {"lag_changes", p.lag_changes},    {"lag_seconds", p.lag_seconds},
-            {"unsent_bytes", p.unsent_bytes}};
+            {"unsent_bytes", p.unsent_bytes},  {"suspected", p.suspected}};
 }
 
 json::object alarm_json(recent_alarm const& a) {

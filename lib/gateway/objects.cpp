@@ -43,16 +43,23 @@ access::action_type action_of(request const& q, target const& t) {
 }
 } // namespace
 
-objects::served_space* objects::find(std::string_view space) {
-    for (auto& s : spaces_)
-        if (s->name == space) return s.get();
-    auto found = node_->spaces().find(std::string(space));
-    if (found == node_->spaces().end()) return nullptr;
+std::shared_ptr<objects::served_space> objects::find(std::string_view space) {
+    auto& open = node_->spaces();
+    auto is_open = [&](served_space const& s) {
+        auto it = s.name == "main" ? open.end() : open.find(s.name);
+        return s.name == "main" || (it != open.end() && it->second == s.all.space().body());
+    };
+    if (auto it = spaces_.find(space); it != spaces_.end() && is_open(*it->second)) return it->second;
+    if (spaces_.size() >= 2 * spaces_kept_) {
+        std::erase_if(spaces_, [&](auto& one) { return !is_open(*one.second); });
+        spaces_kept_ = spaces_.size();
+    }
+    auto found = open.find(std::string(space));
+    if (found == open.end()) return nullptr;
     dunlin::space itself(found->second, node_->weak_from_this());
     bool is_here = itself.executor() == node_->executor();
-    spaces_.push_back(std::make_unique<served_space>(
-        served_space{std::string(space), any_objects(itself), std::make_shared<shared_save>(itself), is_here, {}}));
-    return spaces_.back().get();
+    return spaces_[found->first] = std::make_shared<served_space>(
+               served_space{found->first, any_objects(itself), std::make_shared<shared_save>(itself), is_here, {}});
 }
 
 /// Returns false if the path or the method is invalid, and writes the error to `a`.
@@ -121,7 +128,9 @@ awaitable<void> objects::finish(request const& q, target& t, std::shared_ptr<app
             co_await name_spaces(t, asks, a);
         } else {
             auto const tokens = q.has_tokens ? q.field(token_field).value_or("") : "";
-            call c{*find(t[1]), q, t, a, asks, earlier_changes(t, tokens)};
+            auto const served = find(t[1]);
+            if (!served) throw boost::system::system_error(make_error_code(node_errc::closed));
+            call c{*served, q, t, a, asks, earlier_changes(t, tokens)};
             auto work = c.s.is_here ? answer(c) : run_on(c.s.all.space().executor(), answer(c));
             co_await std::move(work);
         }

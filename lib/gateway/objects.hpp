@@ -57,10 +57,12 @@ private:
 
     std::shared_ptr<node_body> node_;
     gateway_options const& options_;
-    std::vector<std::unique_ptr<served_space>> spaces_;
+    std::map<std::string, std::shared_ptr<served_space>, std::less<>> spaces_;
+    std::size_t spaces_kept_ = 0; // how many were left when the closed ones were last forgotten
     std::deque<served_index> indexes_;
 
-    served_space* find(std::string_view space);
+    /// Null if the space is not open. Keep the result while you wait, because the space may be closed meanwhile.
+    std::shared_ptr<served_space> find(std::string_view space);
     bool check(request const& q, target const& t, response& a) const;
     bool read_now(served_space& s, target const& t, response& a) const;
     served_index const* index_of(target& t, std::string const& field) const;

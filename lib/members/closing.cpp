@@ -33,11 +33,9 @@ bool is_gone(closing_view const& v, node_id const& n) {
 /// The members that must answer a proposal for a closing, but cannot be asked now because they are not linked.
 std::set<node_id> away(closing_view const& v) {
     auto all = v.cluster.absent;
-    for (std::uint32_t s = 0; s < v.known.size(); ++s) {
-        auto& n = v.known.table().id(s).node;
-        if (v.known[s].number && n != v.own.node && !v.linked.contains(n) && v.cluster.members.contains(n))
-            all.insert(n);
-    }
+    for (auto& n : v.cluster.members)
+        if (n != v.own.node && !v.linked.contains(n)) all.insert(n);
+    if (!v.known.closed().closing()) all.insert(v.cluster.absent_anywhere.begin(), v.cluster.absent_anywhere.end());
     return all;
 }
 
@@ -115,6 +113,14 @@ bool agrees(closing_view const& v, closing_call const& c) {
         if (auto& w = v.known.table().id(s); v.known[s].number && then.contains(w) && !number_in(c.runs, w))
             return false;
     return true;
+}
+
+std::string stays_key(closing_call const& c) { return "stays " + std::to_string(c.id); }
+
+/// A caller of an older release names no stays. No node drops a space while such a node holds it.
+bool has_same_stays(closing_view const& v, closing_call const& c, closing_object const& o) {
+    auto named = o.answers.find(stays_key(c));
+    return !named || named->value() == std::to_string(v.cluster.stays);
 }
 
 /// The proposed closing that awaits answers. Nothing if there is none, or if the node that proposed it is gone.
@@ -246,9 +252,10 @@ closing::step closing::next(closing_view const& v, closing_object const& o) cons
     }
     if (open->caller != v.own.node) {
         auto missing = not_answered(*open, o);
-        return missing.contains(v.own.node) && agrees(v, *open) ? step::answer : step::none;
+        return missing.contains(v.own.node) && agrees(v, *open) && has_same_stays(v, *open, o) ? step::answer
+                                                                                               : step::none;
     }
-    bool holds = agrees(v, *open) &&
+    bool holds = agrees(v, *open) && has_same_stays(v, *open, o) &&
                  std::none_of(open->runs.begin(), open->runs.end(),
                               [&](auto& x) { return v.claimed_above(x.writer, x.number); }) &&
                  std::none_of(open->asked.begin(), open->asked.end(), [&](auto& n) { return is_gone(v, n); });
@@ -281,6 +288,7 @@ void closing::take(step what, closing_view const& v, closing_object& o, std::uin
         require(!number_in(c.runs, v.own), "closing: a run proposes to close itself");
         c.asked.insert(v.own.node);
         o.answers.clear();
+        if (v.cluster.stays) o.answers[stays_key(c)] = std::to_string(v.cluster.stays);
         o.call = c.write();
         return;
     }

@@ -34,7 +34,11 @@
 //
 // The first closing of a space is announced a day before it begins. Until it begins, a node can be downgraded to the
 // first release. Two nodes that have each closed runs on their own cannot form one cluster later. So a node that is
-// alone delays its first closing until it has many runs.
+// alone delays its first closing until it has many runs. For the same reason, the first closing of a space that only
+// some nodes hold needs links to all members of the cluster.
+//
+// A node may answer, drop the space, and take it again with an older state. So a proposal also names the stays of the
+// holders. It is answered only by nodes that know the same stays, and is withdrawn when they change.
 // Size     A proposal takes 27 bytes for each run that was not closed before.
 // Threads  These functions only compute, and need no executor. run_closer.hpp calls them.
 #pragma once
@@ -80,6 +84,13 @@ struct cluster_view {
     std::set<node_id> absent;  // members that are not linked to this node
     /// The name of a node whose release cannot read texts and lists, for error messages. Empty if there is none.
     std::string older;
+    std::set<node_id> older_nodes{}; // the nodes whose release does not list the spaces that it holds
+
+    // In a space that only some nodes hold, `members`, `others` and `absent` name only these.
+    std::set<node_id> absent_anywhere{}; // the members of the whole cluster that are not linked
+    std::uint64_t stays = 0;             // the sum of the stays of the holders (lib/node/space_directory.hpp)
+
+    bool operator==(cluster_view const&) const = default;
 };
 
 /// Settings that say how often a space closes runs.

@@ -29,7 +29,7 @@ DUNLIN_OBJECT_AS("dunlin.node", roster_entry, name, address, member)
 
 /// Records which kinds of fields the program of a node can read. A node of the first release has no such object.
 struct reader_entry {            // object key: the node id in hex
-    latest<std::uint64_t> kinds; // 0: the kinds of the first release; 1: also texts and lists (net/wire/message.hpp)
+    latest<std::uint64_t> kinds; // see kinds_known in net/wire/message.hpp
 };
 DUNLIN_OBJECT_AS("dunlin.reader", reader_entry, kinds)
 
@@ -39,6 +39,13 @@ struct guest_entry { // object key: the node id in hex
     flag here;
 };
 DUNLIN_OBJECT_AS("dunlin.guest", guest_entry, here)
+
+/// Says that a node holds a space (lib/node/space_directory.hpp).
+struct holder_entry {           // object key: the node id, and a hash of the space's name, both in hex
+    latest<std::string> space;  // empty in the entry that says that the node has listed all its spaces
+    latest<std::uint64_t> stay; // random, and never 0; new each time that the node takes the space
+};
+DUNLIN_OBJECT_AS("dunlin.holder", holder_entry, space, stay)
 
 struct removed_entry {                             // object key: the id of the removed node in hex
     latest<std::string> heir;                      // hex id of the node that gets the removed node's rights to spend

@@ -6,6 +6,21 @@
 
 namespace dunlin {
 
+/// The last entry of each run of the node, in the heads of a closed space.
+static id_vector stored_runs_of(node_id const& n, stored_space const& held) {
+    writers table;
+    heads known(table);
+    decoder in(held.heads);
+    id_vector runs;
+    if (!known.read_whole(in)) return runs;
+    for (auto& closed : known.closed().latest())
+        if (closed.writer.node == n) runs.push_back(closed);
+    table.each_run(n, [&](std::uint32_t slot) {
+        if (known[slot].number) runs.push_back({table.id(slot), known[slot].number});
+    });
+    return runs;
+}
+
 void departures::apply(node_id const& n) {
     for (auto& [name, s] : node_.spaces()) apply(n, s);
 }
@@ -37,7 +52,7 @@ void departures::apply(node_id const& n, std::shared_ptr<space_body> const& s) {
 /// Collects from all spaces which entries of a removed node they have, and whether these are on disk. If `limit` is
 /// set, each space then accepts no further entries of that node, except those that some node has reported.
 /// Otherwise the result also has the reported runs that are closed here: a space has all their entries, even if it has
-/// forgotten their names.
+/// forgotten their names. It also has all that was reported of spaces that are not open here, which cannot fetch it.
 void departures::gather(node_id const& n, bool limit, std::function<void(node_holdings const&, bool)> done) {
     struct sum {
         node_holdings all;
@@ -49,6 +64,11 @@ void departures::gather(node_id const& n, bool limit, std::function<void(node_ho
         if (--to->left == 0 && alive.lock()) done(to->all, to->on_disk);
     };
     auto reported = limit ? node_holdings() : removals_.has_been_told(n);
+    for (auto& [name, runs] : reported)
+        if (!node_.spaces().contains(name)) to->all[name] = runs;
+    if (limit)
+        for (auto& [name, held] : node_.closed_spaces())
+            if (auto runs = stored_runs_of(n, held); !runs.empty()) to->all[name] = runs;
     for (auto& [name, s] : node_.spaces()) {
         if (s == roster_) continue;
         ++to->left;

@@ -21,9 +21,20 @@ namespace dunlin {
 namespace {
 
 constexpr std::string_view prefix = "DUNLIN_";
-constexpr std::string_view known[] = {
-    "DUNLIN_DATA", "DUNLIN_LISTEN", "DUNLIN_ANNOUNCE",   "DUNLIN_JOIN",          "DUNLIN_KEY_FILE",
-    "DUNLIN_NAME", "DUNLIN_MEMORY", "DUNLIN_LOG_BUDGET", "DUNLIN_SYNC_DEADLINE", "DUNLIN_REMOVE_AFTER"};
+constexpr std::string_view known[] = {"DUNLIN_DATA",
+                                      "DUNLIN_LISTEN",
+                                      "DUNLIN_ANNOUNCE",
+                                      "DUNLIN_JOIN",
+                                      "DUNLIN_KEY_FILE",
+                                      "DUNLIN_NAME",
+                                      "DUNLIN_MEMORY",
+                                      "DUNLIN_LOG_BUDGET",
+                                      "DUNLIN_SYNC_DEADLINE",
+                                      "DUNLIN_REMOVE_AFTER",
+                                      "DUNLIN_NODE_MEMORY",
+                                      "DUNLIN_SAVE_DELAY",
+                                      "DUNLIN_PRESENCE_TIMEOUT",
+                                      "DUNLIN_DETECT_FAILURES"};
 /// The longest time that a variable can set: nearly 100 years. Clocks count nanoseconds in 64 bits, so a much longer
 /// time would overflow.
 constexpr std::size_t for_ever_ms = 3'000'000'000'000;
@@ -144,6 +155,22 @@ options options::from_env() {
     text("DUNLIN_REMOVE_AFTER", [&](std::string const& v) {
         auto n = number("DUNLIN_REMOVE_AFTER", v, "seconds, such as 86400", true);
         o.remove_after(std::chrono::seconds(std::min(n, for_ever_ms / 1000)));
+    });
+    bytes("DUNLIN_NODE_MEMORY", [&](auto n) { o.node_memory(n); });
+    text("DUNLIN_SAVE_DELAY", [&](std::string const& v) {
+        auto n = number("DUNLIN_SAVE_DELAY", v, "milliseconds, such as 100", true);
+        o.save_delay(std::chrono::milliseconds(std::min(n, for_ever_ms)));
+    });
+    text("DUNLIN_PRESENCE_TIMEOUT", [&](std::string const& v) {
+        auto n = number("DUNLIN_PRESENCE_TIMEOUT", v, "seconds, such as 10", true);
+        o.presence_timeout(std::chrono::seconds(std::min(n, for_ever_ms / 1000)));
+    });
+    text("DUNLIN_DETECT_FAILURES", [&](std::string const& v) {
+        auto const value = trimmed(v);
+        if (value != "0" && value != "1")
+            throw boost::system::system_error(
+                explained(node_errc::bad_option, "DUNLIN_DETECT_FAILURES '" + printable(value) + "' is not 0 or 1"));
+        o.detect_failures(value == "1");
     });
     was_read = true;
     return o;

@@ -5,13 +5,22 @@
 
 namespace dunlin {
 
+std::string dropped_space_name(std::uint32_t number, std::string const& space) {
+    return stored_space::staging_prefix + ("dunlin.dropped " + std::to_string(number)) + " " + space;
+}
+
 void file_content::on_name(name_kind kind, std::uint32_t number, bytes_view bytes) {
-    if (kind == name_kind::space && !bytes.starts_with(stored_space::staging_prefix)) names[number] = bytes;
+    if (kind != name_kind::space) return;
+    if (!bytes.starts_with(stored_space::staging_prefix))
+        names[number] = bytes;
+    else if (auto mark = dropped_space_name(number, {}); bytes.starts_with(mark))
+        dropped[number] = bytes.substr(mark.size());
 }
 
 void file_content::on_meta(std::uint32_t key, bytes_view value) {
     if (key == meta_run) run = std::uint32_t(decoder(value).u());
-    if (key > meta_file_runs) spaces_[key - meta_file_runs].file_runs = value;
+    if (key > meta_file_runs && key < meta_closed_space) spaces_[key - meta_file_runs].file_runs = value;
+    if (key > meta_closed_space && !value.empty()) closed_at_[key - meta_closed_space] = decoder(value).u();
     is_removed = is_removed || key == meta_removed;
     is_outdated = is_outdated || key == meta_outdated;
 }
@@ -44,6 +53,14 @@ void file_content::on_log_row(std::uint64_t row, std::vector<entry_span> const& 
     std::map<std::uint32_t, encoder> parts;
     each_series(spans, bytes, [&](std::uint32_t space, series const& s) { s.write(parts[space]); });
     for (auto& [space, part] : parts) keep(space, part.take());
+}
+
+bool file_content::is_closed(std::uint32_t space) {
+    auto mark = closed_at_.find(space);
+    auto& s = spaces_[space];
+    s.number = space;
+    return mark != closed_at_.end() && s.as_of <= mark->second && !last_hole(s) &&
+           (s.rows.empty() || s.rows.back().row <= s.as_of);
 }
 
 stored_space file_content::take(std::uint32_t space) {

@@ -14,18 +14,26 @@ constexpr std::uint32_t meta_removed = 17;  // present if this node was removed 
 constexpr std::uint32_t meta_outdated = 18; // this file is outdated: no other node accepts its changes
 /// This key plus the number of a space has the file_runs of that space.
 constexpr std::uint32_t meta_file_runs = 1024;
+/// This key plus the number of a closed space has the last log row at its close, written with encoder::u.
+constexpr std::uint32_t meta_closed_space = 1u << 21;
+
+/// The name that a dropped space gets in the file. It looks like that of staging rows, which older releases skip.
+std::string dropped_space_name(std::uint32_t number, std::string const& space);
 
 class file_content final : public store_sink {
 public:
     /// If `with_entries` is false, the bytes of the log rows are not kept, so the rows cannot be replayed.
     explicit file_content(bool with_entries) : with_entries_(with_entries) {}
 
-    std::map<std::uint32_t, std::string> names; // the name of each space, by its number
+    std::map<std::uint32_t, std::string> names;   // the name of each space, by its number
+    std::map<std::uint32_t, std::string> dropped; // the same for dropped spaces
     std::uint32_t run = 0;
     bool is_removed = false, is_outdated = false;
     std::vector<store_damage> damage;
     std::uint64_t checkpoint_row = 0; // must be set before take() is called
 
+    /// True if the space was closed, and has written nothing since.
+    bool is_closed(std::uint32_t space);
     /// Moves out the data of the space with this number.
     stored_space take(std::uint32_t space);
 
@@ -39,6 +47,7 @@ public:
 private:
     bool with_entries_;
     std::map<std::uint32_t, stored_space> spaces_;
+    std::map<std::uint32_t, std::uint64_t> closed_at_;
 
     std::uint64_t last_hole(stored_space const& s) const;
 };

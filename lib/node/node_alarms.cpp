@@ -48,9 +48,9 @@ void node_body::report(node_alarm const& a) {
 /// errors may end by themselves, for example when a peer restarts. They raise an alarm only after 3 seconds.
 node_alarm link_alarm(std::string const& address, std::string const& setting, boost::system::error_code ec,
                       std::string const& text) {
-    constexpr net_error lasting[] = {net_error::not_dunlin,  net_error::wrong_version,
-                                     net_error::wrong_key,   net_error::peer_without_key,
-                                     net_error::key_missing, net_error::insecure_not_loopback};
+    constexpr net_error lasting[] = {
+        net_error::not_dunlin,  net_error::wrong_version,         net_error::wrong_key,    net_error::peer_without_key,
+        net_error::key_missing, net_error::insecure_not_loopback, net_error::cluster_full, net_error::too_many_spaces};
     node_alarm a;
     a.kind = alarm_kind::link;
     a.cause = "link " + address;
@@ -148,6 +148,13 @@ void node_body::check_settings() const {
     if (silence != std::chrono::seconds(0) && silence < std::chrono::minutes(1))
         refuse(node_errc::bad_option,
                setting_text("remove_after", std::to_string(silence.count())) + " is less than 60 seconds");
+    using namespace std::chrono_literals;
+    if (auto delay = options_.save_delay(); delay < 0s || delay > 10s)
+        refuse(node_errc::bad_option,
+               setting_text("save_delay", std::to_string(delay.count())) + " is not between 0 and 10,000 milliseconds");
+    if (auto timeout = options_.presence_timeout(); timeout < 5s || timeout > 90s)
+        refuse(node_errc::bad_option,
+               setting_text("presence_timeout", std::to_string(timeout.count())) + " is not between 5 and 90 seconds");
     bool in_files = store_ && (!outside_ || outside_->vfs.empty());
     if (in_files && options_.data().starts_with("file:") && !std::filesystem::exists(options_.data()))
         refuse(node_errc::bad_option, data_text() + " is a URI: name the path alone");

@@ -22,6 +22,8 @@ std::string node_body::status() {
     out["address"] = address();
     out["run"] = writer_.run;
     out["file"] = json_name(options_.data());
+    out["closed_spaces"] = ended_.closed.size();
+    out["detects_failures"] = links_ && links_->detects_failures();
     auto& spaces = out["spaces"].emplace_object();
     for (auto& [name, s] : spaces_) {
         auto& one = spaces[name].emplace_object();
@@ -29,6 +31,8 @@ std::string node_body::status() {
         one["synced"] = s->synced();
         one["objects_in_memory"] = s->objects().cache().size();
         one["bytes_in_memory"] = s->objects().cache().bytes();
+        auto& holders = one["members"].emplace_array();
+        for (auto& n : s->context().cluster.members) holders.push_back(boost::json::string(hex_of(n)));
         one["closings"] = s->known().closed().closing();
         auto& waits = one["closing_waits_for"].emplace_array();
         for (auto& n : s->features().closer.waits_for()) waits.push_back(boost::json::string(hex_of(n)));
@@ -58,6 +62,7 @@ std::string node_body::status() {
         one["secure"] = l.secure;
         one["tool"] = l.tool;
         one["unsent_bytes"] = l.unsent_bytes;
+        one["suspected"] = l.suspected;
     }
     // This call must come last. It adds to `out`, and that invalidates the references above.
     links_->departures().show(out);

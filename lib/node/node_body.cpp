@@ -48,6 +48,7 @@ void node_body::drop() {
     stopped_ = true;
     reopen_timer_.reset();
     stop_timer_.reset();
+    divide_timer_.reset();
     repair_.stop();
     drop_links();
     for (auto& [name, s] : spaces_)
@@ -82,7 +83,9 @@ std::shared_ptr<space_body> node_body::make_space(std::string const& name, any_i
     setup.memory_bytes = options_.memory();
     setup.memory_setting = setting_text("memory", std::to_string(options_.memory()));
     setup.log_bytes = options_.log_budget();
-    setup.alone = alone();
+    setup.alone = is_alone_in(name);
+    setup.may_sleep = space_directory::lists(name);
+    setup.presence_timeout = options_.presence_timeout();
     if (outside_) setup.thresholds = outside_->thresholds;
     if (outside_ && outside_->closes_runs)
         setup.closing = {outside_->closes_runs, outside_->closes_every, 16 * outside_->closes_runs};
@@ -90,8 +93,9 @@ std::shared_ptr<space_body> node_body::make_space(std::string const& name, any_i
     setup.comparing_budget = comparing_budget_;
     route_to_node(setup);
     auto s = std::make_shared<space_body>(std::move(setup));
+    if (!store_) s->own(writer_for(name));
+    std::lock_guard lock(spaces_mutex_);
     spaces_[name] = s;
-    if (!store_) s->own(writer_);
     return s;
 }
 
@@ -109,6 +113,13 @@ void node_body::route_to_node(space_setup& setup) {
             if (file && is_file_spoilt) file->write(meta_write{meta_outdated, std::string(1, '\1')});
             on_node([this, run] { note_run(run); });
         };
+    if (auto limit = options_.node_memory()) {
+        if (!memory_)
+            memory_ = std::make_shared<memory_pool>(limit, [this, on_node] { on_node([this] { divide_memory(); }); });
+        setup.memory_account = std::make_shared<memory_pool::account>(memory_);
+        setup.node_memory_setting = setting_text("node_memory", std::to_string(limit));
+    }
+    setup.needs_detector = [this, on_node, name](bool is) { on_node([this, name, is] { use_detector(name, is); }); };
     setup.needs_restart = [this, on_node] { on_node([this] { needs_restart_ = true; }); };
     setup.alarm = [this, on_node](node_alarm a) { on_node([this, a = std::move(a)] { report(a); }); };
     setup.on_long_log = [this, on_node] {
@@ -129,7 +140,9 @@ void node_body::route_to_node(space_setup& setup) {
     } else {
         setup.on_executor = [executor](std::function<void()> f) { boost::asio::post(executor, std::move(f)); };
         setup.on_figures = [this, on_node, name](space_figures&& f) {
-            on_node([this, name, f = std::move(f)]() mutable { figures_.elsewhere[name] = std::move(f); });
+            on_node([this, name, f = std::move(f)]() mutable {
+                if (spaces_.contains(name)) figures_.elsewhere[name] = std::move(f);
+            });
         };
         setup.when_idle = [this, on_node, name](peer_number p) { on_node([this, name, p] { when_idle(name, p); }); };
         setup.send = [this, on_node, name](peer_number to, space_message&& content) {
@@ -141,6 +154,7 @@ void node_body::route_to_node(space_setup& setup) {
 space node_body::space_named(std::string const& name, any_io_executor executor) {
     if (name.empty() || name.size() > 512 || !is_utf8(name) || name.starts_with("dunlin"))
         throw boost::system::system_error(node_errc::bad_name, "space '" + printable(name) + "'");
+    std::unique_lock lock(spaces_mutex_);
     auto it = spaces_.find(name);
     if (it != spaces_.end()) {
         if (it->second->executor() != executor)
@@ -148,20 +162,11 @@ space node_body::space_named(std::string const& name, any_io_executor executor) 
                            "before the node starts");
         return {it->second, weak_from_this()};
     }
+    lock.unlock();
     // The thread check comes only here, because any thread may look up a space that already exists.
     thread_check::scope inside(*threads_);
     if (stopped_ || repair_.has_ended_changes()) return {ended_space(name, executor), weak_from_this()};
-    auto s = make_space(name, executor);
-    if (begun_) {
-        if (store_) start_space(s, nullptr, [] {});
-        link_space(s);
-        if (cluster_)
-            boost::asio::post(executor, [s, view = *cluster_] {
-                s->gossip().members_are(view.absent.size(), view.others.size());
-                s->features().closer.cluster_is(view);
-            });
-    }
-    return {s, weak_from_this()};
+    return {begun_ ? open_while_running(name, executor) : make_space(name, executor), weak_from_this()};
 }
 
 void node_body::start(done_handler handler) {
@@ -205,7 +210,8 @@ void node_body::start_spaces(std::shared_ptr<file_content> const& found) {
         if (--*left == 0 && !cannot_start_) start_links();
     });
     for (auto& [name, s] : spaces_)
-        start_space(s, found, [to = executor_, go_on]() mutable { boost::asio::post(to, go_on); });
+        start_space(s, found->take(store_->intern(name_kind::space, name)),
+                    [to = executor_, go_on]() mutable { boost::asio::post(to, go_on); });
 }
 
 void node_body::finish_start(boost::system::error_code ec) {

@@ -19,9 +19,11 @@
 #include "../node.hpp"
 #include "../space/space_body.hpp"
 #include "../store/store.hpp"
+#include "ended_spaces.hpp"
 #include "file_content.hpp"
 #include "repair.hpp"
 #include <atomic>
+#include <mutex>
 
 namespace dunlin {
 
@@ -38,6 +40,16 @@ public:
     void drop();
 
     space space_named(std::string const& name, any_io_executor executor);
+    using ending_answer = std::function<void(boost::system::error_code)>;
+    /// Closes the space, or drops it with these options.
+    void end_space(std::shared_ptr<space_body> const& s, std::optional<drop_options> drop, ending_answer done);
+    /// True if the space is open or closed, and not dropped.
+    bool holds(std::string const& space) const;
+    /// Called if the directory lists this node for a space that it does not hold. Opens it, unless it was dropped.
+    void take_up(std::string const& space);
+    std::map<std::string, stored_space> const& closed_spaces() const { return ended_.closed; }
+    void reopen_closed_spaces();
+    std::size_t cluster_nodes_max() const { return (outside_ ? outside_->thresholds : usual_thresholds).cluster_nodes; }
     node_id const& id() const { return id_; }
     writer_id const& writer() const { return writer_; }
     std::string address() const;
@@ -99,7 +111,7 @@ private:
     writer_id writer_;
     std::string data_path_;        // absolute, because the program may change its working directory
     std::shared_ptr<store> store_; // shared with each space on another executor, until that space has stopped
-    std::unique_ptr<timer> reopen_timer_, stop_timer_;
+    std::unique_ptr<timer> reopen_timer_, stop_timer_, divide_timer_;
     std::chrono::nanoseconds send_until_{};     // stop() waits until then for peers to receive the last changes
     bool saving_ = false, saved_again_ = false; // stop() waits for its last save; that save was retried
     std::chrono::seconds reopen_delay_{1};
@@ -108,6 +120,10 @@ private:
     bool file_moved_ = false;
     std::function<void()> after_reopening_;
     std::map<std::string, std::shared_ptr<space_body>> spaces_;
+    std::mutex spaces_mutex_; // for changes of spaces_, and for space_named() on other threads
+    ended_spaces ended_;
+    std::set<std::string> needs_detector_;                   // the spaces that need the failure detector
+    std::shared_ptr<memory_pool> memory_;                    // null without options.node_memory
     std::vector<std::shared_ptr<space_body>> silent_spaces_; // spaces that cannot stop: their executors do not run
     std::unique_ptr<node_links> links_;
     std::vector<std::unique_ptr<done_handler>> starting_, stopping_;
@@ -146,8 +162,7 @@ private:
     void read_file();
     void note_run(std::uint32_t run);
     void opened(std::shared_ptr<file_content> const& found, boost::system::error_code ec, std::string const& moved_to);
-    void start_space(std::shared_ptr<space_body> const& s, std::shared_ptr<file_content> const& found,
-                     std::function<void()> done);
+    void start_space(std::shared_ptr<space_body> const& s, stored_space stored, std::function<void()> done);
     void file_failed(boost::system::error_code ec);
     void file_was_deleted(boost::system::error_code ec);
     void reopen();
@@ -155,6 +170,18 @@ private:
     void mend_file(std::function<void()> then);
     store_options file_options() const;
     void start_spaces(std::shared_ptr<file_content> const& found);
+    // node_spaces.cpp
+    std::shared_ptr<space_body> open_while_running(std::string const& name, any_io_executor executor);
+    writer_id writer_for(std::string const& space);
+    bool is_alone_in(std::string const& space) const;
+    void unlink_space(std::string const& name, std::uint32_t run);
+    void mark_closed(std::string const& name, stored_space const& held, ending_answer const& done);
+    void mark_dropped(std::string const& name, ending_answer const& done);
+    void when_marked(ending_answer const& done);
+    void clear_dropped();
+    void make_stored_spaces(file_content& found);
+    void resume_ended();
+    void divide_memory();
     // node_stop.cpp
     using next = std::function<void()>;
     next later(void (node_body::*step)());
@@ -175,7 +202,7 @@ private:
     void stop_links(std::function<void()> done);
     void renew_links(std::chrono::nanoseconds older_than);
     void drop_links();
-    void link_space(std::shared_ptr<space_body> const& s);
+    void use_detector(std::string const& space, bool is_needed);
     void send(std::string const& space, peer_number to, space_message&& content);
     void when_idle(std::string const& space, peer_number p);
     void start_again();

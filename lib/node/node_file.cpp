@@ -57,6 +57,7 @@ store_options node_body::file_options() const {
     o.vfs = outside_ ? outside_->vfs : "";
     if (outside_) o.thresholds = outside_->thresholds;
     o.log_budget_bytes = options_.log_budget();
+    o.commit_delay = options_.save_delay();
     // Keep the cache small: it is not counted in options.memory, and the kernel caches the same pages.
     o.cache_bytes =
         std::min(options_.memory() / 4, std::clamp<std::size_t>(options_.memory() / 16, 16 << 20, 64 << 20));
@@ -143,7 +144,7 @@ void node_body::opened(std::shared_ptr<file_content> const& found, boost::system
         run_before_ = std::max(run_before_, order->run);
         for (auto& name : order->spaces) make_space(name, executor_);
     }
-    for (auto& [number, name] : found->names) make_space(name, executor_);
+    make_stored_spaces(*found);
     auto run_number = outside_ && outside_->run
                           ? outside_->run
                           : number_after(std::max(found->run, run_before_), seams_->clock.wall_now());
@@ -176,14 +177,13 @@ void node_body::begin_empty(std::uint32_t run, std::string const& moved_to) {
 }
 
 /// Passes the stored data of the space to it, if there is any, and starts the space.
-void node_body::start_space(std::shared_ptr<space_body> const& s, std::shared_ptr<file_content> const& found,
-                            std::function<void()> done) {
-    auto number = store_->intern(name_kind::space, s->name());
-    auto held = std::make_shared<stored_space>(found ? found->take(number) : file_content(false).take(number));
+void node_body::start_space(std::shared_ptr<space_body> const& s, stored_space stored, std::function<void()> done) {
+    auto held = std::make_shared<stored_space>(std::move(stored));
     if (held->objects_hold)
         alarm({"the file " + options_.data() + " lacks the newest heads of space " + s->name() +
                ", which an earlier release could not save: they are made from its log"});
-    auto then = [s, me = writer_, waits = !alone(), source = repair_.source_of(s->name()), done = std::move(done)] {
+    auto then = [s, me = writer_for(s->name()), waits = !alone(), source = repair_.source_of(s->name()),
+                 done = std::move(done)] {
         if (waits) s->context().setup.alone = false;
         s->own(me);
         if (source) s->machine().refill_from(*source);
@@ -283,6 +283,7 @@ void node_body::reopened(file_content& found, boost::system::error_code ec, stor
         store_->write(meta_write{meta_run, run.take()});
     }
     reopen_delay_ = std::chrono::seconds(1);
+    resume_ended();
     for (auto& [name, space] : spaces_) {
         auto held = std::make_shared<stored_space>(found.take(store_->find(name_kind::space, name)));
         boost::asio::post(space->executor(),

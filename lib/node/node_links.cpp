@@ -3,7 +3,6 @@
 #include "../../net/explain.hpp"
 #include "../../net/system/address.hpp"
 #include "../call/while_alive.hpp"
-#include "../space/context/entry_observer.hpp"
 #include "environment.hpp"
 #include <algorithm>
 #include <boost/asio/co_spawn.hpp>
@@ -28,6 +27,25 @@ std::chrono::milliseconds sponsor_pause(std::size_t links, bool has_whole_roster
     constexpr std::chrono::milliseconds step{5}, longest{300};
     return std::min(step * int(has_whole_roster ? links - 1 : links), longest);
 }
+
+/// Reports the changes of the roster's space, except those of the directory. These come with each new space, and must
+/// not make the node read the whole roster.
+class roster_changes final : public space_observer {
+    object_type const& directory_;
+    std::function<void(bool remote)> f_;
+
+public:
+    roster_changes(object_type const& directory, std::function<void(bool remote)> f)
+        : directory_(directory), f_(std::move(f)) {}
+
+    void delta_arrived(object_type& type, std::string_view, bytes_view, entry const&) override {
+        if (&type != &directory_) f_(true);
+    }
+    void object_changed(object& o, object_change const& change) override {
+        if (!change.remote && o.type != &directory_) f_(false);
+    }
+    void state_joined(std::map<std::string, changes_by_key> const&) override { f_(true); }
+};
 
 mesh_options options_of(node_body& node) {
     mesh_options o(*node.own());
@@ -82,6 +100,7 @@ node_links::node_links(node_body& node)
         if (up) refresh_soon(sponsor_pause(linked_.size(), whole_)); // adds the peer to the roster if it is new
     });
     mesh_.refuse([this](node_id const& n) { return departures_->is_removed(n); });
+    mesh_.limit_nodes([this](node_id const& n) { return has_room_for(n); });
     mesh_.on_removed([this](node_id const& by) { node_.was_removed(by); });
     mesh_.on_tool([this](tool_question q) { on_tool(q); });
 }
@@ -95,6 +114,10 @@ void node_links::start() {
     departures_ = std::make_unique<dunlin::departures>(node_, mesh_, roster_space_);
     departures_->on_removed = [this] { refresh_soon(std::chrono::milliseconds(0)); };
     departures_->on_silence = [this] { tell_cluster(); };
+    directory_ = std::make_unique<space_directory>(roster_space_, [this] { tell_holders(); });
+    for (auto& [name, s] : node_.spaces())
+        if (space_directory::lists(name)) directory_->hold(name, false);
+    for (auto& [name, held] : node_.closed_spaces()) directory_->hold(name, false);
     mesh_.start();
     // The roster of a node that is being refilled is empty, and the source need not be among its `join` addresses.
     if (auto& order = node_.repair().order()) {
@@ -108,7 +131,8 @@ void node_links::start() {
         for (auto& [name, s] : node_.spaces()) open_space(s);
     });
     auto changed = [this](bool is_remote) { refresh_soon(roster_pause(!all_registered(), is_remote)); };
-    roster_observer_ = std::make_shared<entry_observer>(changed);
+    roster_observer_ =
+        std::make_shared<roster_changes>(roster_space_->type_of(struct_of<holder_entry>(), true), changed);
     roster_space_->features().attach(roster_observer_);
     refresh_soon(std::chrono::milliseconds(0));
 }
@@ -119,10 +143,32 @@ void node_links::open_space(std::shared_ptr<space_body> const& s) {
     if (l.side) return;
     departures_->inform(s);
     l.side = std::make_shared<space_peers>(s);
+    if (space_directory::lists(s->name())) {
+        l.out = mesh_.open_space(s->name(), s->executor(), l.side, space_access::holders);
+        return directory_->mark_changed(s->name());
+    }
     send_members(l.side);
     auto access = s == roster_space_ ? space_access::everybody : space_access::registered;
     l.out = mesh_.open_space(s->name(), s->executor(), l.side, access);
     tell_cluster();
+}
+
+void node_links::take_space(std::shared_ptr<space_body> const& s, bool is_new_stay) {
+    directory_->hold(s->name(), is_new_stay);
+    open_space(s);
+}
+
+void node_links::close_space(std::string const& name) {
+    mesh_.close_space(name);
+    lines_.erase(name);
+}
+
+/// A member keeps its place while it is away. A node without a file has one only while it is linked.
+bool node_links::has_room_for(node_id const& n) const {
+    if (members_.contains(n) || linked_.contains(n)) return true;
+    auto is_guest = [this](auto& one) { return !members_.contains(one.first); };
+    auto others = members_.size() - members_.count(node_.id()) + std::size_t(std::ranges::count_if(linked_, is_guest));
+    return others + 1 < node_.cluster_nodes_max();
 }
 
 void node_links::send(std::string const& space, peer_number to, space_message&& content) {

@@ -7,6 +7,7 @@
 #include "departures.hpp"
 #include "link_troubles.hpp"
 #include "node_body.hpp"
+#include "space_directory.hpp"
 #include "tool_objects.hpp"
 #include <set>
 
@@ -26,6 +27,8 @@ public:
     void receive(peer_number from, space_message&& content) override { space_->receive(from, std::move(content)); }
     void congested(peer_number p, bool is) override { space_->gossip().congested(p, is); }
     void idle(peer_number p) override { space_->features().ephemerals.idle(p); }
+    void suspected(peer_number p, bool is) override { space_->gossip().suspected(p, is); }
+    void await_only(std::set<node_id> const& holders) { space_->gossip().await_only(holders); }
     /// Tells the space who the members are now. `guests`: how many other nodes have no file. `whole`: the roster was
     /// read and is up to date.
     void count(std::set<node_id> const& members, std::size_t guests, bool whole);
@@ -45,7 +48,13 @@ public:
     node_links(node_body& node);
 
     void start();
-    void open_space(std::shared_ptr<space_body> const& s);
+    /// Lists a space that was opened while the node runs, and connects it to the links.
+    void take_space(std::shared_ptr<space_body> const& s, bool is_new_stay);
+    void close_space(std::string const& name);
+    space_directory& directory() { return *directory_; }
+    bool has_other_holders(std::string const& space) const;
+    void detect_failures(bool on) { mesh_.detect_failures(detects_failures_ = on); }
+    bool detects_failures() const { return detects_failures_; }
     void send(std::string const& space, peer_number to, space_message&& content);
     void when_idle(std::string const& space, peer_number p);
     /// Called when the node stops. A node without a file deletes itself from the roster.
@@ -77,6 +86,14 @@ private:
     struct line {
         std::shared_ptr<space_peers> side;
         std::unique_ptr<space_line> out;
+        bool is_listed = false; // the directory on this node's disk names this node as a holder
+    };
+    /// What the members of a listed space depend on, besides its holders.
+    struct holder_basis {
+        cluster_view cluster;
+        std::set<node_id> members, unlisted;
+        std::map<node_id, bool> guests; // and whether each is linked
+        bool operator==(holder_basis const&) const = default;
     };
     std::map<std::string, line> lines_;
     std::shared_ptr<space_body> roster_space_;
@@ -91,6 +108,11 @@ private:
     std::set<node_id> registered_;             // the nodes in the roster, as it is on the disk of this node
     std::map<node_id, known_peer> linked_;
     std::unique_ptr<dunlin::departures> departures_;
+    std::unique_ptr<space_directory> directory_;
+    cluster_view view_;                // of the whole cluster
+    holder_basis basis_;               // as the listed spaces were last told
+    std::set<std::string> unadmitted_; // the spaces whose holders the mesh has to be told
+    bool detects_failures_ = false;
     std::unique_ptr<timer> refresh_;
     std::chrono::nanoseconds started_{}, refresh_at_ = std::chrono::nanoseconds::max();
     bool leaving_ = false, reported_unreadable_ = false;
@@ -101,6 +123,15 @@ private:
 
     link_troubles troubles_;
     std::optional<node_id> node_at(std::string const& address) const;
+    void open_space(std::shared_ptr<space_body> const& s);
+    bool has_room_for(node_id const& n) const;
+    // node_holders.cpp
+    std::set<node_id> unlisted_nodes() const;
+    void tell_holders();
+    void tell_holders(std::string const& name);
+    void match_own_entry(std::string const& name);
+    void admit_holders();
+    void forget_departed();
     // node_roster.cpp
     void refresh_soon(std::chrono::milliseconds delay);
     void refresh_when_synced(std::chrono::milliseconds at_most);
@@ -115,7 +146,7 @@ private:
     void register_nodes();
     void tell_cluster();
     void name_nodes(cluster_view& view) const;
-    std::string older_node() const;
+    void name_older_nodes(cluster_view& view) const;
     void sponsor();
     bool founds_the_roster() const;
     void write(known_peer const& who, bool member);

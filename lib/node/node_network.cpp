@@ -43,6 +43,7 @@ void node_body::start_links() {
         links_ = std::make_unique<node_links>(*this);
         links_->keep(machine_);
         links_->start();
+        use_detector({}, false);
     } catch (boost::system::system_error const& e) {
         // The port could not be opened. No other setting can be the cause, because those were checked earlier.
         links_.reset();
@@ -73,8 +74,9 @@ void node_body::send(std::string const& space, peer_number to, space_message&& c
 void node_body::when_idle(std::string const& space, peer_number p) {
     if (links_) links_->when_idle(space, p);
 }
-void node_body::link_space(std::shared_ptr<space_body> const& s) {
-    if (links_) links_->open_space(s);
+void node_body::use_detector(std::string const& space, bool is_needed) {
+    is_needed ? void(needs_detector_.insert(space)) : void(needs_detector_.erase(space));
+    if (links_) links_->detect_failures(options_.detect_failures() || !needs_detector_.empty());
 }
 std::string node_body::address() const { return links_ ? links_->address() : std::string(); }
 

@@ -135,9 +135,10 @@ void node_links::read_roster(object_list const& objects) {
         if (id != node_.id()) mesh_.learn(p, peers::source::roster);
         now.push_back(std::move(p));
     }
+    std::set<node_id> all;
+    for (auto& p : now) all.insert(p.node);
     for (auto& before : roster_)
-        if (std::none_of(now.begin(), now.end(), [&](auto& p) { return p.node == before.node; }))
-            mesh_.forget(before.node);
+        if (!all.contains(before.node)) mesh_.forget(before.node);
     roster_ = std::move(now);
     members_ = std::move(members);
     departures_->look(roster_, members_);
@@ -147,7 +148,8 @@ void node_links::read_roster(object_list const& objects) {
     if (roster_.size() == 1 && roster_.front().node == node_.id() && linked_.empty())
         for (auto& [name, s] : node_.spaces())
             boost::asio::post(s->executor(), [s = s] { s->recovery().nobody_else(); });
-    for (auto& [name, l] : lines_) { send_members(l.side); }
+    for (auto name : {"dunlin", "main"})
+        if (auto l = lines_.find(name); l != lines_.end()) send_members(l->second.side);
     tell_cluster();
     register_nodes();
 }
@@ -203,6 +205,7 @@ void node_links::sponsor() {
                : mine->addresses != self.addresses || mine->name != self.name || mine->kinds != self.kinds ||
                      members_.contains(self.node) != node_.has_file())
         write(self, node_.has_file());
+    if (known) directory_->allow_writes();
     if (known && !node_.has_file() && !guests_.contains(self.node)) write_guest_entry();
     if (!known && !founds_the_roster()) return refresh_soon(std::chrono::milliseconds(1000));
     for (auto& [n, p] : linked_)
@@ -260,6 +263,7 @@ void node_links::leave(std::function<void()> done) {
     leaving_ = true;
     refresh_->cancel();
     departures_->stop();
+    directory_->stop();
     roster_observer_.reset();
     if (node_.has_file()) return done();
     erase_own({roster_type_, reader_type_, guest_type_}, std::move(done));
@@ -280,10 +284,13 @@ void node_links::erase_own(std::vector<object_type*> types, std::function<void()
 /// a file counts as gone after a day of silence. A new node is assumed to have a file until it says otherwise.
 void node_links::tell_cluster() {
     cluster_view view;
-    view.older = older_node();
+    name_older_nodes(view);
     if (whole_) name_nodes(view);
-    for (auto& [name, l] : lines_)
-        if (l.side) boost::asio::post(l.side->executor(), [side = l.side, view] { side->cluster_is(view); });
+    for (auto name : {"dunlin", "main"})
+        if (auto l = lines_.find(name); l != lines_.end())
+            boost::asio::post(l->second.side->executor(), [side = l->second.side, view] { side->cluster_is(view); });
+    view_ = std::move(view);
+    tell_holders();
 }
 
 void node_links::name_nodes(cluster_view& view) const {
@@ -298,15 +305,16 @@ void node_links::name_nodes(cluster_view& view) const {
     }
 }
 
-/// Names a node of an older release, if there is one. Such a node refuses every entry that has a text or a list.
-std::string node_links::older_node() const {
+/// A node of the first release refuses every entry that has a text or a list, so errors name one such node.
+void node_links::name_older_nodes(cluster_view& view) const {
     for (auto& p : roster_) {
         auto linked = linked_.find(p.node);
         auto kinds = linked == linked_.end() ? p.kinds : linked->second.kinds;
-        if (p.node != node_.id() && kinds < kinds_known)
-            return p.name + (p.addresses.empty() ? " " + hex_of(p.node) : " at " + p.addresses.front());
+        if (p.node == node_.id() || kinds >= kinds_with_holders) continue;
+        view.older_nodes.insert(p.node);
+        if (kinds < kinds_with_sequences && view.older.empty())
+            view.older = p.name + (p.addresses.empty() ? " " + hex_of(p.node) : " at " + p.addresses.front());
     }
-    return {};
 }
 
 } // namespace dunlin

@@ -34,6 +34,7 @@ std::vector<peer_stats> peers_of(node_links const& links, node_id const& self) {
         auto& p = all[l.node];
         if (!p.linked) p = {l.node, l.name, p.address.empty() ? l.address : p.address, true};
         p.unsent_bytes += l.unsent_bytes;
+        p.suspected = l.suspected;
     }
     all.erase(self);
     std::vector<peer_stats> list;
@@ -51,6 +52,9 @@ node_stats node_body::stats() {
     out.readiness = readiness();
     out.log_budget_bytes = options_.log_budget();
     out.memory_limit_bytes = options_.memory();
+    out.node_memory_limit_bytes = options_.node_memory();
+    out.closed_spaces = ended_.closed.size();
+    out.detects_failures = links_ && links_->detects_failures();
     for (std::size_t k = 0; k < alarm_kinds; ++k) out.alarms[name_of(alarm_kind(k))] = figures_.alarms[k];
     if (store_) {
         out.file_bytes = store_->file_bytes();

@@ -86,8 +86,9 @@ void node_repair::ask_spaces(std::function<report(space_body&)> const& ask, void
     });
     for (auto& [name, s] : node_.spaces())
         boost::asio::post(s->executor(), [s = s, ask, add, to = node_.executor()] {
-            if (s->stopped()) return;
-            boost::asio::post(to, [add, name = s->name(), r = ask(*s)]() mutable { add(name, r); });
+            // A space that has just been closed is left out next time.
+            auto r = s->stopped() ? report{{handover::stage::not_ready}} : ask(*s);
+            boost::asio::post(to, [add, name = s->name(), r]() mutable { add(name, r); });
         });
 }
 
@@ -108,6 +109,7 @@ void node_repair::enter(stage next) {
 }
 
 void node_repair::hand_over() {
+    node_.reopen_closed_spaces(); // they may have entries that the source lacks
     auto ask = [source = planned_.source, is_last = stage_ == stage::handing_over](space_body& s) {
         report r{s.hand_over(source, is_last)};
         r.is_empty = !s.known().size() && !s.known().closed().closing();
@@ -130,7 +132,7 @@ void node_repair::handover_reported(reports const& all) {
         worst = std::max(worst, r.left.is);
     }
     // The program may have opened another space meanwhile.
-    if (!spaces_left_ && all.size() == node_.spaces().size())
+    if (!spaces_left_ && all.size() == node_.spaces().size() && node_.closed_spaces().empty())
         return stage_ == stage::checking ? enter(stage::handing_over) : write_order();
     auto now = node_.seams().clock.steady_now();
     // The number of missing entries is known only when the source has answered in all spaces.

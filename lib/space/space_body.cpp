@@ -50,7 +50,7 @@ object_type& space_body::type_of(struct_ops const& ops, bool reserved) {
 
 void space_body::receive(peer_number from, space_message&& content) {
     thread_check::scope inside(context_.threads());
-    if (stopped() || features_.receive(from, content)) return;
+    if (stopped() || features_.receive(from, content) || ending_.receive(from, content)) return;
     log_.note_cut_rows();
     gossip_.receive(from, std::move(content));
 }
@@ -99,6 +99,7 @@ void space_body::own(writer_id const& w) {
 
 void space_body::end_changes() {
     if (stopped() || context_.state.is(run_stage::draining)) return;
+    if (context_.state.is(run_stage::leaving)) context_.state.enter(run_stage::serving); // for the last changes
     features_.draining();
     turns_.seal();
     checkpoints_.finish();
@@ -134,6 +135,7 @@ void space_body::stop() {
     features_.stopped();
     objects_.stop();
     lister_.stop();
+    ending_.stopped();
 }
 
 // ---- replica

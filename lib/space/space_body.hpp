@@ -17,28 +17,30 @@
 // turns/space_turns.hpp (a change is made here).
 #pragma once
 #include "../features/space_features.hpp"
+#include "space_ending.hpp"
 #include "space_recovery.hpp"
 #include "transfer/catch_up.hpp"
 
 namespace dunlin {
 
 class space_body final : public parts_owner, public replica, public object_host {
-    space_context context_;    // the settings, the state, the writers and the observer
-    space_file file_;          // its share of the node's file, and whether that works
-    space_types types_;        // the types of objects, the schema and the codec
-    space_log log_;            // the heads, the entries, and which of them are on disk
-    gossip_runner gossip_;     // the links, and the replication machine
-    space_objects objects_;    // the objects, in memory and in rows
-    space_turns turns_;        // the changes of this node, until they are an entry
-    space_runs runs_;          // closed runs and removed nodes
-    peer_checks checks_;       // which entries and states of peers are accepted
-    entry_applier applier_;    // entries of peers
-    checkpointer checkpoints_; // when objects are written, so that the log can be cut
-    object_lister lister_;     // pages of objects
-    catch_up catch_up_;        // the log or the whole state, for a peer
-    state_intake intake_;      // the whole state of a peer
-    space_recovery recovery_;  // the start, and a file that is open again
-    space_features features_;  // waits, expiry, rights, watches, indexes, and all else that observes
+    space_context context_;      // the settings, the state, the writers and the observer
+    space_file file_;            // its share of the node's file, and whether that works
+    space_types types_;          // the types of objects, the schema and the codec
+    space_log log_;              // the heads, the entries, and which of them are on disk
+    gossip_runner gossip_;       // the links, and the replication machine
+    space_objects objects_;      // the objects, in memory and in rows
+    space_turns turns_;          // the changes of this node, until they are an entry
+    space_runs runs_;            // closed runs and removed nodes
+    peer_checks checks_;         // which entries and states of peers are accepted
+    entry_applier applier_;      // entries of peers
+    checkpointer checkpoints_;   // when objects are written, so that the log can be cut
+    object_lister lister_;       // pages of objects
+    catch_up catch_up_;          // the log or the whole state, for a peer
+    state_intake intake_;        // the whole state of a peer
+    space_recovery recovery_;    // the start, and a file that is open again
+    space_features features_;    // waits, expiry, rights, watches, indexes, and all else that observes
+    space_ending ending_{*this}; // a close or a drop; it steers the space as a whole
 
 public:
     explicit space_body(space_setup setup);
@@ -57,6 +59,7 @@ public:
     state_intake& intake() { return intake_; }
     space_recovery& recovery() { return recovery_; }
     space_features& features() { return features_; }
+    space_ending& ending() { return ending_; }
 
     // ---- short ways to what most callers need of them
     std::string const& name() const { return context_.setup.name; }
@@ -86,7 +89,7 @@ public:
     // ---- life
     /// Sets the writer of this run. Must be called before anything is changed.
     void own(writer_id const& w);
-    /// Called when the node stops. Queues all changes for the file. Later changes throw `stopped`. Gossip continues.
+    /// Called when the node or the space ends. Queues all changes for the file. Later changes throw. Gossip continues.
     void end_changes();
     /// After end_changes(): true when every linked peer has all our entries.
     bool has_sent_all();

@@ -16,6 +16,7 @@ space_recovery::space_recovery(space_context& context, space_file& file, space_t
 
 void space_recovery::found(stored_space const& held) {
     file_.set_number(held.number);
+    file_.set_refusals(held.refusals);
     types_.codec.set_space(held.number);
     rereader_.set_space(held.number);
     has_lost_entries_ = held.last_hole > 0;

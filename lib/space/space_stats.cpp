@@ -4,14 +4,16 @@
 namespace dunlin {
 
 /// How many of our applied entries the peer lacks, and the stamp of the oldest. Closed runs do not count, because every
-/// node has their entries.
-static space_figures::lag lag_of(node_id const& node, confirmed::peer& peer, heads const& known, entry_log const& log) {
+/// node has their entries. If `author` is set, only the entries of that node count.
+static space_figures::lag lag_of(node_id const& node, confirmed::peer& peer, heads const& known, entry_log const& log,
+                                 node_id const* author) {
     space_figures::lag lag;
     auto has = peer.has;
     for (std::uint32_t s = 0; s < known.table().size(); ++s) {
         auto number = known[s].number;
         // A peer never lacks its own entries, so they are not counted.
-        if (number > has[s] && known.table().id(s).node != node)
+        auto& writer = known.table().id(s).node;
+        if (number > has[s] && writer != node && (!author || writer == *author))
             lag.changes += number - has[s];
         else
             has.raise(s, dot::number_max);
@@ -42,7 +44,11 @@ space_figures space_body::figures() {
     f.differing = compared.differing();
     f.lag_of_others = {counts.made, counts.first_stamp};
     if (!gossip_.has_machine()) return f;
-    for (auto& [node, peer] : machine().confirmed().peers()) f.lags[node] = lag_of(node, peer, known(), log_.entries());
+    for (auto& [node, peer] : machine().confirmed().peers()) {
+        // In a larger cluster, a peer confirms an entry promptly only to its author.
+        bool const reports_little = !machine().hears_all_heads() && machine().is_linked(node);
+        f.lags[node] = lag_of(node, peer, known(), log_.entries(), reports_little ? &context_.setup.node : nullptr);
+    }
     return f;
 }
 

@@ -40,6 +40,8 @@ void store::write(store_write write, std::function<void(write_result const&)> do
     core_->submit(std::move(write), std::move(done));
 }
 
+void store::hurry() { core_->hurry(); }
+
 void store::load(object_name object, std::function<void(error_code, object_state)> done, bool look) {
     if (!look && core_->is_absent(object)) return core_->answer([done = std::move(done)] { done({}, object_state()); });
     core_->submit([object = std::move(object), done = std::move(done)](store_file* file,
@@ -83,6 +85,8 @@ void store::read_rows(std::uint64_t row, std::size_t bytes_max,
 std::uint32_t store::intern(name_kind kind, bytes_view bytes) { return core_->intern(kind, bytes); }
 std::uint32_t store::find(name_kind kind, bytes_view bytes) const { return core_->find(kind, bytes); }
 std::string store::name(name_kind kind, std::uint32_t number) const { return core_->name(kind, number); }
+void store::rename_space(std::uint32_t number, bytes_view name) { core_->rename_space(number, name); }
+void store::reuse_space_number(std::uint32_t number) { core_->reuse_space_number(number); }
 store_state store::state() const { return core_->state(); }
 std::size_t store::queued_bytes() const { return core_->queued_bytes(); }
 std::uint64_t store::first_row() const { return core_->first_row(); }

@@ -9,6 +9,9 @@
 // A transaction takes all writes that arrived while the previous one ran, up to 4 MiB or 10,000 entries. Between two
 // transactions, the thread runs at most 64 loads, for at most 1 ms.
 //
+// A commit costs far more than a write. So a queue that has only log writes waits for store_options::commit_delay. Any
+// other write ends the wait, and so do hurry() and 256 KiB of entries.
+//
 // Rules
 //   - Writes keep their order. A state reaches the disk after the entries that were queued before it, and before the
 //     entries that were queued after it (store_rows.hpp).
@@ -50,6 +53,7 @@ public:
     using error_code = boost::system::error_code;
     static constexpr std::size_t batch_bytes_max = 4 << 20;
     static constexpr std::size_t batch_entries_max = 10'000;
+    static constexpr std::size_t delayed_bytes_max = 256 << 10;
     static constexpr std::size_t loads_max = 64;
     static constexpr std::chrono::nanoseconds loads_time_max = std::chrono::milliseconds(1);
     static constexpr int wal_frames_max = 1000;
@@ -76,6 +80,8 @@ public:
     void stop(std::function<void()> done);
 
     void write(store_write write, std::function<void(write_result const&)> done = {});
+    /// Commits what is queued without delay, because somebody waits for it.
+    void hurry();
     /// If the store knows that the object has no row, it answers without reading the file. `look` forces the read.
     void load(object_name object, std::function<void(error_code, object_state)> done, bool look = false);
     void list(list_query query, std::function<void(error_code, list_page)> done);
@@ -89,6 +95,10 @@ public:
     std::string name(name_kind kind, std::uint32_t number) const override;
     /// The number of a name, or 0 if it has none.
     std::uint32_t find(name_kind kind, bytes_view bytes) const;
+    /// Gives a space another name. The old name gets a new number when it is interned again.
+    void rename_space(std::uint32_t number, bytes_view name);
+    /// Lets intern() give this number to another space. No row of the file may refer to it any more.
+    void reuse_space_number(std::uint32_t number);
 
     store_state state() const;
     bool full() const { return queued_bytes() >= queue_bytes_max_; }

@@ -64,16 +64,28 @@ bool store::core::run_reads() {
     return true;
 }
 
+/// How much longer the writes that have arrived may wait for further ones.
+store::core::nanoseconds store::core::delay_left() {
+    std::lock_guard lock(mutex_);
+    if (!delayed_bytes_ || stopping_ || !file_.is_open()) return {};
+    auto const now = clock_.steady_now();
+    if (!delayed_until_) delayed_until_ = now + commit_delay_;
+    return std::max(*delayed_until_ - now, nanoseconds(0));
+}
+
 void store::core::take_arrived() {
     if (!waiting_.empty()) return;
     std::lock_guard lock(mutex_);
     waiting_.swap(arrived_);
+    delayed_bytes_ = 0;
+    delayed_until_.reset();
 }
 
 /// Does one piece of work: a commit, a retry, a checkpoint, or the stop. Returns how long the runner may wait before
 /// the next step.
 store::core::nanoseconds store::core::run_writes() {
-    take_arrived();
+    auto const delay = delay_left();
+    if (!delay.count()) take_arrived();
     if (!file_.is_open()) {
         answer_all_writes(why_closed());
         finish_stop();
@@ -115,6 +127,7 @@ store::core::nanoseconds store::core::run_writes() {
     }
     if (more) return nanoseconds(0);
     if (read_in_background()) return nanoseconds(0);
+    if (delay.count()) return delay;
     if (!file_.wal_frames()) return rest(now);
     if (now < last_commit_ + idle_before_checkpoint) return last_commit_ + idle_before_checkpoint - now;
     checkpoint(true);

@@ -32,7 +32,10 @@ public:
     // ---- any thread (store_queue.cpp)
     void submit(store_write write, std::function<void(write_result const&)> done);
     void submit(read_job job);
+    void hurry();
     std::uint32_t intern(name_kind kind, bytes_view bytes);
+    void rename_space(std::uint32_t number, bytes_view name);
+    void reuse_space_number(std::uint32_t number);
     std::uint32_t find(name_kind kind, bytes_view bytes) const;
     /// True if the file certainly has no row for the object. Does not read the file.
     bool is_absent(object_name const& object) const;
@@ -71,6 +74,7 @@ private:
     bool run_control();
     bool run_reads();
     nanoseconds run_writes();
+    nanoseconds delay_left();
     void take_arrived();
     bool commit_some();
     bool is_long_enough(nanoseconds transaction) const;
@@ -98,6 +102,8 @@ private:
 
     mutable std::mutex mutex_;
     std::deque<queued> arrived_;     // under mutex_: queued writes that no step has taken yet
+    nanoseconds commit_delay_{};     // under mutex_
+    std::size_t delayed_bytes_ = 0;  // under mutex_: the size of arrived_ if all of it may wait, and else 0
     std::vector<queued> refused_;    // under mutex_: writes queued before open(); they will fail with reopen_needed
     std::deque<read_job> reads_;     // under mutex_: queued reads
     std::optional<opening> opening_; // under mutex_: the arguments of open(), until a step takes them
@@ -127,6 +133,7 @@ private:
     bool writes_next_ = false;   // the last step ran reads, so the next step runs writes
     /// Set if a write hit a full disk during stop(). All later writes then fail too, because they may depend on it.
     bool gives_up_ = false;
+    std::optional<nanoseconds> delayed_until_;
     nanoseconds last_commit_{}, commit_took_{}, retry_at_{}, checkpoint_at_{}, look_at_{}, read_until_{};
 };
 

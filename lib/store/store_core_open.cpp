@@ -21,6 +21,9 @@ public:
     void on_name(name_kind kind, std::uint32_t number, bytes_view bytes) override {
         {
             std::lock_guard lock(core_.mutex_);
+            // A space was renamed, and the failed file has lost that write. The row counts as missing.
+            auto const ours = core_.names_.name(kind, number);
+            if (core_.named_ && kind == name_kind::space && !ours.empty() && ours != bytes) return;
             core_.names_.add(kind, number, bytes);
         }
         of_file.insert({kind, number});

@@ -156,7 +156,7 @@ private:
         std::uint64_t next_row = 1;
         std::uint64_t next_part = 1;
         std::uint64_t checkpoint_row = 0;
-        std::vector<space_checkpoint> spaces; // a vector, because there are only a few spaces
+        std::vector<space_checkpoint> spaces; // only those that may hold the checkpoint row back
         std::uint64_t first_row = 1;
         std::int64_t first_at_ms = 0;
         std::uint64_t log_bytes = 0;
@@ -199,6 +199,7 @@ private:
     write_result apply(name_write const& w);
     write_result apply(meta_write const& w);
     write_result apply(checkpoint_write const& w);
+    write_result apply(clear_write const& w);
     space_checkpoint& checkpoint_of(std::uint32_t space);
     void put_checkpoint_row();
     void end_row();

@@ -138,6 +138,8 @@ write_result store_file::apply(checkpoint_write const& w) {
     for (auto& s : now_.spaces)
         if (s.last > s.checkpoint_row) checkpoint_row = std::min(checkpoint_row, s.checkpoint_row);
     now_.checkpoint_row = std::max(now_.checkpoint_row, checkpoint_row);
+    std::erase_if(now_.spaces,
+                  [&](auto& s) { return !s.refused && std::max(s.last, s.checkpoint_row) <= now_.checkpoint_row; });
     put_checkpoint_row();
     return result;
 }

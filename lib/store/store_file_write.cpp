@@ -300,6 +300,36 @@ write_result store_file::apply(erase_write const& w) {
     return result;
 }
 
+write_result store_file::apply(clear_write const& w) {
+    constexpr std::uint64_t rows_max = 256;
+    write_result result;
+    end_row();
+    std::erase_if(now_.spaces, [&](auto& s) { return s.space == w.space; });
+    auto const first = window_of(w.space, 0), last = window_of(w.space, hash_max) + std::int64_t(slots_a_hash - 1);
+    std::vector<std::pair<std::int64_t, std::string>> rows;
+    {
+        use q(connection_->object_parts);
+        q.bind(1, first).bind(2, last).bind(3, rows_max);
+        while (step(q) == SQLITE_ROW) rows.emplace_back(q.integer(0), q.blob(1));
+    }
+    for (auto& [h, parts] : rows) {
+        if (h < first || h > last) checked(SQLITE_CORRUPT); // a damaged page must not delete rows of another space
+        if (!parts.empty()) erase_parts(h, parts);
+        step(use(connection_->object_erase).bind(1, h));
+        must_have_changed();
+    }
+    result.has_more = rows.size() == rows_max;
+    if (result.has_more) return result;
+    for (auto it = quarantined_.lower_bound(first); it != quarantined_.end() && it->first <= last;) {
+        for (auto& m : it->second) step(use(connection_->quarantine_erase).bind(1, m.id));
+        it = quarantined_.erase(it);
+        quarantine_changed_ = true;
+    }
+    step(use(connection_->space_erase).bind(1, w.space));
+    for (auto key : w.meta_keys) step(use(connection_->meta_erase).bind(1, key));
+    return result;
+}
+
 // ---- small rows
 
 write_result store_file::apply(space_write const& w) {

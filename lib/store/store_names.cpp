@@ -8,6 +8,7 @@ void store_names::add(name_kind kind, std::uint32_t number, bytes_view bytes) {
     auto& table = of(kind);
     table.last = std::max(table.last, number);
     auto& added = table.names[number];
+    if (find(kind, added.bytes) == number) table.numbers.erase(added.bytes);
     added.bytes = bytes;
     added.is_erased = false;
     table.numbers.emplace(bytes, number);
@@ -22,9 +23,11 @@ void store_names::reserve(name_kind kind, std::uint32_t number) {
 
 std::uint32_t store_names::intern(name_kind kind, bytes_view bytes, bool& fresh) {
     auto number = find(kind, bytes);
-    fresh = !number && last(kind) < greatest_number(kind);
+    bool const reuses = kind == name_kind::space && !free_spaces_.empty();
+    fresh = !number && (reuses || last(kind) < greatest_number(kind));
     if (fresh) {
-        number = last(kind) + 1;
+        number = reuses ? free_spaces_.back() : last(kind) + 1;
+        if (reuses) free_spaces_.pop_back();
         add(kind, number, bytes);
     }
     if (!number) return 0;

@@ -1,7 +1,8 @@
 // Store names: gives each space, type and writer a small number, and knows which names this process has used.
 //
 // Spaces, types and writers are numbered separately: 1, 2, ... in the order of first use. The number 0 means none. A
-// number is never used for another name, not even if its row is damaged or erased.
+// number is never used for another name, not even if its row is damaged or erased. Only the number of a dropped space is
+// used again, when nothing refers to it any more.
 //
 // If no row refers to a writer any more, its name is erased from the file (name_collector.hpp). The name stays here
 // until the process ends, because a row that was read earlier may still refer to it.
@@ -21,10 +22,11 @@ public:
 
     static bool known_kind(name_kind kind) { return kind >= name_kind::space && kind <= name_kind::writer; }
 
-    /// Adds a name that already has a number, as read from the file.
+    /// Adds a name that already has a number, as read from the file. It replaces another name with that number.
     void add(name_kind kind, std::uint32_t number, bytes_view bytes);
     /// Keeps the number of a damaged row from being given to a new name.
     void reserve(name_kind kind, std::uint32_t number);
+    void reuse_space_number(std::uint32_t number) { free_spaces_.push_back(number); }
     /// Returns the number of the name, and marks the name as used. Sets `fresh` if the name's row must be written.
     std::uint32_t intern(name_kind kind, bytes_view bytes, bool& fresh);
     std::uint32_t find(name_kind kind, bytes_view bytes) const;
@@ -53,6 +55,7 @@ private:
         std::uint32_t last = 0;
     };
     std::array<kind_table, 3> kinds_;
+    std::vector<std::uint32_t> free_spaces_;
 
     kind_table& of(name_kind kind) { return kinds_[std::size_t(kind) - 1]; }
     kind_table const& of(name_kind kind) const { return kinds_[std::size_t(kind) - 1]; }

@@ -8,9 +8,7 @@
 namespace dunlin {
 namespace {
 
-template <class... F> struct overloaded : F... {
-    using F::operator()...;
-};
+template <class... F> struct overloaded : F... { using F::operator()...; };
 
 std::size_t bytes_of(store_write const& write) {
     return 128 + std::visit(overloaded{[](log_write const& w) { return w.bytes.size(); },
@@ -20,7 +18,8 @@ std::size_t bytes_of(store_write const& write) {
                                        [](space_write const& w) { return w.vector.size() + w.heads.size(); },
                                        [](name_write const& w) { return w.bytes.size(); },
                                        [](meta_write const& w) { return w.value.size(); },
-                                       [](checkpoint_write const&) { return std::size_t(0); }},
+                                       [](checkpoint_write const&) { return std::size_t(0); },
+                                       [](clear_write const&) { return std::size_t(0); }},
                             write);
 }
 
@@ -40,6 +39,7 @@ void store::core::expect_answer() {
 void store::core::submit(store_write write, std::function<void(write_result const&)> done) {
     auto bytes = bytes_of(write);
     auto object = object_of(write);
+    bool wakes = true;
     {
         std::lock_guard lock(mutex_);
         if (done) expect_answer();
@@ -48,8 +48,21 @@ void store::core::submit(store_write write, std::function<void(write_result cons
             object->is_new = !rows_.may_have(window);
             rows_.add(window);
         }
+        bool const may_wait = commit_delay_.count() && std::holds_alternative<log_write>(write) &&
+                              (delayed_bytes_ || arrived_.empty()) && delayed_bytes_ + bytes < delayed_bytes_max;
+        // The first write that may wait wakes the runner too, which then plans the commit.
+        wakes = !may_wait || !delayed_bytes_;
+        delayed_bytes_ = may_wait ? delayed_bytes_ + bytes : 0;
         queued_bytes_ += bytes;
         arrived_.push_back({std::move(write), std::move(done), bytes});
+    }
+    if (wakes) runner->wake();
+}
+
+void store::core::hurry() {
+    {
+        std::lock_guard lock(mutex_);
+        if (!std::exchange(delayed_bytes_, 0)) return;
     }
     runner->wake();
 }
@@ -80,6 +93,19 @@ std::uint32_t store::core::intern(name_kind kind, bytes_view bytes) {
     }
     runner->wake();
     return number;
+}
+
+void store::core::rename_space(std::uint32_t number, bytes_view name) {
+    {
+        std::lock_guard lock(mutex_);
+        names_.add(name_kind::space, number, name);
+    }
+    submit(name_write{name_kind::space, number, std::string(name)}, {});
+}
+
+void store::core::reuse_space_number(std::uint32_t number) {
+    std::lock_guard lock(mutex_);
+    names_.reuse_space_number(number);
 }
 
 std::uint32_t store::core::find(name_kind kind, bytes_view bytes) const {
@@ -117,6 +143,8 @@ void store::core::open(store_options options, std::shared_ptr<store_sink> sink,
             refused_.push_back(std::move(one));
         }
         arrived_.clear();
+        delayed_bytes_ = 0;
+        commit_delay_ = options.commit_delay;
         rows_ = {};
         opening_.emplace(opening{std::move(options), std::move(sink), std::move(done)});
     }

@@ -17,6 +17,7 @@
 #include "../../net/system/crypto.hpp"
 #include "../tuning/thresholds.hpp"
 #include <boost/system/error_code.hpp>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -125,9 +126,15 @@ struct checkpoint_write {
     std::uint32_t space = 0;   // the space to which this write applies; 0: all spaces
     std::uint32_t refused = 0; // how many refusals of this space's writes the caller has seen since open()
 };
+/// Deletes some rows of a space that was dropped. Repeat it while the result has_more. The last one also deletes the
+/// heads of the space, and these keys of the table `meta`. From the first one on, the log is not kept for the space.
+struct clear_write {
+    std::uint32_t space = 0;
+    std::vector<std::uint32_t> meta_keys;
+};
 
 using store_write = std::variant<log_write, state_write, delta_write, erase_write, space_write, name_write, meta_write,
-                                 checkpoint_write>;
+                                 checkpoint_write, clear_write>;
 
 /// The result of a write whose batch was committed.
 struct write_result {
@@ -140,6 +147,8 @@ struct write_result {
     /// Set for a delta_write if the stored deltas exceed 4 KiB and half the size of the state. The caller should then
     /// write the whole state.
     bool wants_fold = false;
+    /// Set for a clear_write if the space may have more rows.
+    bool has_more = false;
 };
 
 // ---- what can be read
@@ -250,7 +259,8 @@ struct store_options {
     std::int64_t log_budget_age_ms = 0; // rows older than this are cut too; 0: age does not count
     std::uint64_t file_bytes_max = 0;   // writes beyond this size fail with disk_full; 0: no limit but the disk
     std::size_t cache_bytes = std::size_t(64) << 20;
-    bool moves_damaged = false; // open() moves a file with damaged pages aside
+    std::chrono::milliseconds commit_delay{0}; // how long log writes may wait for further ones (store.hpp)
+    bool moves_damaged = false;                // open() moves a file with damaged pages aside
     // Called when the sink has the contents of the file. If it returns a suffix, open() moves it to FILE.SUFFIX-N.
     std::function<char const*()> moves_as;
     bool only_existing = false;     // open() fails on an empty file instead of setting it up

@@ -47,6 +47,14 @@ struct thresholds {
     // ---- collecting tombstones
     std::size_t collection_bytes = 256 << 10; // fewer bytes of new tombstones wait for the end of a pause
     std::size_t collection_step_objects = 64; // a collection lets other work run after so many objects
+
+    // ---- gossip
+    std::size_t busy_entries = 12;         // after so many entries in 50 ms, further ones are pushed in batches
+    std::size_t gathered_bytes = 64 << 10; // a batch of this size is pushed at once
+    std::size_t heads_fanout = 3;          // so many peers are told of new heads
+
+    // ---- a limit that tests lower
+    std::size_t cluster_nodes = 256; // a further node is refused
 };
 
 inline constexpr thresholds usual_thresholds;

@@ -106,6 +106,15 @@ void comparison::tick(instant now, comparison_actions& out) {
     if (turn_ && !step_) begin_step(now, out);
 }
 
+instant comparison::tick_due() const {
+    if (step_ || is_in_a_hurry()) return {};
+    if (turn_) return std::max(turn_->retry_at, not_before_);
+    auto due = instant::max();
+    for (auto& [number, p] : peers_)
+        if (!p.is_silent && p.compared_at != known_.digest()) due = std::min(due, p.first_round);
+    return std::max(due, not_before_);
+}
+
 void comparison::begin_step(instant now, comparison_actions& out) {
     auto& p = peers_.at(turn_->with);
     if (now < turn_->retry_at || (!p.is_hurried && now < not_before_)) return;

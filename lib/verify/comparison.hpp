@@ -70,6 +70,8 @@ public:
     void page_read(std::shared_ptr<compared_page> page, instant now, comparison_actions& out);
     /// Call it several times a second, and after new entries if awaits_entries() is true.
     void tick(instant now, comparison_actions& out);
+    /// No tick() is needed before this time, unless an entry or a peer is added.
+    instant tick_due() const;
     bool awaits_entries() const { return step_ && step_->answer; }
 
     /// Begins a round with each linked peer, without any pauses. Does nothing while such rounds are under way.
@@ -147,6 +149,7 @@ public:
     /// Call it several times a second, and after new entries if awaits_entries() is true.
     void tick(instant now, comparison_actions& out);
     bool awaits_entries() const { return !waiting_.empty() && !reading_; }
+    bool has_questions() const { return !waiting_.empty(); }
 
 private:
     struct request {

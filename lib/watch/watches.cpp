@@ -32,6 +32,7 @@ object_watch::object_watch(std::shared_ptr<space_body> space, object* of, object
     if (first_ && when_ == when::saved) {
         if (!space_->turns().in_atomic() && !space_->stopped()) space_->seal();
         if (!space_->log().all_saved()) held_ = space_->known().applied();
+        if (held_) space_->log().hurry();
     }
     group_ = space_->features().watches.add(*this, of, type);
     stopped_ = space_->stopped();

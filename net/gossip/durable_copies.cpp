@@ -57,6 +57,14 @@ bool durable_copies::raise(node_id const& node, id_vector const& durable, bool e
     return h.counted && !before.covers(h.durable);
 }
 
+bool durable_copies::has_exactly(node_id const& node, version_vector const& durable) {
+    auto it = holders_.find(node);
+    if (it == holders_.end()) return false;
+    auto& h = it->second;
+    h.unknown_runs.clear();
+    return !std::exchange(h.durable, durable).covers(durable) && h.counted;
+}
+
 std::size_t durable_copies::copies(writer_id const& w, std::uint64_t number) const {
     auto slot = known_.table().find(w);
     if (slot == writers::none) return 0;

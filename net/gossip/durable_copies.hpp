@@ -36,6 +36,8 @@ public:
     /// The node says that it has these entries on disk; with `exactly`, it has no others.
     /// Returns true if copies() may now return more than before.
     bool raise(node_id const& node, id_vector const& durable, bool exactly);
+    /// Like raise() with `exactly`, for a vector of slots.
+    bool has_exactly(node_id const& node, version_vector const& durable);
 
     /// The last entry of the writer in this slot that the node has on disk.
     std::uint64_t on_disk(node_id const& node, std::uint32_t slot) const {

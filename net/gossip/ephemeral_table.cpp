@@ -238,6 +238,10 @@ bool ephemeral_table::has_sent_all() const {
     return std::all_of(links_.begin(), links_.end(), [](auto& l) { return !l.speaks || l.due.empty(); });
 }
 
+bool ephemeral_table::needs_tick() const {
+    return std::any_of(links_.begin(), links_.end(), [](auto& l) { return !l.later.empty(); });
+}
+
 std::size_t ephemeral_table::due(peer_number p) const {
     for (auto& l : links_)
         if (l.number == p) return l.due.size() + l.later.size();

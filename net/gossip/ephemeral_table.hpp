@@ -110,6 +110,8 @@ public:
     std::vector<peer_number> links() const;
     /// True if no value is ready to be sent to any peer that accepts values.
     bool has_sent_all() const;
+    /// True if values wait for the next tick().
+    bool needs_tick() const;
     /// How many values still have to be sent on this link.
     std::size_t due(peer_number p) const;
 

@@ -56,6 +56,7 @@ id_vector replication::have(peer const& p) const {
 
 void replication::peer_up(peer_number n, node_id const& node, bool counted, instant now, actions& out) {
     if (find(n) || peers_.size() >= bounds_.peers) return;
+    wake(now);
     if (peers_.empty() && first_peer_ == instant{}) {
         first_peer_ = now;
         // If all nodes start together, ask() declares this node synced, but no sooner than pull_every after the first
@@ -73,6 +74,7 @@ void replication::peer_up(peer_number n, node_id const& node, bool counted, inst
 }
 
 void replication::peer_down(peer_number n, instant now, actions&) {
+    wake(now);
     std::erase_if(peers_, [&](auto& p) { return p.number == n; });
     std::erase_if(serving_, [&](auto& t) { return t.to == n && (end_transfer(t), true); });
     if (pull_.ticket && pull_.from == n) pull_.ticket = 0;
@@ -118,70 +120,45 @@ bool replication::is_linked(node_id const& node) const {
     return std::any_of(peers_.begin(), peers_.end(), [&](auto& p) { return p.node == node; });
 }
 
+std::optional<node_id> replication::node_at(peer_number n) const {
+    auto it = std::ranges::find(peers_, n, &peer::number);
+    return it == peers_.end() ? std::nullopt : std::optional(it->node);
+}
+
 bool replication::is_near(node_id const& node) const { return copies_.is_counted(node) || is_linked(node); }
-
-void replication::sealed(series const& s, bool hold, actions& out) {
-    require(s.writer == own_ && s.count > 0, "replication: sealed() takes entries of this run only");
-    if (hold) held_until_ = s.last();
-    if (holding()) {
-        held_bytes_ += s.size();
-        if (held_bytes_ <= bounds_.held_bytes) held_.push_back(s);
-        return;
-    }
-    shown_own_ = s.last();
-    auto slot = own_slot();
-    for (auto& p : peers_) {
-        if (p.congested || p.catching_until != instant{}) continue;
-        send(p, word::push{s}, out);
-        p.known.raise(slot, s.last());
-        p.offered.raise(slot, s.last());
-    }
-}
-
-void replication::committed(actions& out) {
-    auto& durable = space_.durable();
-    if (holding() && durable[own_slot()] >= held_until_) {
-        held_until_ = 0;
-        auto ready = std::exchange(held_, {});
-        auto whole = std::exchange(held_bytes_, 0) <= bounds_.held_bytes;
-        if (whole) {
-            for (auto& s : ready) sealed(s, false, out);
-        } else {
-            for (auto& p : peers_) offer(p, out);
-        }
-        shown_own_ = space_.known().of(own_).number;
-    }
-    auto& known = space_.known();
-    for (auto& p : peers_) {
-        // A congested peer is skipped. The mesh might drop the message, and we would still count it as sent.
-        if (p.congested) continue;
-        word::durable d;
-        std::erase_if(p.owed, [&](auto slot) {
-            if (durable[slot] > p.sent_durable[slot] && !known.is_closed(slot)) {
-                d.vector.push_back({known.table().id(slot), durable[slot]});
-                p.sent_durable.raise(slot, durable[slot]);
-            }
-            auto paid = durable[slot] >= known[slot].number;
-            if (paid) p.owes[slot] = false;
-            return paid;
-        });
-        if (d.vector.empty()) continue;
-        sort(d.vector);
-        send(p, std::move(d), out);
-    }
-}
 
 void replication::receive(peer_number from, space_message&& content, instant now, actions& out) {
     now_ = now;
     auto p = find(from);
     if (!p || !understands(*p, content, now, out)) return;
+    bool const is_routine = std::holds_alternative<word::digest>(content) ||
+                            std::holds_alternative<word::same>(content) ||
+                            std::holds_alternative<word::closed>(content);
+    if (!is_routine) wake(now);
     std::visit([&](auto& w) { on(*p, w, now, out); }, content);
     flush_heads(now, out);
 }
 
-void replication::on(peer& p, word::durable& w, instant, actions& out) {
-    confirmed_.hear(p.node, w.vector, space_.known().table());
-    if (copies_.raise(p.node, w.vector, false)) out.emplace_back(event::copies_changed{});
+void replication::wake(instant now) {
+    if (is_quiet()) next_pull_ = std::min<instant>(next_pull_, now + bounds_.pull_every);
+    quiet_rounds_ = 0;
+}
+
+void replication::refuse_entries(bool is, instant now, actions& out) {
+    if (std::exchange(is_refusing_, is) == is) return;
+    wake(now);
+    is ? abandon(now) : room(now, out);
+}
+
+/// True if the writer's own node is linked, and will push its entries. What `named_by` has pushed is here already.
+bool replication::is_on_its_way(peer const* named_by, writer_id const& w) const {
+    return std::ranges::any_of(peers_, [&](auto& p) { return p.node == w.node && &p != named_by; });
+}
+
+void replication::pull_unless_pushed(peer& p, bool is_on_its_way, instant now, actions& out) {
+    if (patient_until_ != instant{}) return;
+    if (!is_on_its_way) return pull_from(p, now, out);
+    patient_until_ = now + bounds_.push_patience;
 }
 
 /// Among the peers that have entries that we lack, returns the one with the fewest empty pulls in a row. So a peer that
@@ -236,7 +213,7 @@ void replication::on(peer& p, word::push& w, instant now, actions& out) {
     } else {
         p.known.raise(slot, w.series.last());
     }
-    if (done.stuck) pull_from(p, now, out);
+    if (done.stuck) pull_unless_pushed(p, done.is_on_its_way, now, out);
 }
 
 void replication::check_synced(peer const& p, actions& out) {
@@ -250,6 +227,10 @@ void replication::become_synced(actions& out) {
 
 void replication::tick(instant now, chance& random, actions& out) {
     now_ = now;
+    if (gathered_.count && now >= push_due_) {
+        pace_.waited(gathered_.count, now);
+        push_gathered(out);
+    }
     expire(now, out);
     flush_heads(now, out);
     if (!started_) {
@@ -260,8 +241,14 @@ void replication::tick(instant now, chance& random, actions& out) {
 }
 
 void replication::ask(instant now, chance& random, actions& out) {
-    auto every = std::chrono::duration_cast<instant>(bounds_.pull_every);
-    next_pull_ = now + every * 4 / 5 + instant(random.below(std::uint64_t(every.count()) * 2 / 5 + 1));
+    constexpr unsigned doublings_max = 16;
+    instant const every = bounds_.pull_every;
+    auto pause = every;
+    if (is_quiet())
+        pause = std::clamp<instant>(bounds_.pull_quiet, every, every * (2 << (quiet_rounds_ - quiet_after)));
+    next_pull_ = now + pause * 4 / 5 + instant(random.below(std::uint64_t(pause.count()) * 2 / 5 + 1));
+    bool const has_work = !synced_ || wanted_ || source_ || holding() || !waiting_.empty() || !is_level();
+    quiet_rounds_ = has_work ? 0 : std::min(quiet_rounds_ + 1, quiet_after + doublings_max);
     // If all nodes start together, no peer says that it is synced. Then this node is synced once it has all entries of
     // its peers.
     if (!synced_ && !peers_.empty() && now >= first_peer_ + every &&
@@ -271,6 +258,7 @@ void replication::ask(instant now, chance& random, actions& out) {
     auto ready = std::count_if(peers_.begin(), peers_.end(), [](auto& p) { return !p.congested; });
     if (!ready) return;
     auto pick = random.below(std::uint64_t(ready));
+    next_told_ = std::size_t(pick); // otherwise all nodes would tell the same peers
     for (auto& p : peers_) {
         if (p.congested || pick--) continue;
         // A peer of release 0.2 drops `closed` while it joins a state, and never asks for it. So it is repeated.
@@ -293,6 +281,10 @@ void replication::expire(instant now, actions& out) {
             p.catching_until = {};
             offer(p, out);
         }
+    if (patient_until_ != instant{} && now >= patient_until_) {
+        patient_until_ = {};
+        room(now, out);
+    }
     // The buffered entries have waited too long for missing ones. Drop them all: a pull brings them again.
     if (!waiting_.empty() && now >= waiting_.since() + 2 * bounds_.pull_deadline) waiting_.clear();
 }
@@ -301,6 +293,8 @@ instant replication::next_tick() const {
     auto next = next_pull_;
     auto sooner = [&](instant t) { next = std::min(next, t); };
     if (heads_due_ != instant{}) sooner(heads_due_);
+    if (gathered_.count) sooner(push_due_);
+    if (patient_until_ != instant{}) sooner(patient_until_);
     if (pull_.ticket) sooner(pull_.deadline);
     if (in_.active) sooner(in_.deadline);
     for (auto& p : peers_)
@@ -336,6 +330,7 @@ void replication::check_invariants() const {
     require(in_.active || (!in_.asked && !in_.staging), "replication: pieces are under way without a transfer");
     require(!in_.last || !in_.asked, "replication: a piece is awaited after the last one");
     require(!in_.active || !is_sealed_off(), "replication: a state is taken after the last round of a handover");
+    require(!holding() || !gathered_.count, "replication: entries are gathered while others are held back");
     require(holding() || (held_.empty() && !held_bytes_), "replication: entries are held back without a reason");
 }
 

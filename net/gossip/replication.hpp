@@ -7,7 +7,8 @@
 //   pull ->  <- range ...               The peer sends ranges of its log, until no entry is missing.
 //   pull ->  <- behind                  The log no longer has the entries, or the state is much smaller than they are.
 //   state_pull ->  <- state_chunk ...   After `behind`, this node fetches the peer's state in pieces.
-//   push ->                             A new entry of this node goes to every peer at once.
+//   push ->                             New entries of this node go to every peer; in batches if the node is busy.
+//   hurry ->                            Somebody waits for copies of an entry, so the peer commits at once.
 //   durable ->                          After a commit, the sender and the author of an entry learn that it is on disk.
 //   closed ->  <- closed                Once runs were closed, the nodes compare closings (replication_closed.cpp).
 //
@@ -17,8 +18,13 @@
 // dropped.
 //
 // While too many of its writes wait for the disk, a space takes no entries and does not pull. It pulls when it has room
-// again. A range repeats the version vector of the pull that it answers (`basis`), so a late range does no harm. After
-// this node has applied entries of other nodes, it sends its new heads to the peers, at most once in 100 ms.
+// again. A range repeats the version vector of the pull that it answers (`basis`), so a late range does no harm.
+//
+// After this node has applied entries of other nodes, it announces its new heads to three peers, at most once in 100 ms.
+// So entries spread to nodes that have no link to their author, at a cost that does not grow with the cluster. An entry
+// whose author is linked is probably on its way, so it is pulled only after 20 ms.
+//
+// A space is quiet after ten digests without any news. Its digests may then become rarer, see `pull_quiet`.
 //
 // If an entry has the same writer and number as one of ours but another hash, it is not applied, and an alarm is
 // raised. If this proves that two nodes run as the same writer, no more entries of it are applied (fork_detector.hpp).
@@ -39,6 +45,7 @@
 #include "confirmed.hpp"
 #include "durable_copies.hpp"
 #include "fork_detector.hpp"
+#include "push_pace.hpp"
 #include "reorder_buffer.hpp"
 #include <set>
 
@@ -135,9 +142,12 @@ struct outdated {};
 struct copies_changed {};
 /// The space has caught up with the cluster.
 struct synced {};
+/// A peer waits for our disk, so what is queued must be committed at once.
+struct hurry {};
 } // namespace event
-using action = std::variant<event::send, event::fork_proved, event::fork_alarm, event::entry_refused, event::own_forged,
-                            event::too_old, event::stranger, event::outdated, event::copies_changed, event::synced>;
+using action =
+    std::variant<event::send, event::fork_proved, event::fork_alarm, event::entry_refused, event::own_forged,
+                 event::too_old, event::stranger, event::outdated, event::copies_changed, event::synced, event::hurry>;
 using actions = std::vector<action>;
 
 /// How far a peer is from having all entries of this node on its disk (replication::hand_over()).
@@ -157,7 +167,12 @@ struct handover {
 
 struct replication_bounds {
     std::chrono::milliseconds pull_every{1000};
+    std::chrono::milliseconds pull_quiet{1000}; // in a quiet space, the pause between digests doubles up to this
     std::chrono::milliseconds heads_every{100};
+    std::size_t heads_fanout = 3;                // peers that are told of new heads each time
+    std::chrono::milliseconds push_patience{20}; // how long to wait for a push that is probably on its way
+    std::size_t busy_entries = 12;               // see push_pace.hpp
+    std::size_t gathered_bytes = 64 << 10;       // a batch of entries is pushed when it has this size
     std::chrono::milliseconds pull_deadline{5000};
     std::chrono::milliseconds state_deadline{10000}; // how long to wait for one piece of a state
     // After an incoming state transfer has begun, no entries are pulled for this long.
@@ -167,7 +182,7 @@ struct replication_bounds {
     std::size_t buffer_entries = 1024;
     std::size_t buffer_bytes = 1 << 20;
     std::size_t held_bytes = 64 << 10;
-    std::size_t peers = 256;
+    std::size_t peers = 512;
     std::size_t holders = 1024; // nodes whose durable vectors are kept
     std::size_t reads = 8;      // log reads at a time, to answer pulls
     /// The most states that are sent at a time. One of these transfers is reserved for counted peers (see count()).
@@ -213,6 +228,8 @@ class replication {
         enum class check { not_asked, asked, answered };
         check last_check = check::not_asked; // has_sent_all() asks for the peer's heads once
         bool has_answered = false;           // the peer has sent heads since this round of hand_over() began
+        // The entry of our last `hurry` to the peer, and that of its `hurry` to us while we lack that entry.
+        writer_number hurried, awaits;
     };
     struct pull_under_way {
         peer_number from = 0;
@@ -242,6 +259,7 @@ class replication {
     struct absorbed {
         std::size_t applied = 0;
         bool stuck = false;
+        bool is_on_its_way = false; // what it is stuck on comes from other linked nodes
     };
 
     replica& space_;
@@ -257,10 +275,17 @@ class replication {
     std::vector<series> held_; // own entries that are sent when they are durable
     std::size_t held_bytes_ = 0;
     std::uint64_t held_until_ = 0, shown_own_ = 0;
+    push_pace pace_{bounds_.busy_entries};
+    series gathered_;           // own entries that are pushed at push_due_
+    version_vector announced_;  // the heads at the last announcement
+    std::size_t next_told_ = 0; // the index of the peer that gets the next announcement
     fork_detector forks_;
     instant now_{}; // the time that was passed to the latest call
-    instant next_pull_{}, heads_due_{}, first_peer_{};
+    instant next_pull_{}, heads_due_{}, first_peer_{}, push_due_{};
+    instant patient_until_{};   // until then, what is missing is expected by a push
+    unsigned quiet_rounds_ = 0; // digests since the last news
     bool started_ = false, synced_ = false, wanted_ = false;
+    bool is_refusing_ = false; // see refuse_entries()
     std::uint64_t last_request_ = 0;
     entry_body body_;
     std::optional<handover_round> handover_;
@@ -282,10 +307,18 @@ public:
     void tick(instant now, chance& random, actions& out);
     /// When tick() wants to be called.
     instant next_tick() const;
+    /// True if nothing has happened for a while.
+    bool is_quiet() const { return quiet_rounds_ >= quiet_after; }
 
     /// Pushes new entries of this node, which it has already applied, to the peers. With `hold`, these entries and all
     /// later ones are held back until these are on disk.
     void sealed(series const& s, bool hold, actions& out);
+    /// Like sealed(), but a busy node gathers the entries for a moment (push_pace.hpp).
+    void publish(series const& s, bool hold, instant now, actions& out);
+    /// Pushes the gathered entries now.
+    void push_gathered(actions& out);
+    /// Asks the counted peers to commit at once, because somebody waits for copies of this entry.
+    void hurry(dot change, actions& out);
     /// Call it when the durable vector has grown.
     void committed(actions& out);
     /// Call it when replica::full() has become false. Pulls the entries that the space could not take meanwhile.
@@ -313,6 +346,8 @@ public:
     /// The number of links to counted nodes.
     std::size_t counted_links() const;
     bool is_linked(node_id const& node) const;
+    bool is_counted(node_id const& node) const { return copies_.is_counted(node); }
+    std::optional<node_id> node_at(peer_number p) const;
     /// True if every peer has sent its heads, and this node has all these entries.
     bool is_level() const;
     /// Whether every peer has all entries of this run. Call it when the run writes no more. The first call asks the
@@ -324,8 +359,19 @@ public:
     bool synced() const { return synced_; }
     /// Marks the space as synced. This is for a node that has no peer to ask.
     void set_synced() { synced_ = true; }
+    /// Like set_synced(), but reports event::synced.
+    void become_synced(actions& out);
+    /// While this is set, the space takes no entries and no state. It still serves its peers.
+    void refuse_entries(bool is, instant now, actions& out);
+    /// Sends all heads to every peer, so that each pulls what it lacks.
+    void offer_all(actions& out);
+    /// True if each peer announces its new heads to all others.
+    bool hears_all_heads() const { return peers_.size() <= bounds_.heads_fanout; }
     /// Asks the next peer for its whole state. Call it when data is missing here, for example after a damaged row.
-    void want_state() { wanted_ = true; }
+    void want_state() {
+        wanted_ = true;
+        wake(now_);
+    }
     /// From now on no entries of the writer are applied.
     void freeze(writer_id const& w) { forks_.freeze(w); }
     bool frozen(writer_id const& w) const { return forks_.is_frozen(w); }
@@ -349,10 +395,15 @@ public:
     void check_invariants() const;
 
 private:
+    static constexpr unsigned quiet_after = 10;
+
     peer* find(peer_number p);
+    void wake(instant now);
+    bool is_on_its_way(peer const* named_by, writer_id const& w) const;
+    void pull_unless_pushed(peer& p, bool is_on_its_way, instant now, actions& out);
     std::uint32_t own_slot() const { return space_.known().table().find(own_); }
     bool holding() const { return held_until_ != 0; }
-    bool is_sealed_off() const { return handover_ && handover_->is_last; }
+    bool is_sealed_off() const { return is_refusing_ || (handover_ && handover_->is_last); }
     bool takes_entries() const { return !source_ && !is_sealed_off(); }
     bool says_synced() const { return synced_ && !handover_; }
     void refill(instant now, actions& out);
@@ -363,19 +414,24 @@ private:
     peer& best_to_pull_from(peer& p);
     bool drags() const;
 
+    /// Gathered entries go first, because the message may name them.
     void send(peer const& p, space_message content, actions& out) {
+        push_gathered(out);
         out.emplace_back(event::send{p.number, std::move(content)});
     }
     void send_heads(peer& p, bool complete, bool reply, actions& out, bool answer = false);
     void offer(peer& p, actions& out);
     void flush_heads(instant now, actions& out);
+    bool announce(peer& p, actions& out);
+    bool learn_durable(peer const& p, std::uint64_t digest, actions& out);
+    void push(series const& s, actions& out);
+    void report_durable(peer& p, actions& out);
     void ask(instant now, chance& random, actions& out);
     void send_digest(peer& p, std::uint64_t digest, actions& out);
     void pull_from(peer& p, instant now, actions& out);
     void take_state_from(peer& p, instant now, actions& out);
     void ask_for_piece(peer& p, actions& out);
     void check_synced(peer const& p, actions& out);
-    void become_synced(actions& out);
     void expire(instant now, actions& out);
     std::uint64_t durable_digest() const { return copies_.digest(space_.durable()); }
     static void sort(id_vector& v);
@@ -383,7 +439,7 @@ private:
 
     // Message handlers. digest, same and heads are in replication_heads.cpp. pull and state_pull are in
     // replication_serve.cpp. behind, state_chunk and busy are in replication_absorb.cpp. closed is in
-    // replication_closed.cpp.
+    // replication_closed.cpp. durable and hurry are in replication_push.cpp.
     void on(peer& p, word::digest& w, instant now, actions& out);
     void on(peer& p, word::same& w, instant now, actions& out);
     void on(peer& p, word::heads& w, instant now, actions& out);
@@ -399,6 +455,9 @@ private:
     void on(peer&, word::progress&, instant, actions&) {}   // handled by progress_poll instead
     void on(peer&, word::compare&, instant, actions&) {}    // these two are handled in lib/verify/
     void on(peer&, word::compared&, instant, actions&) {}
+    void on(peer&, word::keep&, instant, actions&) {} // these two are for drop_round
+    void on(peer&, word::kept&, instant, actions&) {}
+    void on(peer& p, word::hurry& w, instant now, actions& out);
     void on(peer& p, word::closed& w, instant now, actions& out);
     void send_closed(peer& p, actions& out, bool outdated = false);
     bool understands(peer& p, space_message const& content, instant now, actions& out);
@@ -411,7 +470,7 @@ private:
     absorbed take(peer* from, series const& s, instant now, actions& out);
     absorbed walk(peer* from, series const& s, instant now, actions& out);
     void drain(instant now, actions& out);
-    void applied(peer* from, std::uint32_t slot, entry const& e, instant now);
+    void applied(peer* from, std::uint32_t slot, entry const& e, instant now, actions& out);
     void owe(peer& p, std::uint32_t slot);
     void vouch(peer const& p, std::uint32_t slot, writer_id const& w, std::uint64_t number, actions& out);
     void conflict(peer* p, writer_id const& w, std::uint64_t number, actions& out);

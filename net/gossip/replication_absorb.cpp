@@ -57,6 +57,10 @@ replication::absorbed replication::walk(peer* from, series const& s, instant now
         case verdict::forked:
             return conflict(from, e.writer, e.number - 1, out), done;
         case verdict::missing:
+            done.is_on_its_way = std::ranges::all_of(body_.dependencies, [&](dependency const& d) {
+                auto& w = body_.writer(d.writer, e.writer);
+                return known.covers(w, d.number) || is_on_its_way(from, w);
+            });
             return waiting_.add(at.remainder(prior), now), done.stuck = true, done;
         default:
             return refuse(from, e.writer, e.number, out), done;
@@ -64,14 +68,14 @@ replication::absorbed replication::walk(peer* from, series const& s, instant now
         if (!space_.absorb(e, body_)) return refuse(from, e.writer, e.number, out), done;
         auto slot = known.table().find(e.writer);
         require(known.applied()[slot] >= e.number, "replication: absorb() accepted an entry, but did not apply it");
-        applied(from, slot, e, now);
+        applied(from, slot, e, now, out);
         ++done.applied;
         prior = known[slot].prior();
     }
     return done;
 }
 
-void replication::applied(peer* from, std::uint32_t slot, entry const& e, instant now) {
+void replication::applied(peer* from, std::uint32_t slot, entry const& e, instant now, actions& out) {
     if (heads_due_ == instant{}) heads_due_ = now + bounds_.heads_every;
     if (from) {
         from->known.raise(slot, e.number);
@@ -81,8 +85,11 @@ void replication::applied(peer* from, std::uint32_t slot, entry const& e, instan
     }
     // Note that the entry's author must be told when the entry is on our disk. committed() then reports all runs of
     // that node in one message. witnesses() needs these numbers to be from the same moment.
-    for (auto& p : peers_)
-        if (p.node == e.writer.node) owe(p, slot);
+    for (auto& p : peers_) {
+        bool const is_awaited = p.awaits.number == e.number && p.awaits.writer == e.writer;
+        if (is_awaited || p.node == e.writer.node) owe(p, slot);
+        if (is_awaited) out.emplace_back(event::hurry{});
+    }
 }
 
 void replication::owe(peer& p, std::uint32_t slot) {

@@ -12,7 +12,7 @@ void replication::on(peer& p, word::digest& w, instant, actions& out) {
     p.heard = true;
     p.unknown_more = p.has_refused = false;
     check_synced(p, out);
-    if (w.durable != copies_.digest(p.node)) return send_heads(p, true, true, out);
+    if (!learn_durable(p, w.durable, out)) return send_heads(p, true, true, out);
     send(p, word::same{durable_digest(), says_synced()}, out);
 }
 
@@ -21,7 +21,16 @@ void replication::on(peer& p, word::same& w, instant, actions& out) {
     if (p.asked) --p.asked;
     if (w.synced) become_synced(out);
     if (!p.asked && p.digest_sent == space_.known().digest()) confirmed_.hear(p.node, space_.known().applied());
-    if (w.durable != copies_.digest(p.node)) send_heads(p, true, true, out);
+    if (!learn_durable(p, w.durable, out)) send_heads(p, true, true, out);
+}
+
+/// Returns false if the digest does not tell which entries the peer has on disk. Usually it has exactly ours.
+bool replication::learn_durable(peer const& p, std::uint64_t digest, actions& out) {
+    if (digest == copies_.digest(p.node)) return true;
+    auto& all = space_.known().applied();
+    if (digest != copies_.digest(all)) return false;
+    if (copies_.has_exactly(p.node, all)) out.emplace_back(event::copies_changed{});
+    return true;
 }
 
 void replication::on(peer& p, word::heads& w, instant now, actions& out) {
@@ -35,7 +44,7 @@ void replication::on(peer& p, word::heads& w, instant now, actions& out) {
     }
     p.synced = w.synced;
     p.has_answered = true;
-    bool is_old = false;
+    bool is_old = false, is_pushed = !w.complete;
     version_vector listed;
     for (auto& c : w.list) {
         if (known.closed().contains(c.writer)) {
@@ -43,6 +52,7 @@ void replication::on(peer& p, word::heads& w, instant now, actions& out) {
             continue;
         }
         if (c.number > space_.most_of(c.writer)) p.has_refused = true;
+        if (is_pushed && !known.covers(c.writer, c.number)) is_pushed = is_on_its_way(&p, c.writer);
         auto slot = known.table().find(c.writer);
         if (slot == writers::none) {
             if (!avoided(p, c.writer)) p.unknown_more = true;
@@ -63,7 +73,7 @@ void replication::on(peer& p, word::heads& w, instant now, actions& out) {
     if (w.reply) send_heads(p, false, false, out, true);
     check_synced(p, out);
     refill(now, out);
-    if (lacks(p)) pull_from(p, now, out);
+    if (lacks(p)) w.complete ? pull_from(p, now, out) : pull_unless_pushed(p, is_pushed, now, out);
 }
 
 /// Only the peer's own heads prove that it has our entries: a push may be lost, and a `same` message does not say which
@@ -133,7 +143,34 @@ void replication::offer(peer& p, actions& out) {
 void replication::flush_heads(instant now, actions& out) {
     if (heads_due_ == instant{} || now < heads_due_) return;
     heads_due_ = {};
-    for (auto& p : peers_) offer(p, out);
+    auto left = bounds_.heads_fanout;
+    for (auto n = peers_.size(); n && left; --n)
+        if (announce(peers_[++next_told_ % peers_.size()], out)) --left;
+    announced_ = space_.known().applied();
+}
+
+/// Sends the heads of other writers that are new since the last announcement. False if the peer needs none of them.
+bool replication::announce(peer& p, actions& out) {
+    if (p.congested || p.catching_until != instant{}) return false;
+    word::heads w;
+    w.synced = says_synced();
+    auto& known = space_.known();
+    auto const self = own_slot();
+    for (std::uint32_t s = 0; s < known.size() && w.list.size() < wire_bounds::vector_max; ++s) {
+        auto& h = known[s];
+        if (s == self || h.number <= std::max({announced_[s], p.offered[s], p.known[s]})) continue;
+        w.list.push_back({known.table().id(s), h.number, h.prior()});
+        p.offered.raise(s, h.number);
+    }
+    if (w.list.empty()) return false;
+    std::sort(w.list.begin(), w.list.end(), [](auto& a, auto& b) { return a.writer < b.writer; });
+    send(p, std::move(w), out);
+    return true;
+}
+
+void replication::offer_all(actions& out) {
+    for (auto& p : peers_)
+        if (!p.congested) send_heads(p, true, false, out);
 }
 
 } // namespace dunlin

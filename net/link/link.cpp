@@ -145,6 +145,14 @@ bool link::queue(bytes_view message) {
     return true;
 }
 
+bool link::try_flush() {
+    if (flushing_ || failed_ || closing_) return false;
+    out_.erase(0, stream_->try_write(asio::buffer(std::as_const(out_))));
+    if (!out_.empty()) return false;
+    if (out_.capacity() > out_kept_bytes) out_.shrink_to_fit();
+    return true;
+}
+
 awaitable<void> link::flush() {
     if (flushing_) co_return;
     if (failed_) throw system_error(failed_, stream_->remote_address());

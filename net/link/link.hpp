@@ -84,6 +84,8 @@ public:
     [[nodiscard]] bool queue(bytes_view message);
     /// Writes until nothing is queued. If a flush is running already, returns at once: that one writes everything.
     awaitable<void> flush();
+    /// Writes what the stream takes at once, which costs less than a coroutine. False: flush() must follow.
+    [[nodiscard]] bool try_flush();
     /// queue() and flush(). Throws net_error::busy when the queue is full.
     awaitable<void> send(bytes_view message);
     std::size_t queued_bytes() const { return out_.size() + writing_.size(); }

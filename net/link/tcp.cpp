@@ -52,6 +52,11 @@ public:
     awaitable<void> write(asio::const_buffer bytes) override {
         co_await asio::async_write(socket_, bytes, asio::use_awaitable);
     }
+    std::size_t try_write(asio::const_buffer bytes) override {
+        error_code failed;
+        if (!socket_.non_blocking()) socket_.non_blocking(true, failed);
+        return failed ? 0 : socket_.write_some(bytes, failed);
+    }
     bool end_writing() override {
         error_code failed;
         socket_.shutdown(tcp::socket::shutdown_send, failed);

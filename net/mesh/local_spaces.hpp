@@ -8,10 +8,18 @@
 
 namespace dunlin {
 
+/// What decides whether the node at the other end of a link may use a space.
+struct link_rights {
+    node_id node{};
+    bool registered = false;  // mesh::register_nodes() has named it
+    bool lists_spaces = true; // its release has kinds_with_holders
+};
+
 class local_spaces {
 public:
     class space {
         space_access access_;
+        std::set<node_id> holders_;
         any_io_executor executor_;
         std::shared_ptr<space_side> side_;
         std::shared_ptr<std::size_t> posted_; // counts pending posted calls; null if the mesh has another executor
@@ -23,6 +31,12 @@ public:
               posted_(here ? std::make_shared<std::size_t>(0) : nullptr) {}
 
         space_access access() const { return access_; }
+        bool admits(link_rights const& peer) const {
+            if (access_ == space_access::everybody) return true;
+            return peer.registered &&
+                   (access_ == space_access::registered || !peer.lists_spaces || holders_.contains(peer.node));
+        }
+        void set_holders(std::set<node_id> all) { holders_ = std::move(all); }
 
         /// Calls f(space_side&). The call is posted if `later` is true, if the space has another executor than the
         /// mesh, or if an earlier call is still waiting. Otherwise f runs at once.
@@ -41,16 +55,19 @@ public:
     bool close(std::string const& name) { return open_.erase(name); }
     void close_all() { open_.clear(); }
     bool contains(std::string_view name) const { return open_.contains(name); }
-    /// Calls f(name) for each open space with this access.
-    template <class F> void each_name(space_access which, F f) const {
-        for (auto& [name, s] : open_)
-            if (s.access() == which) f(name);
-    }
-    /// True if the space is open and a peer may use it. `registered` says whether mesh::register_nodes() named the
-    /// peer.
-    bool may_use(std::string_view name, bool registered) const {
+    space* find(std::string_view name) {
         auto it = open_.find(name);
-        return it != open_.end() && (registered || it->second.access() == space_access::everybody);
+        return it == open_.end() ? nullptr : &it->second;
+    }
+    /// Calls f(name, access) for each open space that the peer may use.
+    template <class F> void each_for(link_rights const& peer, F f) const {
+        for (auto& [name, s] : open_)
+            if (s.admits(peer)) f(name, s.access());
+    }
+    /// True if the space is open and the peer may use it.
+    bool may_use(std::string_view name, link_rights const& peer) const {
+        auto it = open_.find(name);
+        return it != open_.end() && it->second.admits(peer);
     }
 
     /// Like space::call(), for the space with this name. Returns false if the space is not open.

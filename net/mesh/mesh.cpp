@@ -5,15 +5,27 @@ namespace dunlin {
 void mesh::inside::drop() {
     stopping = true;
     on_tool = nullptr, on_peer = nullptr, on_fault_of_peer = nullptr, on_removed = nullptr, is_refused = nullptr;
+    has_room = nullptr;
     dial_again->cancel(), accept_again->cancel(), copies.stop();
+    next_beat.reset();
     if (door) door->close();
     spaces.close_all();
     meetings.cancel();
     for (auto& [number, c] : links) c->watch->cancel(), c->over->drop();
 }
 
-void mesh::inside::offer_spaces(connection& c, space_access which) {
-    spaces.each_name(which, [&](auto& name) { send(c, word::holds{name, true}); });
+void mesh::inside::plan_beat() {
+    next_beat->expires_after(failure_detector::beat_every, [this, planned = now()] { beat(now() - planned); });
+}
+
+void mesh::inside::beat(nanoseconds took) {
+    for (auto& [number, c] : links) {
+        if (c->remote.tool) continue;
+        auto next = c->detector.beat(took);
+        if (next == failure_detector::step::ping) send(*c, word::ping{c->messages_in});
+        if (next == failure_detector::step::suspect) c->spaces.suspected(true);
+    }
+    plan_beat();
 }
 
 hello mesh::inside::own_hello() const {
@@ -89,6 +101,7 @@ awaitable<void> mesh::stop() { return stop(in_); }
 awaitable<void> mesh::stop(std::shared_ptr<inside> in) {
     in->stopping = true;
     in->dial_again->cancel(), in->accept_again->cancel(), in->copies.stop();
+    in->next_beat.reset();
     if (in->door) in->door->close();
     in->meetings.cancel();
     auto all = in->links;
@@ -108,7 +121,7 @@ std::unique_ptr<space_line> mesh::open_space(std::string name, any_io_executor e
     bool here = executor == in.executor;
     local_spaces::space s(executor, std::move(side), here, access);
     for (auto& [number, c] : in.links) {
-        if (c->remote.tool || (access == space_access::registered && !c->spaces.registered())) continue;
+        if (c->remote.tool || !s.admits(c->spaces.rights())) continue;
         in.send(*c, word::holds{name, true});
         if (c->spaces.contains(name))
             s.call([n = number, node = c->over->remote_node()](space_side& x) { x.peer_up(n, node); }, true);
@@ -127,10 +140,34 @@ void mesh::close_space(std::string const& name) {
 void mesh::register_nodes(std::set<node_id> all) {
     in_->registered = std::move(all);
     for (auto& [number, c] : in_->links) {
-        if (c->remote.tool || c->spaces.registered() || !in_->registered.contains(c->over->remote_node())) continue;
-        in_->offer_spaces(*c, space_access::registered);
-        c->spaces.be_registered();
+        auto& rights = c->spaces.rights();
+        if (c->remote.tool || rights.registered || !in_->registered.contains(rights.node)) continue;
+        c->spaces.be_registered([this, &link = *c](auto& name) { in_->send(link, word::holds{name, true}); });
     }
+}
+
+void mesh::admit(std::string const& name, std::set<node_id> holders) {
+    auto space = in_->spaces.find(name);
+    if (!space) return;
+    auto const before = *space;
+    space->set_holders(std::move(holders));
+    for (auto& [number, c] : in_->links) {
+        bool const is = space->admits(c->spaces.rights());
+        if (c->remote.tool || is == before.admits(c->spaces.rights())) continue;
+        in_->send(*c, word::holds{name, is});
+        c->spaces.admitted(name, is);
+    }
+}
+
+void mesh::limit_nodes(std::function<bool(node_id const&)> has_room) { in_->has_room = std::move(has_room); }
+
+void mesh::detect_failures(bool on) {
+    auto& in = *in_;
+    if (in.stopping || on == bool(in.next_beat)) return;
+    in.next_beat = on ? in.world.clock.make_timer(in.executor) : nullptr;
+    if (on) return in.plan_beat();
+    for (auto& [number, c] : in.links)
+        if (c->detector.heard()) c->spaces.suspected(false);
 }
 
 void mesh::refuse(std::function<bool(node_id const&)> is) { in_->is_refused = std::move(is); }
@@ -149,8 +186,7 @@ void mesh::renew(std::chrono::nanoseconds older_than) {
 }
 
 void mesh::learn(known_peer const& p, peers::source from) {
-    in_->whom.learn(p, from);
-    in_->poke();
+    if (in_->whom.learn(p, from)) in_->poke();
 }
 void mesh::forget(node_id const& n) { in_->whom.forget(n); }
 std::vector<known_peer> mesh::known() const { return in_->whom.known(); }
@@ -162,6 +198,7 @@ std::vector<link_status> mesh::links() const {
         s.number = number, s.node = c->over->remote_node(), s.name = c->remote.name, s.address = c->address;
         s.dialled = c->dialled, s.tool = c->remote.tool, s.secure = c->over->secure(), s.congested = c->congested;
         s.unsent_bytes = c->over->queued_bytes(), s.messages_in = c->messages_in, s.messages_out = c->messages_out;
+        s.suspected = c->detector.suspects();
         list.push_back(std::move(s));
     }
     return list;

@@ -12,6 +12,8 @@
 // After 90 s it is closed, and then dialled again with a growing pause. Tools, such as the program `dunlin`, have links
 // too. They are not peers: they only ask questions and get answers.
 //
+// While detect_failures() is on, a silent peer is suspected within two seconds (failure_detector.hpp).
+//
 // State   Each link has its buffers and two tables of names. Each address takes 200 bytes.
 // Threads Everything except space_line is used on the mesh's executor. If a space has another executor, calls between
 //         the two are posted. After stop() no code of the mesh runs any more. If the mesh is destroyed without stop(),
@@ -42,10 +44,16 @@ public:
     virtual void congested(peer_number p, bool is) = 0;
     /// Called after space_line::when_idle(), as soon as the link has nothing to send.
     virtual void idle(peer_number) {}
+    /// The failure detector suspects the peer, or does not any more.
+    virtual void suspected(peer_number, bool /*is*/) {}
 };
 
-/// Which nodes may use a space: all that are linked, or only those that register_nodes() has named.
-enum class space_access : std::uint8_t { everybody, registered };
+/// Which nodes may use a space.
+enum class space_access : std::uint8_t {
+    everybody,  // all that are linked
+    registered, // those that register_nodes() has named
+    holders     // registered nodes that admit() has named, and those whose release does not list its spaces
+};
 
 struct mesh_options {
     identity own;
@@ -68,7 +76,7 @@ struct link_status {
     link_number number = 0;
     node_id node{};
     std::string name, address;
-    bool dialled = false, tool = false, secure = false, congested = false;
+    bool dialled = false, tool = false, secure = false, congested = false, suspected = false;
     std::size_t unsent_bytes = 0;
     std::uint64_t messages_in = 0, messages_out = 0;
 };
@@ -123,6 +131,12 @@ public:
     /// Sets all nodes that may use spaces with space_access::registered. A node that is no longer in the set keeps its
     /// present link.
     void register_nodes(std::set<node_id> all);
+    /// Sets all nodes that may use this space with space_access::holders.
+    void admit(std::string const& name, std::set<node_id> holders);
+    /// A node for which `has_room` returns false gets no link, and is told that the cluster is full.
+    void limit_nodes(std::function<bool(node_id const&)> has_room);
+    /// Switches the failure detector on or off. Switching it off ends all suspicions.
+    void detect_failures(bool on);
 
     /// From now on, a node for which `is` returns true gets no link, and is told that it was removed.
     void refuse(std::function<bool(node_id const&)> is);

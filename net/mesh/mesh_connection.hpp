@@ -1,5 +1,6 @@
 // Connection: one link, and what the mesh knows about it. Only the implementation of the mesh uses it.
 #pragma once
+#include "failure_detector.hpp"
 #include "mesh.hpp"
 #include "remote_spaces.hpp"
 
@@ -16,6 +17,7 @@ struct mesh::connection {
     encoder frame;
     std::string buffer;
     std::unique_ptr<timer> watch;
+    failure_detector detector;
     std::chrono::nanoseconds heard{}, since{};
     std::uint64_t messages_in = 0, messages_out = 0;
     std::size_t questions = 0; // a tool's questions that are not answered yet

@@ -29,7 +29,9 @@ public:
     task_group meetings, talks; // stop() cancels the handshakes in `meetings`, and closes the links in `talks`
     std::unique_ptr<acceptor> door;
     std::unique_ptr<timer> dial_again, accept_again;
+    std::unique_ptr<timer> next_beat; // null while the failure detector is off
     std::map<link_number, connected> links;
+    std::vector<link_number> unflushed; // the links for which flush_all() is posted
     local_spaces spaces;
     std::set<node_id> registered;
     std::shared_ptr<void const> owner_of_world;    // keeps the clock, chance and transport of `world` alive
@@ -42,7 +44,7 @@ public:
     std::function<void(tool_question)> on_tool;
     std::function<void(known_peer const&, bool)> on_peer;
     std::function<void(std::string const&, error_code, std::string const&)> on_fault_of_peer;
-    std::function<bool(node_id const&)> is_refused;
+    std::function<bool(node_id const&)> is_refused, has_room;
     std::function<void(node_id const&)> on_removed;
 
     inside(seams const& w, any_io_executor e, mesh_options o)
@@ -182,6 +184,11 @@ public:
         } else if (keep && is_refused && is_refused(c->over->remote_node())) {
             if (c->dialled) whom.failed(dialled, now(), world.chance, true);
             send_removed(*c), keep = false;
+        } else if (keep && has_room && !has_room(c->over->remote_node())) {
+            if (c->dialled) whom.failed(dialled, now(), world.chance, true);
+            fault(c->address, net_error::cluster_full, {});
+            send(*c, word::close{word::reason::refused, error_code(net_error::cluster_full).message()});
+            keep = false;
         } else if (keep) {
             if (!c->dialled) strangers.knows(host_of(c->address), c->over->remote_node());
             std::optional<link_number> replaced;
@@ -194,6 +201,7 @@ public:
             if (old != links.end()) end(old->second);
         }
         if (!keep) return go(talks, farewell(c));
+        if (c->remote.kinds < kinds_with_holders) c->spaces.lists_no_spaces();
         links.emplace(c->number, c);
         c->watch = world.clock.make_timer(executor);
         watch(c);
@@ -208,13 +216,14 @@ public:
                             "with its identity away, and start it again as a new node"});
     }
 
-    void offer_spaces(connection& c, space_access which);
     void introduce(connection& c) {
-        offer_spaces(c, space_access::everybody);
-        if (c.spaces.registered()) offer_spaces(c, space_access::registered);
+        constexpr std::size_t few_links = 16;
+        spaces.each_for(c.spaces.rights(), [&](auto& name, space_access) { send(c, word::holds{name, true}); });
         known_peer other{c.over->remote_node(), c.remote.name, c.remote.addresses, c.remote.kinds};
         auto fresh = learn(other, c.over->remote_address());
-        if (auto all = whom.known(); !all.empty()) send(c, word::peers{std::move(all)});
+        // In a large cluster, a node that was known already has got the list from the first nodes that it met.
+        if (fresh || whom.links() <= few_links)
+            if (auto all = whom.known(); !all.empty()) send(c, word::peers{std::move(all)});
         if (fresh)
             for (auto& [number, l] : links)
                 if (number != c.number && !l->remote.tool) send(*l, word::peers{{other}});
@@ -247,6 +256,9 @@ public:
             watch(l);
         });
     }
+
+    void plan_beat();
+    void beat(nanoseconds took);
 
     awaitable<void> run(connected c) {
         refusal why;
@@ -303,6 +315,7 @@ public:
     bool hear(connection& c, refusal& why) {
         if (c.ended) return false; // the spaces were told that the link is down, and must get no more messages
         c.heard = now();
+        if (c.detector.heard()) c.spaces.suspected(false);
         decoder in(c.buffer);
         message content;
         while (c.names.read(in, content, why)) {
@@ -315,7 +328,11 @@ public:
 
     bool on(connection& c, in_space& w) { return c.spaces.receive(w.space, std::move(w.content)), true; }
     bool on(connection& c, word::holds& w) {
-        if (!c.remote.tool) w.here ? c.spaces.add(w.space) : c.spaces.remove(w.space);
+        if (c.remote.tool) return true;
+        if (!w.here)
+            c.spaces.remove(w.space);
+        else if (!c.spaces.add(w.space))
+            fault(c.address, net_error::too_many_spaces, {});
         return true;
     }
     bool on(connection& c, word::ping& w) { return send(c, word::pong{w.token}), true; }
@@ -327,8 +344,9 @@ public:
     }
     bool on(connection& c, word::peers& w) {
         if (c.remote.tool) return true;
-        for (auto& p : w.list) learn(p, c.over->remote_address());
-        poke();
+        bool fresh = false;
+        for (auto& p : w.list) fresh |= learn(p, c.over->remote_address());
+        if (fresh) poke();
         return true;
     }
     bool on(connection& c, word::tool_request& w) {
@@ -359,10 +377,19 @@ public:
     void flush_soon(connection& c) {
         if (!c.congested && c.over->queued_bytes() > options.congested_bytes) congest(c, true);
         if (c.flushing) return;
-        auto it = links.find(c.number);
-        if (it == links.end()) return; // the link is ending: farewell() writes the queued bytes
         c.flushing = true;
-        go(talks, flush(it->second));
+        unflushed.push_back(c.number);
+        if (unflushed.size() > 1) return;
+        boost::asio::post(executor, [weak = weak_from_this()] {
+            if (auto self = weak.lock(); self && !self->stopping) self->flush_all();
+        });
+    }
+    void flush_all() {
+        for (auto number : std::exchange(unflushed, {})) {
+            auto it = links.find(number);
+            if (it == links.end()) continue; // the link is ending: farewell() writes the queued bytes
+            it->second->over->try_flush() ? flushed(*it->second) : go(talks, flush(it->second));
+        }
     }
     /// Calls idle() of the space when the link is idle. The call is posted, because the space may be running now.
     void when_idle(link_number to, std::string const& name) {
@@ -387,9 +414,12 @@ public:
             caught_error();
             c->over->drop(); // this makes receive() in run() fail too
         }
-        c->flushing = false;
-        if (c->congested && c->over->queued_bytes() <= options.congested_bytes / 4) congest(*c, false);
-        let_one_go_on(*c);
+        flushed(*c);
+    }
+    void flushed(connection& c) {
+        c.flushing = false;
+        if (c.congested && c.over->queued_bytes() <= options.congested_bytes / 4) congest(c, false);
+        let_one_go_on(c);
     }
     void congest(connection& c, bool is) {
         c.congested = is;

@@ -1,7 +1,6 @@
 #include "peers.hpp"
 #include "../system/address.hpp"
 #include <algorithm>
-#include <set>
 
 namespace dunlin {
 
@@ -31,7 +30,9 @@ bool peers::learn(known_peer const& k, source from) {
     if (k.node == own_) return false;
     bool fresh = false;
     std::size_t of_node = 0;
-    for (auto& [address, p] : places_) of_node += p.node == k.node;
+    // Most reports repeat what is known, and must not cost a walk over all addresses.
+    if (!std::ranges::all_of(k.addresses, [&](auto& address) { return places_.contains(address); }))
+        for (auto& [address, p] : places_) of_node += p.node == k.node;
     for (auto& address : k.addresses) {
         auto known = places_.contains(address);
         if (!known && of_node >= wire_bounds::addresses_max) continue;
@@ -79,15 +80,6 @@ bool peers::wanted(place const& p, std::vector<node_id> const& dialled) const {
     if (!p.node || *p.node == own_ || leads_to_others) return true;
     if (std::ranges::find(dialled, *p.node) != dialled.end()) return false;
     return !links_.contains(*p.node) || may_lead_to_others(p);
-}
-
-bool peers::has_enough_links() const {
-    if (links_.size() < bounds_.links) return false;
-    if (links_.size() >= 2 * bounds_.links) return true;
-    std::set<node_id> known;
-    for (auto& [address, p] : places_)
-        if (p.node && *p.node != own_) known.insert(*p.node);
-    return known.size() > 2 * bounds_.links;
 }
 
 /// The search begins after the last dialled address. So an address that fails at once does not keep the others waiting.
@@ -204,7 +196,7 @@ peers::verdict peers::linked(link_number link, node_id const& node, std::string 
     pair fresh{link, !dialled.empty(), now};
     auto it = links_.find(node);
     if (it == links_.end()) {
-        if (links_.size() >= 2 * bounds_.links) return verdict::drop;
+        if (has_enough_links()) return verdict::drop;
         links_.emplace(node, fresh);
         return verdict::keep;
     }

@@ -17,8 +17,7 @@
 // The address of a load balancer leads to one node now and to another one later. So if no node announces an address in
 // `join` as its own, the address is dialled again, at growing intervals, even while the node that answered is linked.
 //
-// The setting peers_bounds::links (32 by default) limits the number of links. A node that knows at most twice that many
-// nodes links to all of them. A node that knows more nodes stops dialling when it has that many links.
+// A node links to every node that it knows, because closings and moves of rights need all members.
 //
 // When two nodes dial each other at the same time, both keep the link that the node with the lower id has dialled. If a
 // second link comes long after the first, the other node has lost the first, so the newer link stays.
@@ -38,8 +37,8 @@ struct peers_bounds {
     std::chrono::milliseconds back_off_least{100};
     std::chrono::milliseconds back_off_most{30'000};
     std::chrono::seconds race{10}; // two links to one node that are made within this time count as simultaneous
-    /// In a large cluster, a node stops dialling when it has this many links. It accepts links up to twice this number.
-    std::size_t links = 32;
+    /// The most links. It is above the size of a cluster, because nodes that join at once can exceed that.
+    std::size_t links = 384;
     /// The most dials at a time. Up to the same number of further dials may be waiting for slow name lookups.
     std::size_t dials = 8;
     std::chrono::milliseconds turn{250}; // pause before dialling the next new address of a host name
@@ -128,7 +127,7 @@ private:
     bool preferred(pair const& p, node_id const& other) const { return p.by_us == (own_ < other); }
     void rest(place& p, std::chrono::nanoseconds now, chance& random) const;
     void ended(place& p);
-    bool has_enough_links() const;
+    bool has_enough_links() const { return links_.size() >= bounds_.links; }
 };
 
 } // namespace dunlin

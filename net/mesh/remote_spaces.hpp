@@ -14,29 +14,38 @@ namespace dunlin {
 class remote_spaces {
     local_spaces& local_;
     peer_number peer_;
-    node_id node_;
-    bool registered_; // if false, only spaces with space_access::everybody are told about this link
+    link_rights rights_;
     std::set<std::string, std::less<>> names_;
     std::vector<std::string> wait_for_idle_; // names of the waiting spaces, in the order in which they asked
     bool one_goes_on_ = false;               // true from a call of a waiting space's idle() until went_on()
 
 public:
     remote_spaces(local_spaces& local, peer_number peer, node_id const& node, bool registered)
-        : local_(local), peer_(peer), node_(node), registered_(registered) {}
+        : local_(local), peer_(peer), rights_{node, registered} {}
 
     bool contains(std::string_view name) const { return names_.contains(name); }
-    bool registered() const { return registered_; }
-    /// Call it when mesh::register_nodes() has named the other node. Reports the link to the spaces that only such
-    /// nodes may use (space_access::registered).
-    void be_registered() {
-        registered_ = true;
-        local_.each_name(space_access::registered, [&](auto& name) {
+    link_rights const& rights() const { return rights_; }
+    /// Call it before anything else, if the release of the other node does not list its spaces.
+    void lists_no_spaces() { rights_.lists_spaces = false; }
+    /// Call it when mesh::register_nodes() has named the other node. Calls offer(name) for each space that it may use
+    /// from now on, and reports the link to these spaces.
+    template <class F> void be_registered(F const& offer) {
+        rights_.registered = true;
+        local_.each_for(rights_, [&](auto& name, space_access access) {
+            if (access == space_access::everybody) return;
+            offer(name);
             if (contains(name)) link_up(name);
         });
     }
-    void add(std::string const& name) {
-        if (names_.size() >= wire_bounds::spaces_max || !names_.insert(name).second) return;
-        if (may_use(name)) link_up(name);
+    /// Call it when the other node has got or lost the right to use the space. The space is told later.
+    void admitted(std::string const& name, bool is) {
+        if (contains(name)) is ? link_up(name, true) : link_down(name, true);
+    }
+    /// Returns false if the other node has too many spaces.
+    bool add(std::string const& name) {
+        if (names_.size() >= wire_bounds::held_spaces_max) return contains(name);
+        if (names_.insert(name).second && may_use(name)) link_up(name);
+        return true;
     }
     void remove(std::string const& name) {
         if (names_.erase(name) && may_use(name)) link_down(name);
@@ -54,7 +63,15 @@ public:
     /// right now and must not be re-entered.
     void congested(bool is) {
         for (auto& name : names_)
-            if (may_use(name)) local_.call(name, [p = peer_, is](space_side& x) { x.congested(p, is); }, true);
+            if (may_use(name))
+                local_.call(
+                    name, [p = peer_, is](space_side& x) { x.congested(p, is); }, true);
+    }
+    void suspected(bool is) {
+        for (auto& name : names_)
+            if (may_use(name))
+                local_.call(
+                    name, [p = peer_, is](space_side& x) { x.suspected(p, is); }, true);
     }
 
     /// Notes that the space wants to send something as soon as the link is idle.
@@ -81,12 +98,14 @@ public:
     void went_on() { one_goes_on_ = false; }
 
 private:
-    bool may_use(std::string_view name) const { return local_.may_use(name, registered_); }
-    void link_up(std::string const& name) {
-        local_.call(name, [p = peer_, n = node_](space_side& x) { x.peer_up(p, n); });
+    bool may_use(std::string_view name) const { return local_.may_use(name, rights_); }
+    void link_up(std::string const& name, bool later = false) {
+        local_.call(
+            name, [p = peer_, n = rights_.node](space_side& x) { x.peer_up(p, n); }, later);
     }
-    void link_down(std::string const& name) {
-        local_.call(name, [p = peer_](space_side& x) { x.peer_down(p); });
+    void link_down(std::string const& name, bool later = false) {
+        local_.call(
+            name, [p = peer_](space_side& x) { x.peer_down(p); }, later);
     }
 };
 

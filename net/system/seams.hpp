@@ -77,6 +77,8 @@ public:
     virtual awaitable<std::size_t> read_some(boost::asio::mutable_buffer into) = 0;
     /// Writes all bytes.
     virtual awaitable<void> write(boost::asio::const_buffer bytes) = 0;
+    /// Writes as many bytes as the stream takes at once, and returns their number. Reports no error: write() does.
+    virtual std::size_t try_write(boost::asio::const_buffer) { return 0; }
     /// Ends writing, while reading goes on. The other side reads all that was written, and then gets end of file.
     /// Returns false if this stream does not support that.
     virtual bool end_writing() { return false; }

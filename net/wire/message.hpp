@@ -45,11 +45,14 @@ constexpr std::size_t digests_max = 1024;
 constexpr std::uint64_t hash_max = (std::uint64_t(1) << 41) - 1; // the greatest hash of an object
 constexpr std::chrono::milliseconds pause_max{3'600'000};
 constexpr std::uint32_t writers_max = 1u << 16;
-constexpr std::uint32_t spaces_max = 1u << 12;
+constexpr std::uint32_t spaces_max = 1u << 12; // that have a number on a link; further ones take turns
+constexpr std::size_t held_spaces_max = 1u << 16;
 } // namespace wire_bounds
 
-/// Which kinds of fields this release can read. 0: the kinds of the first release. 1: also texts and lists.
-constexpr std::uint64_t kinds_known = 1;
+/// Which kinds of fields and records a release knows. Each level includes the ones below it. The first release has 0.
+constexpr std::uint64_t kinds_with_sequences = 1; // texts and lists
+constexpr std::uint64_t kinds_with_holders = 2;   // the holders of each space, and the messages `hurry` and `keep`
+constexpr std::uint64_t kinds_known = kinds_with_holders;
 
 /// What a node says about itself in the handshake (link.hpp: `hello`), before any message.
 struct hello {
@@ -259,12 +262,29 @@ struct compared {
     std::vector<object_digest> objects;
     bool operator==(compared const&) const = default;
 };
+/// "Somebody waits until this entry is on your disk, so commit at once." The receiver may ignore it.
+struct hurry {
+    writer_number entry;
+    bool operator==(hurry const&) const = default;
+};
+/// "I want to drop this space. Answer when you have these closings and entries on disk" (drop_round.hpp).
+struct keep {
+    std::uint64_t ticket = 0, closing = 0;
+    id_vector vector;
+    bool operator==(keep const&) const = default;
+};
+/// The answer to `keep`.
+struct kept {
+    std::uint64_t ticket = 0;
+    bool operator==(kept const&) const = default;
+};
 
 } // namespace word
 
-using space_message = std::variant<word::digest, word::same, word::heads, word::pull, word::range, word::push,
-                                   word::durable, word::behind, word::state_pull, word::state_chunk, word::busy,
-                                   word::ephemerals, word::closed, word::progress, word::compare, word::compared>;
+using space_message =
+    std::variant<word::digest, word::same, word::heads, word::pull, word::range, word::push, word::durable,
+                 word::behind, word::state_pull, word::state_chunk, word::busy, word::ephemerals, word::closed,
+                 word::progress, word::compare, word::compared, word::hurry, word::keep, word::kept>;
 /// `space` is the name of the space. In a message that was read, it points into the session, and is valid until the
 /// next read.
 struct in_space {

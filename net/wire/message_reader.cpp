@@ -204,6 +204,17 @@ struct message_reader::fields {
             if (o.type.empty() || o.key.empty()) in.fail();
         }
     }
+    void get(word::hurry& w) {
+        w.entry.writer = writer();
+        w.entry.number = in.u();
+        if (!w.entry.number || w.entry.number > dot::number_max) in.fail();
+    }
+    void get(word::keep& w) {
+        w.ticket = in.u64();
+        w.closing = in.u();
+        w.vector = vector();
+    }
+    void get(word::kept& w) { w.ticket = in.u64(); }
     void get(word::ping& w) { w.token = in.u(); }
     void get(word::pong& w) { w.token = in.u(); }
     void get(word::close& w) {

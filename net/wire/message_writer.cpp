@@ -165,6 +165,16 @@ struct message_writer::fields {
             out.u64(o.digest);
         }
     }
+    void operator()(word::hurry const& w) {
+        writer(w.entry.writer);
+        out.u(w.entry.number);
+    }
+    void operator()(word::keep const& w) {
+        out.u64(w.ticket);
+        out.u(w.closing);
+        vector(w.vector);
+    }
+    void operator()(word::kept const& w) { out.u64(w.ticket); }
 
     void operator()(in_space const& w) { in(w.space, w.content); }
     void operator()(word::ping const& w) {

@@ -241,6 +241,7 @@ void add_vector_samples(std::vector<std::string>& out) {
     word::compared compared{1, word::page_status::read, {}, wire_bounds::hash_max, 7, vector, {{"every", "k", 7}}};
     add_frame(out, in_main(word::compare{1, true, false, 0, wire_bounds::hash_max, 0, {}}), in_main(compared));
     add_frame(out, in_main(word::compare{2, false, true, 5, 9, 3, vector}));
+    add_frame(out, in_main(word::hurry{vector.front()}), in_main(word::keep{7, 0, vector}), in_main(word::kept{7}));
 }
 
 word::ephemerals sample_ephemerals() {

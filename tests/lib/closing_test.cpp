@@ -78,6 +78,17 @@ TEST(closing_steps, are_not_agreed_to_while_a_member_was_not_asked) {
     EXPECT_EQ(c.steps.next(c.view_of(c.answerer), c.said), closing::step::answer);
 }
 
+// A node that has answered may drop the space, and take it again from a node that lacks entries of the ended runs.
+TEST(closing_steps, are_withdrawn_when_a_holder_has_a_new_stay) {
+    closing_of_two c;
+    c.cluster.stays = 11;
+    c.steps.take(closing::step::call, c.view_of(c.caller), c.said, 8);
+    EXPECT_EQ(c.steps.next(c.view_of(c.answerer), c.said), closing::step::answer);
+    c.cluster.stays = 12;
+    EXPECT_EQ(c.steps.next(c.view_of(c.answerer), c.said), closing::step::none);
+    EXPECT_EQ(c.steps.next(c.view_of(c.caller), c.said), closing::step::withdraw);
+}
+
 // A call of release 0.2 also names the caller's last entry of each run that stays open. That release then assumes that
 // every node has these entries, and frees markers. So a node answers only when it has them on disk.
 TEST(closing_steps, wait_until_an_answering_node_has_the_entries_of_runs_that_go_on) {

@@ -96,6 +96,10 @@ std::vector<sample> samples() {
         {"compare", "name_space, two name_writer, compare: with names, up to the greatest hash",
          main(word::compare{5, true, false, 300, wire_bounds::hash_max, 0x1122334455667788ull, some_vector()})},
         {"compared", "name_space, two name_writer, compared: one object, pause for 1.5 s", main(some_compared())},
+        {"hurry", "name_space, name_writer, hurry", main(word::hurry{{writer(1), 300}})},
+        {"keep", "name_space, two name_writer, keep: three closings",
+         main(word::keep{0x1122334455667788ull, 3, some_vector()})},
+        {"kept", "name_space, kept", main(word::kept{0x1122334455667788ull})},
     };
 }
 

@@ -122,6 +122,12 @@ struct maker {
             return word::compare{any(), bool(below(2)), bool(below(2)), below(9), 9 + below(99), random(), vector()};
         case 15:
             return any_compared();
+        case 16:
+            return word::hurry{{writer(), number()}};
+        case 17:
+            return word::keep{random(), any(), vector()};
+        case 18:
+            return word::kept{random()};
         default:
             return word::closed{any(), random(), random(), bool(below(2))};
         }

@@ -201,14 +201,14 @@ TEST_F(peers_test, a_link_that_comes_long_after_the_first_replaces_it) {
     EXPECT_TRUE(p.is_linked(node(9))) << "the end of the old link is not the end of the new one";
 }
 
-TEST_F(peers_test, a_cluster_of_up_to_65_nodes_is_linked_whole_and_a_larger_one_in_part) {
-    for (int nodes : {64, 65}) {
+TEST_F(peers_test, a_large_cluster_is_linked_whole) {
+    for (int nodes : {65, 240}) {
         peers q(node(5));
         for (int k = 0; k < nodes; ++k) q.learn({node(std::uint8_t(k + 10)), "", {"h" + std::to_string(k) + ":1"}});
         link_number links = 0;
         for (auto a = q.next_dial(1s); !a.empty(); a = q.next_dial(1s))
             q.linked(++links, node(std::uint8_t(std::stoi(a.substr(1)) + 10)), a, 1s, replaced);
-        EXPECT_EQ(links, nodes == 64 ? 64u : 32u);
+        EXPECT_EQ(links, link_number(nodes));
     }
 }
 

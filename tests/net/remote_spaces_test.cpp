@@ -61,7 +61,7 @@ TEST_F(remote, spaces_for_registered_nodes_hear_nothing_of_others) {
     run();
     EXPECT_EQ(main->told, notes{});
     EXPECT_EQ(roster->told, (notes{"up 6", "message 1", "congested"}));
-    stranger.be_registered();
+    stranger.be_registered([](auto& name) { EXPECT_EQ(name, "main"); });
     stranger.receive("main", word::same{});
     stranger.link_down();
     EXPECT_EQ(main->told, (notes{"up 6", "message 1", "down 6"}));

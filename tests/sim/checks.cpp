@@ -1,8 +1,8 @@
 // The checks of a history: after each step, and at the end.
+#include "entry_observer.hpp"
 #include "history.hpp"
 #include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
-#include <dunlin/lib/space/context/entry_observer.hpp>
 #include <dunlin/lib/space/listing.hpp>
 #include <iostream>
 
@@ -15,7 +15,7 @@ history::history(std::uint64_t s, scenario const* only, std::size_t nodes)
       c(
           what.nodes, s,
           [this](std::size_t, dunlin::options& o) {
-              o.memory(what.memory).log_budget(what.log_budget);
+              o.memory(what.memory).log_budget(what.log_budget).save_delay(what.save_delay);
               if (what.by_name) o.join(std::string(everybody) + ":1");
           },
           false) {

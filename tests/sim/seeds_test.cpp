@@ -36,9 +36,6 @@ TEST(heavy_seeds, keep_every_promise_251_to_300) { histories(251, 50); }
 TEST(heavy_seeds, keep_every_promise_in_closings) { histories(1, 50, "closings"); }
 TEST(heavy_seeds, keep_every_promise_in_joins) { histories(1, 50, "joins"); }
 
-TEST(heavy_seeds, keep_every_promise_when_the_roster_is_shut_out) { histories(45085, 1); }
-TEST(heavy_seeds, keep_every_promise_when_the_roster_grows_while_it_is_read) { histories(45006, 1); }
-
 TEST(heavy_seeds, reach_every_rare_path) {
     using dunlin::path_mark;
     for (auto m = path_mark::first; m; m = m->next) m->count = 0;

@@ -18,7 +18,9 @@ const states = {
 export const nameOf = (node) => node.name || node.address || node.node.slice(0, 8)
 
 /// Returns "ok", "behind" or "away". A lag of less than 2 seconds is "ok", because every write causes a short lag.
-export const healthOf = (peer) => (!peer.linked ? "away" : peer.lag_seconds >= 2 ? "behind" : "ok")
+export const healthOf = (peer) => (!peer.linked ? "away" : peer.suspected || peer.lag_seconds >= 2 ? "behind" : "ok")
+
+const linkText = (peer) => (!peer.linked ? "not linked" : peer.suspected ? "linked, but silent" : "linked")
 
 function lagText(peer) {
     if (!peer.lag_changes) return "nothing"
@@ -29,7 +31,7 @@ function lagText(peer) {
 const peerTable = () => table("Other nodes", [
     {title: "Node", text: nameOf},
     {title: "Address", text: (p) => p.address},
-    {title: "Link", text: (p) => (p.linked ? "linked" : "not linked"), mark: (p) => (p.linked ? "" : "away")},
+    {title: "Link", text: linkText, mark: (p) => (p.linked && !p.suspected ? "" : "away")},
     {title: "Still lacks", text: lagText, mark: (p) => (healthOf(p) === "ok" ? "" : healthOf(p))},
     {title: "In its queue", text: (p) => bytesText(p.unsent_bytes), number: true},
 ], (p) => p.node)
@@ -79,11 +81,12 @@ function alarmItem() {
 /// Returns a short summary for the operator: how many peers are linked, and which peers are not linked or are behind.
 function summaryOf(peers) {
     if (!peers.length) return "It knows no other node."
-    const named = (health) => peers.filter((p) => healthOf(p) === health).map(nameOf)
+    const named = (health) => peers.filter((p) => healthOf(p) === health && !p.suspected).map(nameOf)
     const listed = (names) => names.slice(0, 5).join(", ") + (names.length > 5 ? ` and ${names.length - 5} more` : "")
-    const away = named("away"), behind = named("behind")
+    const away = named("away"), behind = named("behind"), silent = peers.filter((p) => p.suspected).map(nameOf)
     const parts = [`Linked to ${peers.length - away.length} of ${peers.length} other nodes.`]
     if (away.length) parts.push(`Not linked: ${listed(away)}.`)
+    if (silent.length) parts.push(`Silent, and suspected to have failed: ${listed(silent)}.`)
     if (behind.length) parts.push(`Behind for 2 seconds or more: ${listed(behind)}.`)
     return parts.join(" ")
 }

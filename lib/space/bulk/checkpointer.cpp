@@ -57,6 +57,11 @@ void checkpointer::raise_checkpoint_row() {
     log_.checkpoint_at(std::min(position, objects_.deltas().oldest().value_or(position)));
 }
 
+bool checkpointer::has_written_all() const {
+    return is_possible() && stage_ != stage::running && log_.all_saved() && !objects_.saver().unsaved().oldest() &&
+           !objects_.deltas().oldest() && !objects_.rows().is_writing();
+}
+
 void checkpointer::finish() {
     constexpr std::size_t bytes_max = 4 << 20;
     if (!is_possible() || turns_.in_atomic() || file_->half_full() || !objects_.deltas().are_few()) return;

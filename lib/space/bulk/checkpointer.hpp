@@ -32,6 +32,8 @@ public:
     void begin_in_all_spaces();
     /// Called when another space of the file asks. Begins if this space has entries above its checkpoint row.
     void log_is_long();
+    /// True if the rows on disk include all entries.
+    bool has_written_all() const;
     /// Called when the node stops. Writes the changed objects if they are few, so that the next start replays nothing.
     void finish();
 

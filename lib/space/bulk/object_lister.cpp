@@ -46,7 +46,7 @@ void object_lister::fail(request const& r, boost::system::error_code why) {
 void object_lister::stop() {
     for (auto& waiting : std::exchange(waiting_, {}))
         boost::asio::post(context_.setup.executor,
-                          [done = std::move(waiting.second)] { done(node_errc::stopped, {}, -1, true); });
+                          [done = std::move(waiting.second), why = context_.stop_reason] { done(why, {}, -1, true); });
 }
 
 void object_lister::list_states(std::int64_t after, std::size_t limit, std::function<void(state_page&&)> then) {

@@ -23,7 +23,7 @@ void space_context::own(writer_id const& w) {
 boost::system::error_code space_context::ended() const {
     // A real node refuses to work in a forked child. A simulated node, whose setup.keep is null, may go on.
     if (setup.keep && is_forked()) return node_errc::forked;
-    return is_stopped() ? make_error_code(node_errc::stopped) : shut_out_;
+    return is_stopped() ? stop_reason : shut_out_;
 }
 
 void space_context::shut_out(boost::system::error_code why) {

@@ -27,6 +27,7 @@ public:
     space_state state;
     writers table;
     std::uint32_t self = writers::none; // the slot of this run in `table`, once own() was called
+    cluster_view cluster;               // the nodes that hold the space; set by the run_closer
     space_counts counts;
     figure_sender figures;
 
@@ -56,6 +57,8 @@ public:
     // ---- errors
     /// Why the space cannot be used any more: it has stopped, is shut out, or is in a forked child. Or no error.
     boost::system::error_code ended() const;
+    /// The error for calls that come too late: `stopped`, or `closed` if only this space ends.
+    boost::system::error_code stop_reason = node_errc::stopped;
     /// Enters run_stage::shut_out. ended() returns `why` from now on.
     void shut_out(boost::system::error_code why);
     boost::system::error_code memory_full() const;

@@ -64,6 +64,7 @@ public:
     /// because it counts the refusals. The store raises the checkpoint row only if refusals() equals its own count.
     bool is_refused(write_result const& r);
     std::uint32_t refusals() const { return refusals_; }
+    void set_refusals(std::uint32_t count) { refusals_ = count; }
     /// True if `ec` means that the whole file has failed. Then it also calls fail().
     bool is_failure(error_code ec);
     void fail(error_code why);

@@ -89,12 +89,17 @@ public:
     // ---- peers and time
     virtual void peer_up(peer_number, node_id const&) {}
     virtual void peer_down(peer_number) {}
+    /// The failure detector suspects the peer, or does not any more.
+    virtual void peer_suspected(peer_number, bool /*is*/) {}
     /// A link was opened or closed, or this process was suspended. So news of peers may be missing for a while.
     virtual void contact_changed() {}
     /// Returns true if the message belongs to this feature. The replication gets all others.
     virtual bool receive(peer_number /*from*/, space_message&) { return false; }
-    /// Comes at least ten times a second, but only while there are links. A feature may change objects here.
+    /// Comes only while there are links: ten times a second, or with each digest if the space is quiet. A feature may
+    /// change objects here.
     virtual void tick() {}
+    /// When the feature needs its next tick in a quiet space. Call gossip_runner::schedule() if this becomes earlier.
+    virtual instant tick_due() { return instant::max(); }
     /// The space has caught up with the cluster.
     virtual void synced() {}
 
@@ -104,7 +109,7 @@ public:
     virtual void run_began() {}
     virtual void started() {}
     virtual void file_failed() {}
-    /// The node is stopping. This is the last moment at which a feature may change objects.
+    /// The node or the space ends. This is the last moment at which a feature may change objects.
     virtual void draining() {}
     virtual void shut_out() {}
     /// A feature cancels its timers here, and answers all callers that wait.

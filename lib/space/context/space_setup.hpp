@@ -7,6 +7,7 @@
 #include "../../members/closing.hpp"
 #include "../../store/store.hpp"
 #include "../../verify/comparison_budget.hpp"
+#include "memory_pool.hpp"
 
 namespace dunlin {
 
@@ -19,10 +20,16 @@ struct space_setup {
     std::string file;               // how error messages name the file, e.g. DUNLIN_DATA 'game.db'
     node_id node;                   // this node
     std::size_t memory_bytes = std::size_t(256) << 20;
-    std::string memory_setting = "options.memory"; // how errors name the limit, e.g. DUNLIN_MEMORY '1000000'
+    std::string memory_setting = "options.memory";        // how errors name the limit, e.g. DUNLIN_MEMORY '1000000'
+    std::shared_ptr<memory_pool::account> memory_account; // null if the node as a whole has no limit
+    std::string node_memory_setting;                      // how errors name that limit
     std::size_t log_bytes = std::size_t(256) << 20;
     dunlin::thresholds thresholds;
     std::chrono::milliseconds sync_deadline{3000};
+    std::chrono::milliseconds presence_timeout{90'000};
+    bool may_sleep = false; // the digests of a quiet space become rare
+    /// Tells the node whether this space needs the failure detector.
+    std::function<void(bool)> needs_detector;
     closing_pace closing;
     comparison_pace comparing;
     std::shared_ptr<comparison_budget> comparing_budget = std::make_shared<comparison_budget>(); // one for each node

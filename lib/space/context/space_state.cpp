@@ -3,7 +3,8 @@
 namespace dunlin {
 
 void space_state::enter(run_stage next) {
-    require(next > run_, "the run of a space went back to an earlier stage");
+    bool const stays = run_ == run_stage::leaving && next == run_stage::serving;
+    require(next > run_ || stays, "the run of a space went back to an earlier stage");
     run_ = next;
 }
 

@@ -2,7 +2,7 @@
 //
 // The state has four parts, which change independently. For example, the file can fail while a peer's state is joined.
 //
-//   run     serving ─▶ draining ─▶ shut_out ─▶ stopped         Each step may be skipped.
+//   run     serving ◀─▶ leaving ─▶ draining ─▶ shut_out ─▶ stopped      Each step may be skipped.
 //   start   loading ─▶ done
 //   file    open ─▶ failed ─▶ rereading ─▶ open or failed      A space without a file is always in `none`.
 //   rows    whether the rows of the objects match the heads    It follows from the transfer of a peer's state.
@@ -20,7 +20,8 @@ namespace dunlin {
 
 enum class run_stage : std::uint8_t {
     serving,
-    draining, // the node is stopping: the last changes go to the file and to the peers
+    leaving,  // a drop waits for peers to confirm; if they do not, the space serves again
+    draining, // the node or the space ends: the last changes go to the file and to the peers
     shut_out, // the node was removed, or its copy is outdated: the space takes no part in the cluster
     stopped
 };
@@ -63,6 +64,7 @@ class space_state {
     static constexpr allowed_activities
         //                         change housekeep messages entries read_rows write evict checkpoint close_runs
         by_run[] =   {/* serving    */ {1,      1,       1,      1,       1,      1,    1,       1,         1},
+                      /* leaving    */ {0,      0,       1,      1,       1,      1,    1,       1,         0},
                       /* draining   */ {0,      0,       1,      1,       1,      1,    1,       1,         0},
                       /* shut_out   */ {0,      0,       0,      0,       1,      1,    1,       1,         0},
                       /* stopped    */ {0,      0,       0,      0,       0,      0,    0,       0,         0}},

@@ -31,6 +31,7 @@ struct stored_space {
     /// Nonzero if the stored heads are older than the stored objects. It is then the last log row of the space that the
     /// objects are known to include.
     std::uint64_t objects_hold = 0;
+    std::uint32_t refusals = 0; // of a space that was closed while the file was open (space_file::is_refused)
 };
 
 } // namespace dunlin

@@ -37,6 +37,16 @@ void space_log::adopt(closed_runs const& then) {
     dependencies_.remove_if([this](auto slot) { return known_.is_closed(slot); });
 }
 
+/// The runs of this node stay, because a closing reads from the dependencies which of them goes on (closing.hpp).
+void space_log::depend_on(std::uint32_t slot, entry_body const& body) {
+    for (auto& d : body.dependencies) {
+        auto& w = body.writers[d.writer - 1];
+        auto implied = context_.table.find(w);
+        if (w.node != context_.setup.node && known_[implied].number <= d.number) dependencies_.remove(implied);
+    }
+    dependencies_.add(slot);
+}
+
 // ---- entries in the file
 
 void space_log::write(writer_id const& w, std::uint64_t position) {
@@ -53,6 +63,8 @@ void space_log::write(writer_id const& w, std::uint64_t position) {
     written_bytes_ += bytes.size();
     entry_span span{file_.number(), codec_.number_of(w), one.first, one.first};
     file_.write(log_write{span, bytes.take()}, [this, position](write_result const& r) { entry_saved(position, r); });
+    // A node of an older release does not say when it waits for copies.
+    if (is_half_full() || !context_.cluster.older_nodes.empty()) hurry();
 }
 
 void space_log::entry_saved(std::uint64_t position, write_result const& r) {
@@ -131,6 +143,19 @@ void space_log::raise_checkpoint_row(std::uint64_t row) {
     file_.write(checkpoint_write{row, file_.number(), file_.refusals()}, [this](write_result const& r) {
         if (!r.error) checkpoint_row_ = std::max(checkpoint_row_, r.row);
     });
+}
+
+stored_space space_log::as_stored(std::uint64_t row) const {
+    encoder all, joined;
+    known_.write_whole(all);
+    context_.state.progress.write(joined, false, {});
+    stored_space held;
+    held.number = file_.number();
+    held.heads = all.take();
+    held.joined = joined.take();
+    held.as_of = row;
+    held.refusals = file_.refusals();
+    return held;
 }
 
 // ---- a start

@@ -41,6 +41,8 @@ public:
     /// Raises the heads to those of a state that was joined. The entries in between count as dropped.
     void adopt(heads const& of_state);
     void adopt(closed_runs const& then);
+    /// Makes our next entry depend on this entry of a peer. It then need not name what this entry depends on.
+    void depend_on(std::uint32_t slot, entry_body const& body);
 
     // ---- what is on disk
     version_vector const& durable() const { return durable_; }
@@ -57,6 +59,10 @@ public:
     }
     /// True if entries are queued for a store that works, so that a commit will come.
     bool awaits_commit() const;
+    /// Commits the queued entries at once, because somebody waits for them.
+    void hurry() const {
+        if (context_.state.allows(activity::write)) file_->hurry();
+    }
     /// All spaces of the file share one log, so another space may have caused old rows to be cut. This notes that.
     void note_cut_rows();
 
@@ -71,6 +77,8 @@ public:
     std::uint64_t checkpoint_row() const { return checkpoint_row_; }
     /// The size of all entries that this run has written or replayed.
     std::size_t written_bytes() const { return written_bytes_; }
+    /// What a start would find, if the file has the present heads as of this row and needs no replay.
+    stored_space as_stored(std::uint64_t row) const;
 
     // ---- a start: found(), then replay() for each entry above the checkpoint row, then start()
     void found(stored_space const& held);

@@ -53,12 +53,14 @@ public:
 
     // ---- memory
     std::size_t bytes() const { return bytes_; }
+    /// Without the objects that leave as soon as they are saved.
+    std::size_t staying_bytes() const { return bytes_ - leaving_bytes_; }
     /// True if all objects in memory are pinned.
     bool nothing_is_idle() const { return idle_.empty() && leaving_.empty(); }
     void measure(object& o);
     /// The idle object to evict next. Null if there is none, or if the objects that stay use at most `bytes_max`.
     object* next_to_evict(std::size_t bytes_max) {
-        return bytes_ - leaving_bytes_ > bytes_max && !idle_.empty() ? &idle_.front() : nullptr;
+        return staying_bytes() > bytes_max && !idle_.empty() ? &idle_.front() : nullptr;
     }
     /// Marks an idle object, which is being saved, for eviction.
     void leave(object& o);

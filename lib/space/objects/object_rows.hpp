@@ -39,6 +39,7 @@ public:
     void erase_all(std::uint32_t space, std::function<void(bool ok)> then);
     /// Calls `then` when the queued rows are on disk. If the file fails, `then` is not called.
     void when_written(std::function<void()> then);
+    bool is_writing() const { return writes_ || !none(); }
     /// True if so many objects are being written that more would delay the changes of users.
     bool is_writing_much() const { return writes_ >= writes_wanted; }
 

@@ -78,6 +78,10 @@ void space_objects::open(object_type& type, std::string key, open_handler handle
     auto pinned_bytes = cache_.bytes();
     for (auto o : reserved_) pinned_bytes -= o->counted_bytes;
     if (cache_.nothing_is_idle() && pinned_bytes > setup.memory_bytes) return answer(context_.memory_full(), nullptr);
+    if (auto& account = setup.memory_account; account && cache_.nothing_is_idle() && pinned_bytes) {
+        report_memory();
+        if (account->is_used_up()) return answer(explained(node_errc::memory_full, setup.node_memory_setting), nullptr);
+    }
     if (cache_.load({&type, key}, std::move(handler))) load(type, key);
 }
 
@@ -194,13 +198,32 @@ void space_objects::make_room() {
     if (!file_.exists() || !context_.state.allows(activity::evict)) return;
     auto& setup = context_.setup;
     auto others = cold_.received.bytes() + feature_bytes_;
-    bool has_more = evict_some(setup.memory_bytes - std::min(setup.memory_bytes, others));
+    auto limit = setup.memory_bytes;
+    if (setup.memory_account) {
+        report_memory();
+        limit = std::min(limit, setup.memory_account->allowance());
+    }
+    bool has_more = evict_some(limit - std::min(limit, others));
+    if (setup.memory_account) report_memory();
     if (has_more && !std::exchange(is_eviction_posted_, true))
         context_.post([this] {
             is_eviction_posted_ = false;
             make_room();
         });
-    deltas_.limit(std::min(setup.pending_bytes_max(), setup.thresholds.pending_bytes));
+    deltas_.limit(std::min({setup.pending_bytes_max(), limit / 4, setup.thresholds.pending_bytes}));
+}
+
+void space_objects::report_memory() {
+    auto const pending = cold_.received.bytes();
+    context_.setup.memory_account->report(cache_.staying_bytes() + pending + feature_bytes_,
+                                          cache_.nothing_is_idle() && !pending);
+}
+
+void space_objects::forget_idle() {
+    for (auto o : cache_.all())
+        if (!o->pins) cache_.forget(*o);
+    cold_.clear_deltas();
+    if (auto& account = context_.setup.memory_account) account->report(0, false);
 }
 
 /// Looks at a limited number of objects, so that the executor can do other things. Returns true if it has stopped at
@@ -288,7 +311,7 @@ void space_objects::stop() {
     rows_.moved();
     for (auto& h : cache_.end_loads())
         boost::asio::post(context_.setup.executor,
-                          [h = std::move(h)]() mutable { std::move(h)(node_errc::stopped, nullptr); });
+                          [h = std::move(h), why = context_.stop_reason]() mutable { std::move(h)(why, nullptr); });
     for (auto& f : std::exchange(after_rebuilding_, {})) f(); // each call sees that the space has stopped
 }
 

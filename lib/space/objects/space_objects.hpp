@@ -52,6 +52,8 @@ public:
     void make_room();
     /// Evicts an object that is not pinned. If its row is not up to date, it is written first.
     void evict(object& o);
+    /// Frees the objects without a pin. Call it when the space has stopped.
+    void forget_idle();
     /// A feature that keeps data about objects counts it here. `grown` wraps around if the data has shrunk.
     void count_feature_bytes(std::size_t grown) { feature_bytes_ += grown; }
     /// True if so many deltas wait for cold objects that no more entries of peers may come.
@@ -114,6 +116,7 @@ private:
     void load(object_type& type, std::string const& key);
     void loaded(object_type& type, object_name const& name, error_code ec, object_state&& row);
     void end_load(object_type& type, std::string const& key, error_code ec, object* o);
+    void report_memory();
     bool evict_some(std::size_t bytes_max);
 };
 

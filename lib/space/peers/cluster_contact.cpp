@@ -15,6 +15,12 @@ void cluster_contact::link_opened(peer_number p) {
 void cluster_contact::link_closed(peer_number p) {
     std::erase(links_, p);
     std::erase(distrusted_, p);
+    std::erase(suspected_, p);
+}
+
+void cluster_contact::suspect(peer_number p, bool is) {
+    std::erase(suspected_, p);
+    if (is) suspected_.push_back(p);
 }
 
 std::chrono::nanoseconds cluster_contact::missed(nanoseconds steady, std::chrono::milliseconds wall) {
@@ -35,7 +41,7 @@ bool cluster_contact::hears_somebody() const {
 /// True only if this node has a link to every member with a file. Nodes without a file may be gone for good, so they
 /// need not all be linked. But if the roster has such nodes, this node needs at least one link.
 bool cluster_contact::reaches_members() const {
-    if (!is_synced() || !distrusted_.empty()) return false;
+    if (!is_synced() || !distrusted_.empty() || !suspected_.empty()) return false;
     return (links() || guests_ == 0) && machine_->counted_links() >= *others_ && machine_->is_level();
 }
 

@@ -24,6 +24,9 @@ public:
     void link_opened(peer_number p);
     void link_closed(peer_number p);
     std::size_t links() const { return links_.size(); }
+    std::vector<peer_number> const& peers() const { return links_; }
+    /// A peer that the failure detector suspects is not reached.
+    void suspect(peer_number p, bool is);
 
     /// How long this process was suspended since the last call. 0 if there are no links: then no link has missed data.
     nanoseconds missed(nanoseconds steady, std::chrono::milliseconds wall);
@@ -60,7 +63,7 @@ private:
     std::optional<std::size_t> others_; // other members with a file; empty until the roster is known
     std::size_t guests_ = 0;
     awake awake_;
-    std::vector<peer_number> links_, distrusted_;
+    std::vector<peer_number> links_, distrusted_, suspected_;
 
     /// True if the roster is known, and this node has caught up with the cluster.
     bool is_synced() const { return others_ && machine_ && machine_->synced(); }

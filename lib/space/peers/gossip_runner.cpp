@@ -9,13 +9,22 @@ gossip_runner::gossip_runner(space_context& context, heads const& known)
 
 void gossip_runner::own(replica& space) {
     space_ = &space;
-    contact_.own(machine_.emplace(space, context_.writer()));
+    auto& setup = context_.setup;
+    replication_bounds bounds;
+    if (setup.may_sleep) bounds.pull_quiet = sleep_time;
+    bounds.busy_entries = setup.thresholds.busy_entries;
+    bounds.gathered_bytes = setup.thresholds.gathered_bytes;
+    bounds.heads_fanout = setup.thresholds.heads_fanout;
+    contact_.own(machine_.emplace(space, context_.writer(), bounds));
     if (context_.setup.alone) machine_->set_synced();
 }
 
 void gossip_runner::act() {
     thread_check::scope inside(context_.threads());
     auto& setup = context_.setup;
+    auto is_linked = [this](node_id const& n) { return machine_->is_linked(n); };
+    if (holders_ && !synced() && std::ranges::all_of(*holders_, is_linked) && is_level())
+        machine_->become_synced(actions_);
     auto todo = std::move(actions_);
     actions_.clear();
     bool copies = false, sync = false;
@@ -26,6 +35,8 @@ void gossip_runner::act() {
             copies = true;
         else if (std::get_if<event::synced>(&a))
             sync = true;
+        else if (std::get_if<event::hurry>(&a))
+            context_.state.allows(activity::write) ? setup.store->hurry() : void();
         else if (std::get_if<event::outdated>(&a))
             // A peer says that our copy of the space is too old to be joined. Ask for a state. peer_checks.cpp then
             // uses the heads of that state to check whether the peer is right.
@@ -37,6 +48,12 @@ void gossip_runner::act() {
     if (copies) context_.observer().copies_changed();
     if (sync) context_.observer().synced();
     schedule();
+}
+
+/// Without ticks, nothing would push gathered entries.
+void gossip_runner::publish(series const& s, bool hold) {
+    bool const has_ticks = contact_.links() && context_.state.allows(activity::messages);
+    run([&](auto& m, auto& out) { has_ticks ? m.publish(s, hold, context_.now(), out) : m.sealed(s, hold, out); });
 }
 
 void gossip_runner::pull_refused() {
@@ -67,6 +84,18 @@ void gossip_runner::congested(peer_number p, bool is) {
     if (is_running()) run([&](auto& m, auto& out) { m.congested(p, is, context_.now(), out); });
 }
 
+void gossip_runner::suspected(peer_number p, bool is) {
+    contact_.suspect(p, is);
+    context_.observer().contact_changed();
+    context_.observer().peer_suspected(p, is);
+}
+
+void gossip_runner::await_only(std::set<node_id> const& holders) {
+    if (!is_running() || synced()) return;
+    holders_ = holders;
+    act();
+}
+
 void gossip_runner::count(node_id const& node, bool counted) {
     if (is_running()) run([&](auto& m, auto& out) { m.count(node, counted, out); });
 }
@@ -91,34 +120,55 @@ void gossip_runner::receive(peer_number from, space_message&& content) {
 
 // ---- time
 
+instant gossip_runner::next_tick(instant now) const {
+    using namespace std::chrono_literals;
+    auto wanted = now + 100ms;
+    if (machine_->is_quiet()) {
+        auto const by_us = now < awake_until_ ? now + 2s : instant::max();
+        wanted = std::max(wanted, std::min(by_us, context_.observer().tick_due()));
+    }
+    return std::max<instant>(std::min(wanted, machine_->next_tick()), now + 1ms);
+}
+
 void gossip_runner::schedule() {
-    if (is_tick_planned_ || !contact_.links() || has_ended()) return; // without peers there is nothing to do
-    auto due = machine_->next_tick();
-    if (due == instant::max()) return;
-    is_tick_planned_ = true;
-    auto delay = std::max<instant>(due - context_.now(), std::chrono::milliseconds(1));
-    timer_->expires_after(std::min<instant>(delay, std::chrono::milliseconds(100)), [this] { tick(); });
+    if (!contact_.links() || !machine_ || has_ended()) return; // without peers there is nothing to do
+    auto const now = context_.now(), due = next_tick(now);
+    if (due >= tick_at_) return;
+    tick_at_ = due;
+    slept_ = std::max(slept_, due - now);
+    timer_->expires_after(due - now, [this] { tick(); });
 }
 
 void gossip_runner::tick() {
-    is_tick_planned_ = false;
+    tick_at_ = instant::max();
     if (has_ended()) return;
+    notice_pause();
     context_.observer().tick();
-    check_suspension();
-    if (!context_.state.allows(activity::messages)) return schedule();
+    if (!context_.state.allows(activity::messages)) return run([](auto& m, auto& out) { m.push_gathered(out); });
     run([&](auto& m, auto& out) { m.tick(context_.now(), *context_.setup.chance, out); });
 }
 
 void gossip_runner::check_suspension() {
+    constexpr std::chrono::seconds awake_time{8}; // the sweeper erases five seconds after a change of contact
+    if (!notice_pause()) return;
+    awake_until_ = context_.now() + awake_time;
+    schedule();
+}
+
+/// Returns true if the space has not looked at the time for several seconds.
+bool gossip_runner::notice_pause() {
     constexpr std::chrono::seconds noticed{5}, links_may_be_dead{20};
     auto& setup = context_.setup;
-    auto missed = contact_.missed(context_.now(), setup.clock->wall_now());
-    if (missed < noticed) return;
-    if (missed >= links_may_be_dead && setup.renew_links) {
+    auto const now = context_.now();
+    auto const missed = contact_.missed(now, setup.clock->wall_now());
+    auto const planned = std::exchange(slept_, tick_at_ == instant::max() ? instant() : tick_at_ - now);
+    if (missed < noticed) return false;
+    if (missed - (planned < noticed ? instant() : planned) >= links_may_be_dead && setup.renew_links) {
         contact_.distrust_links();
         setup.renew_links();
     }
     context_.observer().contact_changed();
+    return true;
 }
 
 } // namespace dunlin

@@ -1,7 +1,8 @@
 // Gossip runner: runs the replication machine of a space (net/gossip/replication.hpp). The machine has no timer and no
 // links of its own. So the runner tells it of links, messages and ticks, and carries out the actions that it asks for.
 //
-// While there are links, the machine gets a tick when it wants one, but at least ten ticks a second.
+// While there are links, the machine gets a tick when it wants one, but at least ten ticks a second. A quiet space gets
+// only the ticks that the machine or a feature asks for. If it may sleep, that is about one in a minute.
 // Threads  Used only on the executor of the space.
 //
 // Folder lib/space/peers/: the links of a space. Read next: cluster_contact.hpp (who can be reached).
@@ -13,6 +14,9 @@ namespace dunlin {
 
 class gossip_runner {
 public:
+    /// The usual pause between the digests of a space that sleeps.
+    static constexpr std::chrono::seconds sleep_time{60};
+
     gossip_runner(space_context& context, heads const& known);
 
     /// Creates the machine, once this run has its writer. The machine reads and fills `space`.
@@ -31,8 +35,13 @@ public:
         step(*machine_, actions_);
         act();
     }
+    /// Passes a new entry of this node to the peers, see replication::publish().
+    void publish(series const& s, bool hold);
     /// Makes the machine ask a peer for its state, because something cannot be read here.
-    void want_state() { machine_->want_state(); }
+    void want_state() {
+        machine_->want_state();
+        schedule();
+    }
     /// Tells the peers of a new closing, with the next actions.
     void announce_closing() { machine_->closed(actions_); }
     /// If entries of peers were refused for lack of room, and there is room now, pulls them again.
@@ -42,17 +51,21 @@ public:
     void peer_up(peer_number p, node_id const& node, bool counted);
     void peer_down(peer_number p);
     void congested(peer_number p, bool is);
+    void suspected(peer_number p, bool is);
     void count(node_id const& node, bool counted);
+    /// No other nodes hold the space. So it is synced as soon as it has all entries of these, even if there are none.
+    void await_only(std::set<node_id> const& holders);
     /// What the roster says: the number of other members that have a file, and of other nodes without one.
     void members_are(std::size_t with_file, std::size_t guests);
     void receive(peer_number from, space_message&& content);
 
     // ---- time
-    /// Plans the next tick, if none is planned.
+    /// Plans the next tick, unless one is planned that comes early enough.
     void schedule();
     /// Cancels the tick. None is planned after the space has stopped or was shut out.
     void stop() { timer_->cancel(); }
-    /// If this process was suspended, its links may have missed data. This has the node reconnect them then.
+    /// If this process was suspended, its links may have missed data. This has the node reconnect them then. A
+    /// space that has slept cannot tell, so it reports a change of contact too, and stays awake for a few seconds.
     void check_suspension();
 
 private:
@@ -62,13 +75,18 @@ private:
     std::optional<replication> machine_;
     actions actions_;
     std::unique_ptr<timer> timer_;
-    bool is_tick_planned_ = false;
-    bool was_full_ = false; // entries of peers were refused for lack of room
+    instant tick_at_ = instant::max(); // max: no tick is planned
+    instant slept_{};                  // the longest pause that was planned since the last check for a suspension
+    instant awake_until_{};
+    std::optional<std::set<node_id>> holders_; // see await_only()
+    bool was_full_ = false;                    // entries of peers were refused for lack of room
 
     bool is_running() const { return machine_ && !context_.is_stopped(); }
     bool has_ended() const { return context_.is_stopped() || context_.state.is(run_stage::shut_out); }
     void act();
     void tick();
+    instant next_tick(instant now) const;
+    bool notice_pause();
 };
 
 } // namespace dunlin

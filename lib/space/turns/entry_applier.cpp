@@ -17,7 +17,7 @@ bool entry_applier::absorb(entry const& e, entry_body const& body) {
     auto prior = known.of(e.writer).prior();
     auto slot = known.advance(e, body);
     if (slot == writers::none) return false;
-    log_.dependencies().add(slot);
+    log_.depend_on(slot, body);
     log_.stamps().see_of_peer(e.stamp);
     auto position = log_.append(e, prior);
     context_.observer().entry_logged(e, true);

@@ -42,7 +42,7 @@ void space_turns::touched(object& o) {
     require(!turn_.is_applying(), "a struct was changed while an entry was being applied");
     if (turn_.empty() && context_.setup.keep && context_.is_forked()) refuse_change(node_errc::forked, o);
     if (!context_.state.allows(activity::change))
-        refuse_change(context_.state.is(run_stage::shut_out) ? context_.ended() : node_errc::stopped, o);
+        refuse_change(context_.state.is(run_stage::shut_out) ? context_.ended() : context_.stop_reason, o);
     require_own_atomic();
     // The schema is changed when a turn ends, which must not fail. That change is small.
     if (log_.is_full() && &o != types_.schema.get()) refuse_change(node_errc::overloaded, o);
@@ -110,6 +110,11 @@ void space_turns::seal_and_hold() {
     holds_entry_ = true;
     seal();
     holds_entry_ = false;
+}
+
+void space_turns::hurry_copies(dot change) {
+    log_.hurry();
+    if (gossip_.has_machine()) gossip_.run([&](auto& m, auto& out) { m.hurry(change, out); });
 }
 
 /// Adds the types of the changed objects to the schema. This is done at the end of the turn, when it is known which
@@ -182,7 +187,8 @@ std::uint64_t space_turns::publish(entry_maker::made const& made) {
     // The first entry of a run names the last entry of the previous run. It is held back from peers until it and all
     // its dependencies are on disk.
     bool const hold = has_file && (made.is_first || holds_entry_);
-    gossip_.run([&](auto& m, auto& out) { m.sealed(sent_, hold, out); });
+    if (hold) log_.hurry();
+    gossip_.publish(sent_, hold);
     context_.observer().entry_logged(e, false);
     return position;
 }

@@ -46,6 +46,8 @@ public:
     void try_seal();
     /// Seals. The entry is sent only when it is on disk, so that no peer sees what a crash could undo.
     void seal_and_hold();
+    /// Makes this node and its peers commit at once, because somebody waits for copies of the entry.
+    void hurry_copies(dot change);
     /// Called after each commit of the store, and when the file fails. Ends a turn that was waiting for the disk.
     void end_waiting_turn();
 

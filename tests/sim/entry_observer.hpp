@@ -1,7 +1,7 @@
 // Entry observer: calls a function whenever a space has got more entries, one by one or with a peer's state.
 // Threads  The function is called on the executor of the space, in the middle of its work (space_observer.hpp).
 #pragma once
-#include "space_observer.hpp"
+#include <dunlin/lib/space/context/space_observer.hpp>
 
 namespace dunlin {
 

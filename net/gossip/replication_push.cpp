@@ -1,0 +1,111 @@
+// How the entries of this node go to its peers, and how a node learns that they are on other disks.
+#include "../../crdt/error.hpp"
+#include "../system/rare_path.hpp"
+#include "replication.hpp"
+
+namespace dunlin {
+
+void replication::publish(series const& s, bool hold, instant now, actions& out) {
+    wake(now);
+    bool const waits = !peers_.empty() && pace_.waits(now) && !hold && !holding();
+    if (!rare_path<"gossip: an entry waits for further ones">(waits)) return sealed(s, hold, out);
+    if (gathered_.count) {
+        require(s.first == gathered_.last() + 1, "replication: gathered entries have a gap");
+        gathered_.bodies += s.bodies;
+        gathered_.count += s.count;
+    } else {
+        gathered_ = s;
+        push_due_ = now + push_pace::delay;
+    }
+    if (gathered_.size() >= bounds_.gathered_bytes) push_gathered(out);
+}
+
+void replication::sealed(series const& s, bool hold, actions& out) {
+    require(s.writer == own_ && s.count > 0, "replication: sealed() takes entries of this run only");
+    push_gathered(out);
+    if (hold) held_until_ = s.last();
+    if (!holding()) return push(s, out);
+    held_bytes_ += s.size();
+    if (held_bytes_ <= bounds_.held_bytes) held_.push_back(s);
+}
+
+void replication::push_gathered(actions& out) {
+    if (!gathered_.count) return;
+    push(gathered_, out);
+    gathered_.count = 0;
+    gathered_.bodies.clear();
+}
+
+void replication::push(series const& s, actions& out) {
+    shown_own_ = s.last();
+    auto slot = own_slot();
+    for (auto& p : peers_) {
+        if (p.congested || p.catching_until != instant{}) continue;
+        out.emplace_back(event::send{p.number, word::push{s}});
+        p.known.raise(slot, s.last());
+        p.offered.raise(slot, s.last());
+    }
+}
+
+void replication::committed(actions& out) {
+    if (holding() && space_.durable()[own_slot()] >= held_until_) {
+        held_until_ = 0;
+        auto ready = std::exchange(held_, {});
+        auto whole = std::exchange(held_bytes_, 0) <= bounds_.held_bytes;
+        if (whole) {
+            for (auto& s : ready) push(s, out);
+        } else {
+            for (auto& p : peers_) offer(p, out);
+        }
+        shown_own_ = space_.known().of(own_).number;
+    }
+    for (auto& p : peers_) report_durable(p, out);
+}
+
+void replication::report_durable(peer& p, actions& out) {
+    // A congested peer is skipped. The mesh might drop the message, and we would still count it as sent.
+    if (p.congested) return;
+    auto& durable = space_.durable();
+    auto& known = space_.known();
+    word::durable d;
+    std::erase_if(p.owed, [&](auto slot) {
+        if (durable[slot] > p.sent_durable[slot] && !known.is_closed(slot)) {
+            d.vector.push_back({known.table().id(slot), durable[slot]});
+            p.sent_durable.raise(slot, durable[slot]);
+        }
+        auto paid = durable[slot] >= known[slot].number;
+        if (paid) p.owes[slot] = false;
+        return paid;
+    });
+    if (d.vector.empty()) return;
+    sort(d.vector);
+    out.emplace_back(event::send{p.number, std::move(d)});
+}
+
+void replication::on(peer& p, word::durable& w, instant, actions& out) {
+    confirmed_.hear(p.node, w.vector, space_.known().table());
+    if (copies_.raise(p.node, w.vector, false)) out.emplace_back(event::copies_changed{});
+}
+
+void replication::hurry(dot change, actions& out) {
+    word::hurry const w{{space_.known().table().id(change.slot()), change.number()}};
+    for (auto& p : peers_) {
+        bool is_asked = p.hurried.writer == w.entry.writer && p.hurried.number >= w.entry.number;
+        if (!p.counted || p.congested || is_asked || copies_.on_disk(p.node, change.slot()) >= change.number())
+            continue;
+        p.hurried = w.entry;
+        send(p, w, out);
+    }
+}
+
+void replication::on(peer& p, word::hurry& w, instant, actions& out) {
+    auto& known = space_.known();
+    if (!known.covers(w.entry.writer, w.entry.number)) p.awaits = w.entry; // applied() goes on
+    if (auto slot = known.table().find(w.entry.writer); slot != writers::none) {
+        owe(p, slot);
+        report_durable(p, out);
+    }
+    out.emplace_back(event::hurry{});
+}
+
+} // namespace dunlin

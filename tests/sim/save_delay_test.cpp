@@ -1,0 +1,122 @@
+// Commits and pushes are gathered, but never at the cost of somebody who waits.
+#include "match_fixture.hpp"
+
+namespace matches {
+namespace {
+
+void slow_saves(std::size_t, dunlin::options& o) { o.save_delay(5s); }
+
+/// How long it takes to run `f` at node i.
+template <class F> nanoseconds time_of(cluster& c, std::size_t i, F f) {
+    auto const began = c.time().now();
+    c.run(i, f);
+    return c.time().now() - began;
+}
+
+TEST(save_delay, is_all_that_a_crash_can_lose) {
+    cluster c(1, seed(1));
+    for (int k = 0; k < 95; ++k) {
+        add_one(c, 0);
+        c.advance(10ms);
+    }
+    c.crash(0);
+    c.restart(0);
+    EXPECT_GE(score(c, 0, "p"), 84);
+    EXPECT_LT(score(c, 0, "p"), 95) << "nothing was gathered";
+}
+
+TEST(save_delay, of_zero_commits_at_once) {
+    cluster c(1, seed(2), [](std::size_t, dunlin::options& o) { o.save_delay(0s); });
+    for (int k = 0; k < 10; ++k) {
+        add_one(c, 0);
+        c.advance(10ms);
+    }
+    c.crash(0);
+    c.restart(0);
+    EXPECT_EQ(score(c, 0, "p"), 10);
+}
+
+TEST(save_delay, never_delays_a_wait_for_the_disk_or_for_copies) {
+    cluster c(3, seed(3), slow_saves);
+    c.advance(20s);
+    for (std::size_t const copies : {3, 1, 2, 3}) { // the first entry of a run is held back, so its `hurry` comes first
+        auto const took = time_of(c, 1, [copies](dunlin::node& n) -> awaitable<void> {
+            auto p = co_await n.open<player>("p");
+            p->score += 1;
+            auto const r = n.seal();
+            if (copies == 1)
+                co_await r.saved();
+            else
+                co_await r.copies(copies, 1min);
+        });
+        EXPECT_LT(took, 50ms) << copies;
+    }
+}
+
+TEST(save_delay, never_delays_a_watch_of_saved_changes) {
+    cluster c(2, seed(4), slow_saves);
+    add_one(c, 0);
+    c.advance(20s);
+    bool is_seen = false;
+    c.spawn(1, [&](dunlin::node& n) -> awaitable<void> {
+        auto changes = n.watch<player>(dunlin::object_watch::when::saved);
+        co_await changes.next();
+        is_seen = true;
+    });
+    c.advance(1s);
+    add_one(c, 0);
+    c.advance(50ms);
+    EXPECT_TRUE(is_seen);
+}
+
+TEST(save_delay, never_delays_a_move_of_rights) {
+    cluster c(3, seed(5), slow_saves);
+    edit(c, 0, "main", [](board& b) { b.coins.deposit(100); });
+    c.advance(20s);
+    auto const took = time_of(c, 1, [](dunlin::node& n) -> awaitable<void> {
+        auto b = co_await n.open<board>("b");
+        auto paid = co_await b.spend(b->coins, 60, 1min);
+        EXPECT_TRUE(paid);
+    });
+    EXPECT_LT(took, 500ms);
+}
+
+TEST(save_delay, has_limits) {
+    cluster c(
+        1, seed(6), [](std::size_t, dunlin::options& o) { o.save_delay(11s); }, false);
+    EXPECT_THROW(c.restart(0), boost::system::system_error);
+}
+
+TEST(gathered_pushes, share_messages_and_arrive_within_5_ms) {
+    cluster c(2, seed(7));
+    c.wire().set_faults({.delay_mean = 1us});
+    c.advance(3s);
+    auto const before = c.wire().carried_segments();
+    for (long k = 1; k <= 2000; ++k) {
+        add_one(c, 0);
+        c.advance(250us);
+        if (k > 100) { ASSERT_GE(score(c, 1, "p"), k - 20); }
+    }
+    EXPECT_LT(c.wire().carried_segments() - before, 500U);
+    c.advance(30ms);
+    add_one(c, 0);
+    c.advance(1ms);
+    EXPECT_EQ(score(c, 1, "p"), 2001) << "a node that is idle again does not wait";
+}
+
+TEST(gathered_pushes, do_not_slow_a_program_that_waits_for_each_change) {
+    cluster c(2, seed(8));
+    c.wire().set_faults({.delay_mean = 1us});
+    c.advance(3s);
+    int slow = 0;
+    for (long k = 1; k <= 2000; ++k) {
+        auto const began = c.time().now();
+        add_one(c, 0);
+        while (score(c, 1, "p") < k) c.advance(50us);
+        slow += c.time().now() - began > 2ms;
+    }
+    EXPECT_LE(slow, 3);
+}
+
+} // namespace
+} // namespace matches
