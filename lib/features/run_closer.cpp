@@ -14,7 +14,7 @@ void run_closer::start(object& closings) {
     object_ = &closings;
     started_ = context_.now();
     apply();
-    if (known_.is_closed(context_.self)) runs_.own_run_is_closed(false);
+    if (known_.is_closed(context_.self)) runs_.own_run_is_closed(known_.closed(), false);
 }
 
 /// What this node knows now about entries and links.

@@ -26,7 +26,7 @@ bool state_intake::may_join() const {
 
 void state_intake::finish() {
     turns_.seal();
-    if (!may_join()) {
+    if (!may_join() || runs_.shut_out_if_ended_by(receiver_->heads.closed())) {
         abandon();
         return answer_gossip(false);
     }

@@ -19,12 +19,15 @@ public:
 
     /// Adopts a set of closed runs, if it is newer. It comes from a closing, or from a peer's state.
     void close(closed_runs const& then);
+    /// Shuts the space out and returns true if close() would do so, but adopts nothing. Call it before a peer's state
+    /// is joined. A state counts as having all entries of closed runs, so the join would erase what only we have.
+    [[nodiscard]] bool shut_out_if_ended_by(closed_runs const& then);
     /// Called if the other nodes have closed this run while it was still running. Either its run number is too small,
     /// because the clock was behind, or the node was away for too long. The node must restart, which makes a new
     /// writer. `has_entries`: this node has entries that the closing left out, so its file cannot be used any more.
-    void own_run_is_closed(bool has_entries);
+    void own_run_is_closed(closed_runs const& by, bool has_entries);
     /// Called if this copy of the space conflicts with the runs that the other nodes have closed. The space is shut
-    /// out. But if its file has lost entries, it waits for the state of a peer instead.
+    /// out.
     void outdated();
     /// Makes all further changes and waits fail with `why`.
     void shut_out(boost::system::error_code why);
@@ -35,6 +38,8 @@ private:
     gossip_runner& gossip_;
     space_turns& turns_;
     removed_nodes removed_;
+
+    bool has_more_than(closed_runs const& then) const;
 };
 
 } // namespace dunlin

@@ -1,0 +1,54 @@
+// Situations that random histories reach only once in thousands, each built step by step.
+#include "closing_fixture.hpp"
+
+namespace rare_histories {
+
+using namespace early_closings;
+
+/// The score of bob in the file of node 0, read by a node without links, as an operator would.
+long score_in_file(dunlin::sim::image const& file, std::uint64_t cluster_seed) {
+    cluster c(
+        1, cluster_seed, [](std::size_t, dunlin::options& o) { o.listen(""); }, false);
+    c.disk(0).load(file);
+    c.skip_runs(0);
+    c.restart(0);
+    return score(c, 0, "bob");
+}
+
+/// Node 0 saves a change while it is cut off. Meanwhile a twin takes its place, and the others close its run. Then it
+/// is offered a state. Returns its file.
+dunlin::sim::image file_of_a_closed_run(std::uint64_t s, bool is_run_known, bool restarts) {
+    closing_cluster c(3, s);
+    c.advance(5s);
+    if (is_run_known) c.add(0);
+    EXPECT_SETTLES(c);
+    auto twin = c.twin(0, c.disk(0).contents());
+    c.partition({0}, {});
+    change(
+        c, 0, "bob", [](player& p) { p.score += 7; }, true);
+    c.advance(15s);
+    c.restart(twin);
+    c.end_runs(twin, 4);
+    EXPECT_TRUE(c.until([&] { return c.closings(1) == 1 && c.closings(2) == 1; })) << c.describe();
+    c.stop(twin);
+    if (restarts) {
+        c.stop(0);
+        c.restart(0);
+    }
+    c.heal();
+    EXPECT_TRUE(c.until([&] { return c.says(0, "dunlin.node.outdated"); })) << c.describe();
+    c.stop(0);
+    return c.disk(0).contents();
+}
+
+TEST(rare_histories, a_state_erases_no_change_of_the_present_run_that_it_has_closed) {
+    auto s = seed(3401);
+    EXPECT_EQ(score_in_file(file_of_a_closed_run(s, true, false), s), 7);
+}
+
+TEST(rare_histories, a_state_erases_no_change_of_a_closed_run_that_nobody_else_knows) {
+    auto s = seed(3402);
+    EXPECT_EQ(score_in_file(file_of_a_closed_run(s, false, true), s), 7);
+}
+
+} // namespace rare_histories
