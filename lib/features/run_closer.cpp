@@ -130,4 +130,9 @@ std::optional<std::uint64_t> run_closer::last_of(writer_id const& w) const {
     return number_in(promised_.latest(), w);
 }
 
+bool run_closer::is_proposed_by(node_id const& node) const {
+    closing_call c;
+    return promised_.closing() && c.read(agreement().call.value()) && c.caller == node;
+}
+
 } // namespace dunlin

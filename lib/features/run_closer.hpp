@@ -33,6 +33,8 @@ public:
     /// If this node has agreed to close the run `w`, returns the last entry of `w` that it may accept. Otherwise
     /// returns nothing.
     std::optional<std::uint64_t> last_of(writer_id const& w) const;
+    /// True if this node has agreed to a pending proposal, and `node` has made it.
+    bool is_proposed_by(node_id const& node) const;
 
     // ---- events
     void object_changed(object& o, object_change const&) override { changed_ = changed_ || &o == object_; }

@@ -151,6 +151,10 @@ std::uint64_t space_body::most_of(writer_id const& w) const {
     return runs_.removed().empty() ? dot::number_max : runs_.removed().most_of(w);
 }
 
+std::uint64_t space_body::most_in_state_of(node_id const& node, writer_id const& w) const {
+    return features_.closer.is_proposed_by(node) ? runs_.removed().most_of(w) : most_of(w);
+}
+
 void space_body::read_log(std::uint64_t request, id_vector const& have, std::size_t budget_bytes) {
     catch_up_.read_log(request, have, budget_bytes);
 }

@@ -102,6 +102,9 @@ public:
     /// Joins the incoming state and its heads, once all pieces are stored. The space answers with state_finished().
     virtual void finish_state() = 0;
     virtual void abandon_state() = 0;
+    /// Like most_of(), for a state of `node` that has all entries of that node which we have. The limit for a closing
+    /// does not hold for the node that proposed it: it has more entries only after it has withdrawn the proposal.
+    virtual std::uint64_t most_in_state_of(node_id const&, writer_id const& w) const { return most_of(w); }
 };
 
 namespace event {
@@ -411,6 +414,7 @@ private:
     bool lacks(peer const& p) const; // whether the peer has entries that we lack
     id_vector have(peer const& p) const;
     bool avoided(peer const& p, writer_id const& w) const;
+    bool is_refused_in_state(peer const& p, writer_id const& w, std::uint64_t number) const;
     peer& best_to_pull_from(peer& p);
     bool drags() const;
 

@@ -51,7 +51,6 @@ void replication::on(peer& p, word::heads& w, instant now, actions& out) {
             is_old = is_old || (p.apart && known.closed().is_retired(c.writer));
             continue;
         }
-        if (c.number > space_.most_of(c.writer)) p.has_refused = true;
         if (is_pushed && !known.covers(c.writer, c.number)) is_pushed = is_on_its_way(&p, c.writer);
         auto slot = known.table().find(c.writer);
         if (slot == writers::none) {
@@ -66,6 +65,7 @@ void replication::on(peer& p, word::heads& w, instant now, actions& out) {
         else
             vouch(p, slot, c.writer, c.number, out);
     }
+    for (auto& c : w.list) p.has_refused = p.has_refused || is_refused_in_state(p, c.writer, c.number);
     if (is_old) return send_closed(p, out, true);
     if (w.complete) p.offered = p.known;
     confirmed_.hear(p.node, listed, w.complete);
@@ -74,6 +74,17 @@ void replication::on(peer& p, word::heads& w, instant now, actions& out) {
     check_synced(p, out);
     refill(now, out);
     if (lacks(p)) w.complete ? pull_from(p, now, out) : pull_unless_pushed(p, is_pushed, now, out);
+}
+
+/// Whether this entry keeps us from taking the peer's state. If the logs have dropped the withdrawal of a closing, only
+/// a state can bring it, and that state may have entries which we have promised to refuse.
+bool replication::is_refused_in_state(peer const& p, writer_id const& w, std::uint64_t number) const {
+    auto& known = space_.known();
+    if (number <= space_.most_of(w) || known.closed().contains(w)) return false;
+    // A peer that runs on a copy of its file may not know of its own proposal.
+    bool lacks_own = false;
+    known.table().each_run(p.node, [&](std::uint32_t s) { lacks_own = lacks_own || p.known[s] < known[s].number; });
+    return lacks_own || number > space_.most_in_state_of(p.node, w);
 }
 
 /// Only the peer's own heads prove that it has our entries: a push may be lost, and a `same` message does not say which

@@ -51,4 +51,35 @@ TEST(rare_histories, a_state_erases_no_change_of_a_closed_run_that_nobody_else_k
     EXPECT_EQ(score_in_file(file_of_a_closed_run(s, false, true), s), 7);
 }
 
+TEST(rare_histories, a_node_that_has_missed_the_withdrawal_of_a_closing_takes_a_state) {
+    closing_cluster c(3, seed(3403), [](std::size_t, dunlin::options& o) { o.log_budget(16 << 10); });
+    std::vector<std::size_t> by_id{0, 1, 2};
+    std::ranges::sort(by_id, {}, [&](auto i) { return c.id(i); });
+    auto const caller = by_id[0], away = by_id[1], writer = by_id[2];
+    c.add(writer);
+    ASSERT_SETTLES(c);
+    c.advance(5s);
+    // A twin makes the writer's run seem to have ended, but does not answer the proposal to close it.
+    auto run = c.node(writer).body()->writer();
+    auto twin = c.twin(writer, c.disk(writer).contents());
+    c.partition({writer}, {});
+    c.add(writer);
+    c.advance(15s);
+    c.restart(twin);
+    c.add(twin);
+    c.advance(5s);
+    c.main(twin).runs().shut_out(dunlin::node_errc::outdated);
+    ASSERT_TRUE(c.until([&] { return c.main(away).features().closer.last_of(run).has_value(); })) << c.describe();
+
+    c.kill(twin);
+    c.heal();
+    c.partition({away}, {});
+    ASSERT_TRUE(c.until([&] { return score(c, caller, "alice") == 3; })) << c.describe();
+    c.kill(writer);
+    cut_log(c, caller);
+    c.heal();
+    ASSERT_SETTLES(c);
+    EXPECT_EQ(score(c, away, "alice"), 3);
+}
+
 } // namespace rare_histories
