@@ -92,15 +92,25 @@ closed_runs after(closing_view const& v, closing_call const& c) {
     return then;
 }
 
+/// True if `c` would close the present run of a node without a file that is neither gone nor asked.
+bool closes_a_guest(closing_view const& v, closing_call const& c) {
+    auto present = present_runs(v.known);
+    return std::any_of(c.runs.begin(), c.runs.end(), [&](auto& x) {
+        auto& n = x.writer.node;
+        return v.cluster.others.contains(n) && !c.asked.contains(n) && x.writer.run >= present[n];
+    });
+}
+
 /// True if this node can agree to the proposed closing `c`. This node must have the entries that `c` names on disk, and
 /// no later entries of the runs to close. If `c` would close a run that has entries here, `c` must name that run. `c`
-/// must also ask every node that this node knows, because the proposing node may not know all of them.
+/// must also ask every node that this node knows, because the proposing node may not know all of them. And it
+/// must spare the guests that are not gone for this node, because the clock of the proposing node may be wrong.
 bool agrees(closing_view const& v, closing_call const& c) {
     auto is_asked = [&](auto& n) { return c.asked.contains(n); };
     bool all_asked = std::all_of(v.linked.begin(), v.linked.end(), is_asked) && v.cluster.is_known &&
                      std::all_of(v.cluster.members.begin(), v.cluster.members.end(), is_asked);
     auto then = after(v, c);
-    if (!all_asked || then.contains(v.own)) return false;
+    if (!all_asked || then.contains(v.own) || closes_a_guest(v, c)) return false;
     auto has = [&](writer_number const& x, bool no_more) {
         auto slot = v.known.table().find(x.writer);
         if (slot == writers::none || v.known[slot].number < x.number) return false;

@@ -19,7 +19,9 @@ departures::departures(node_body& node, mesh& links, std::shared_ptr<space_body>
     : node_(node), links_(links), roster_(std::move(roster)),
       removed_type_(roster_->type_of(struct_of<removed_entry>(), true)),
       silent_type_(roster_->type_of(struct_of<silent_entry>(), true)), attendance_(node.id(), now()),
-      timer_(node.seams().clock.make_timer(node.executor())) {}
+      timer_(node.seams().clock.make_timer(node.executor())) {
+    look_at_clock();
+}
 
 departures::~departures() { stop(); }
 

@@ -43,7 +43,8 @@ public:
     /// Returns the nodes that were silent for `most` or longer. In a cluster where no node has a file, it returns only
     /// those that this side of a network partition may remove (attendance::gone). Otherwise the smaller side would
     /// conclude that the larger side is gone.
-    std::set<node_id> silent_for(std::chrono::milliseconds most) const {
+    std::set<node_id> silent_for(std::chrono::milliseconds most) {
+        look_at_clock();
         return members_.empty() ? attendance_.gone(now(), most) : attendance_.silent(now(), most);
     }
     /// Call this after each read of the roster. The arguments must not contain removed nodes.

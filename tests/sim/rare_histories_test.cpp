@@ -82,4 +82,46 @@ TEST(rare_histories, a_node_that_has_missed_the_withdrawal_of_a_closing_takes_a_
     EXPECT_EQ(score(c, away, "alice"), 3);
 }
 
+/// Two members, and a node without a file that has made a change while it was cut off for some minutes.
+struct cut_off_guest : closing_cluster {
+    static constexpr std::size_t guest = 2;
+    explicit cut_off_guest(std::uint64_t s)
+        : closing_cluster(3, s, [](std::size_t i, dunlin::options& o) {
+              if (i == guest) o.data(":memory:");
+          }) {
+        EXPECT_TRUE(close_by(0)); // later closings are not announced, and begin at once
+        add(guest);
+        advance(5s);
+        partition({guest}, {});
+        add(guest);
+        advance(5min);
+    }
+    void expect_that_it_comes_back() {
+        auto before = score(*this, 0, "alice");
+        advance(5min);
+        heal();
+        ASSERT_SETTLES(*this);
+        EXPECT_FALSE(says(guest, "restart this node"));
+        EXPECT_EQ(score(*this, 0, "alice"), before + 1);
+    }
+};
+
+TEST(rare_histories, a_guest_is_not_gone_when_all_clocks_jump) {
+    cut_off_guest c(seed(3404));
+    for (std::size_t i = 0; i < 2; ++i) c.clock(i).skew(25h);
+    c.wire().reset("n0", "n1"); // a new link makes both look at once who is gone
+    c.expect_that_it_comes_back();
+}
+
+// Each member in turn has the wrong clock, so once it is the node that proposes closings.
+TEST(rare_histories, a_guest_is_not_gone_when_one_member_starts_with_a_wrong_clock) {
+    for (std::size_t i = 0; i < 2; ++i) {
+        cut_off_guest c(seed(3405));
+        c.stop(i);
+        c.clock(i).skew(25h);
+        c.restart(i);
+        c.expect_that_it_comes_back();
+    }
+}
+
 } // namespace rare_histories
