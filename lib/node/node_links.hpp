@@ -119,6 +119,8 @@ private:
     bool whole_ = false; // the roster was read and is up to date
     bool awaits_sync_ = false;
     bool open_ = false; // the removed nodes are known, so the spaces may use the links
+    /// False if damage has hidden some reader_entry from the last reading of the roster.
+    bool has_all_readers_ = true;
     std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 
     link_troubles troubles_;
@@ -142,6 +144,7 @@ private:
     bool all_registered() const;
     using object_list = std::vector<std::shared_ptr<object>>;
     void note_readers(object_list const& readers, object_list const& roster);
+    std::uint64_t kinds_of(node_id const& n) const;
     void read_roster(object_list const& objects);
     void register_nodes();
     void tell_cluster();

@@ -62,6 +62,7 @@ void node_links::refresh(std::function<void()> then) {
             if (roster_ec) return read(roster_ec, roster);
             each_entry(reader_type_, [this, read, roster](auto readers_ec, auto const& readers) {
                 if (readers_ec.category() == store_category()) return read(readers_ec, readers);
+                has_all_readers_ = !readers_ec;
                 note_readers(readers, roster);
                 read(boost::system::error_code(), roster);
             });
@@ -77,6 +78,15 @@ void node_links::note_readers(object_list const& readers, object_list const& ros
     for (auto& o : readers)
         if (node_id n; o->live() && read_hex(o->key, n))
             readers_[n] = static_cast<reader_entry const*>(std::as_const(*o).value())->kinds;
+}
+
+/// Which kinds of fields a node in the roster can read. Only a node of the first release has no reader_entry. But while
+/// a row is damaged, a missing one proves nothing. A node then counts as it did before, or else as up to date.
+std::uint64_t node_links::kinds_of(node_id const& n) const {
+    if (auto reader = readers_.find(n); reader != readers_.end()) return reader->second;
+    if (has_all_readers_) return 0;
+    auto before = std::ranges::find(roster_, n, &known_peer::node);
+    return before == roster_.end() ? kinds_known : before->kinds;
 }
 
 /// Reads all objects of one type in the roster's space. `read` is not called if this node_links is destroyed first.
@@ -131,7 +141,7 @@ void node_links::read_roster(object_list const& objects) {
         p.name = e.name.value();
         if (!e.address.value().empty()) p.addresses.push_back(e.address.value());
         if (e.member) members.insert(id);
-        if (auto reader = readers_.find(id); reader != readers_.end()) p.kinds = reader->second;
+        p.kinds = kinds_of(id);
         if (id != node_.id()) mesh_.learn(p, peers::source::roster);
         now.push_back(std::move(p));
     }

@@ -1,5 +1,6 @@
 // Situations that random histories reach only once in thousands, each built step by step.
 #include "closing_fixture.hpp"
+#include "papers.hpp"
 
 namespace rare_histories {
 
@@ -122,6 +123,23 @@ TEST(rare_histories, a_guest_is_not_gone_when_one_member_starts_with_a_wrong_clo
         c.restart(i);
         c.expect_that_it_comes_back();
     }
+}
+
+TEST(rare_histories, a_damaged_row_of_the_roster_makes_no_member_look_older) {
+    closing_cluster c(2, seed(3406));
+    c.advance(5s);
+    auto id = c.id(1);
+    c.stop(1);
+    c.stop(0);
+    auto hash = std::to_string(dunlin::object_hash("dunlin.reader", id));
+    auto where = "(h >> 2 & " + std::to_string(dunlin::hash_max) + ") = " + hash;
+    ASSERT_EQ(change_file(c, 0, "UPDATE object SET sum = zeroblob(16) WHERE " + where), 1);
+    c.restart(0);
+    c.advance(5s);
+    c.run(0, [](dunlin::node& n) -> awaitable<void> {
+        dunlin::ref<papers> p = co_await n.open<papers>("desk");
+        EXPECT_NO_THROW(p->note += "x");
+    });
 }
 
 } // namespace rare_histories
