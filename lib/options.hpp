@@ -45,7 +45,7 @@ public:
         name_ = std::move(n);
         return *this;
     }
-    /// The memory for the objects of each space. When they need more, objects without a ref are evicted. Default 256 MiB.
+    /// The memory for the objects of each space. Above it, objects without a ref are evicted. Default 256 MiB.
     options& memory(std::size_t bytes) {
         memory_ = bytes;
         return *this;

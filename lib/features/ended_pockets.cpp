@@ -22,6 +22,7 @@ void ended_pockets::started() {
 
 void ended_pockets::look() {
     if (!is_active_ || types_.with_rights().empty()) return;
+    rights_.knows_own_past(); // all holders may be there now, and not when the first move is due
     rights_.record().save();
     if (!scan_ && known_.closed().latest_run(context_.setup.node) > scanned_ && context_.now() >= retry_) begin();
 }

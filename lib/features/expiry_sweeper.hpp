@@ -9,7 +9,7 @@
 //
 // A member that cannot be reached may have extended the deadline. While there is such a member, a node erases the
 // object only after an hour of unbroken contact with at least one peer. No node erases anything in the first five
-// seconds after one of its links has changed.
+// seconds after one of its links has changed, or after the space has slept.
 //
 // The erase of an element is not a change of the program: it repeats no deadline, and keeps no list element alive.
 //

@@ -1,7 +1,7 @@
 // File runs: the runs that have written this file and used the bounded counters of a space. The record is in the file
 // itself and is never sent. So an old copy of the file, or a new file, lacks the runs whose spends it may lack.
 //
-//   record := u32 checked | u n, n x {u32 run, u32 nonce}          (notation: crdt/bytes/codec.hpp)
+//   record := u32 checked | u n, n x {u32 run, u32 nonce} | [u8 1]          (notation: crdt/bytes/codec.hpp)
 //
 // Bounds  It keeps the latest 4,096 runs. The pockets of older ones are normally released long before.
 #pragma once
@@ -18,6 +18,8 @@ public:
     static constexpr std::size_t runs_max = 4096;
     /// All pockets of this node's runs up to this number are released.
     std::uint32_t checked = 0;
+    /// This copy of the space has once had all entries of all holders. The record then ends with the byte 1.
+    bool has_met_holders = false;
 
     bool has(writer_id const& w) const {
         return std::find(runs_.rbegin(), runs_.rend(), std::pair(w.run, w.nonce)) != runs_.rend();
@@ -34,6 +36,7 @@ public:
             out.u32(run);
             out.u32(nonce);
         }
+        if (has_met_holders) out.u8(1);
         return out.take();
     }
     /// A record that cannot be read names no run.
@@ -47,6 +50,7 @@ public:
             auto run = in.u32();
             all.runs_.emplace_back(run, in.u32());
         }
+        all.has_met_holders = in.left() && in.u8() == 1;
         return in.finished() ? all : file_runs();
     }
 };

@@ -52,6 +52,8 @@ public:
     std::vector<std::uint32_t> leased_runs() const;
     /// On this node, the leases of these slots end at these times (silent_runs.hpp). changed() must follow.
     void end_here(std::map<std::uint32_t, std::int64_t> ends_ms) { ends_here_ms_ = std::move(ends_ms); }
+    /// The end of the lease as the run has written it, whatever end_here() says; 0: it has none.
+    std::int64_t written(std::uint32_t slot) const { return slot < written_ms_.size() ? written_ms_[slot] : 0; }
     object& holder() const { return *runs_; }
     /// The time at which an announcement expires, given the slot of its writer and its stamp.
     std::int64_t of(std::uint32_t slot, std::uint64_t stamp) const;

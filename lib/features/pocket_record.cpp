@@ -31,6 +31,12 @@ void pocket_record::set_checked(std::uint32_t run) {
     save();
 }
 
+void pocket_record::met_holders() {
+    runs_.has_met_holders = true;
+    is_saved_ = !file_.exists();
+    save();
+}
+
 void pocket_record::save() {
     if (is_saved_ || file_.error() || context_.is_forked()) return;
     is_saved_ = true;

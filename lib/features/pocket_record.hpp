@@ -26,6 +26,8 @@ public:
     /// All pockets of this node's runs up to this number are released.
     std::uint32_t checked() const { return runs_.checked; }
     void set_checked(std::uint32_t run);
+    bool has_met_holders() const { return runs_.has_met_holders; }
+    void met_holders();
     /// Writes the record if the file lacks it.
     void save();
     std::string as_stored() const { return runs_.write(); }

@@ -69,6 +69,8 @@ public:
     /// The program has changed a counter of this object. This call only notes the change: the work is done later.
     void moved(object& o);
     void spend(object& o, bounded_counter& c, std::int64_t n, std::chrono::nanoseconds deadline, spend_handler handler);
+    /// False until this copy of the space is sure to have all spends of its node. No rights move before that.
+    bool knows_own_past();
     pocket_record& record() { return record_; }
 
     std::size_t accounts() const { return accounts_.size(); }

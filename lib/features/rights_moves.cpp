@@ -6,6 +6,18 @@ namespace dunlin {
 
 using namespace std::chrono_literals;
 
+/// Witnesses protect a move only as long as the members change slowly. But the holders of a space come and go, and this
+/// node may have dropped a copy whose spends only one of them has kept. So each new copy must hear from all of them once.
+bool rights::knows_own_past() {
+    if (record_.has_met_holders() || !context_.setup.has_own_members) return true;
+    if (!has_file_ && table_.id(self_).run == 1) return true; // the first run of a new node
+    auto is_here = [this](node_id const& n) { return n == context_.setup.node || witnesses_.is_linked(n); };
+    if (!witnesses_.reaches_members() || (!has_file_ && !std::ranges::all_of(context_.cluster.others, is_here)))
+        return false;
+    record_.met_holders();
+    return true;
+}
+
 /// Begins a move from the reserve. It takes the missing amount, or a quarter of the reserve if that is more.
 void rights::begin_move(account& a, std::int64_t own, std::int64_t others) {
     auto& m = a.under_way;
@@ -13,7 +25,7 @@ void rights::begin_move(account& a, std::int64_t own, std::int64_t others) {
     if (m.amount || lacking <= 0 || (has_file_ && !witnesses_.knows_witnesses())) return;
     auto now = time_.steady_now();
     auto all = reserve(a);
-    if (all <= 0 || now < a.retry) return;
+    if (all <= 0 || now < a.retry || !knows_own_past()) return;
     record_.uses_pockets();
     move made;
     made.own = own > 0;

@@ -119,7 +119,7 @@ std::set<node_id> run_closer::waits_for() const {
     if (!object_) return {};
     auto seen = view();
     auto all = steps_.waits_for(seen, agreement());
-    auto const patience = step_time + (context_.setup.may_sleep ? 2 * gossip_runner::sleep_time : instant());
+    auto const patience = step_time + (context_.setup.has_own_members ? 2 * gossip_runner::sleep_time : instant());
     bool is_overdue = all == awaited_ && context_.now() >= awaited_since_ + patience;
     if (!is_overdue) std::erase_if(all, [&](auto& n) { return seen.linked.contains(n); });
     return all;

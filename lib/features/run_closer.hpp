@@ -44,9 +44,9 @@ public:
     }
     void entries_saved() override { look(); }
     void tick() override { look(); }
+    instant tick_due() override { return object_ && !gossip_.machine().is_quiet() ? due_ : instant::max(); }
 
 private:
-    using instant = std::chrono::nanoseconds;
     static constexpr std::chrono::seconds look_again{1}, look_rarely{60};
     /// A healthy node takes its step within this time, even if it looks only rarely.
     static constexpr std::chrono::seconds step_time{90};

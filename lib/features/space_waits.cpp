@@ -60,6 +60,11 @@ void space_waits::for_sync(nanoseconds deadline, done_handler handler) {
     thread_check::scope inside(context_.threads());
     if (auto why = context_.ended()) return answer(std::move(handler), why);
     if (gossip_.synced()) return answer(std::move(handler), {});
+    // All other holders may have closed the space. Then only the first caller waits for them.
+    if (context_.setup.has_own_members && !gossip_.contact().links()) {
+        if (!first_wait_for_sync_) first_wait_for_sync_ = context_.now();
+        deadline = std::max(deadline - (context_.now() - *first_wait_for_sync_), nanoseconds(0));
+    }
     add_with_deadline(synced_, deadline, node_errc::timed_out, std::move(handler));
 }
 

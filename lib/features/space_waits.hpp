@@ -84,6 +84,7 @@ private:
     std::uint64_t last_receipt_ = 0; // the last entry of this run for which the program has got a receipt
     std::deque<wait> saved_;         // waits for this run's entries to be saved, ordered by entry number
     std::vector<wait> copied_, synced_, for_room_, for_entries_, for_start_;
+    std::optional<nanoseconds> first_wait_for_sync_;
     bool is_room_asked_ = false;
 
     /// The number of disks that hold the change.

@@ -46,12 +46,22 @@ access::action_type action_of(request const& q, target const& t) {
 std::shared_ptr<objects::served_space> objects::find(std::string_view space) {
     auto& open = node_->spaces();
     auto is_open = [&](served_space const& s) {
-        auto it = s.name == "main" ? open.end() : open.find(s.name);
-        return s.name == "main" || (it != open.end() && it->second == s.all.space().body());
+        if (s.name == "main") return true;
+        auto it = open.find(s.name);
+        return it != open.end() && it->second == s.all.space().body();
     };
-    if (auto it = spaces_.find(space); it != spaces_.end() && is_open(*it->second)) return it->second;
+    // This may be the last owner of a closed space, which must be destroyed on its own executor.
+    auto forget_closed = [&](auto const& one) {
+        if (is_open(*one.second)) return false;
+        boost::asio::post(one.second->all.space().executor(), [body = one.second->all.space().body()] {});
+        return true;
+    };
+    if (auto it = spaces_.find(space); it != spaces_.end()) {
+        if (!forget_closed(*it)) return it->second;
+        spaces_.erase(it);
+    }
     if (spaces_.size() >= 2 * spaces_kept_) {
-        std::erase_if(spaces_, [&](auto& one) { return !is_open(*one.second); });
+        std::erase_if(spaces_, forget_closed);
         spaces_kept_ = spaces_.size();
     }
     auto found = open.find(std::string(space));

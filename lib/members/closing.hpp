@@ -84,7 +84,8 @@ struct cluster_view {
     std::set<node_id> absent;  // members that are not linked to this node
     /// The name of a node whose release cannot read texts and lists, for error messages. Empty if there is none.
     std::string older;
-    std::set<node_id> older_nodes{}; // the nodes whose release does not list the spaces that it holds
+    std::set<node_id> older_nodes{};     // the nodes whose release does not list the spaces that it holds
+    std::set<node_id> without_address{}; // the nodes that do not listen, and so have no links to each other
 
     // In a space that only some nodes hold, `members`, `others` and `absent` name only these.
     std::set<node_id> absent_anywhere{}; // the members of the whole cluster that are not linked

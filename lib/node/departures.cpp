@@ -120,6 +120,7 @@ void departures::read(object const& o) {
 void departures::advance() {
     if (stopped_ || open_.empty()) return;
     if (!roster_->synced() || roster_->overloaded()) return wake(retry);
+    roster_->log().hurry();
     if (!roster_->log().all_saved()) return wake(commit);
     auto all = open_;
     for (auto& n : all)
@@ -146,7 +147,10 @@ void departures::answer(node_id const& n, removals::step what) {
         if (!on_disk || !covers(here, all)) return done(false);
         auto text = removals::write(all);
         // Give up if the removed node's list of runs is too large for the record. The removal then stays incomplete.
-        if (text.size() > (512u << 10)) return;
+        if (text.size() > (512u << 10))
+            return node_.alarm({alarm_kind::membership, "the removal of node " + hex_of(n) +
+                                                            " cannot end, because it has written in too many spaces; "
+                                                            "drop some of them here, and restart this node"});
         // The record may have changed meanwhile, so check that this step is not written yet.
         auto write = [self, tells, text](object& o) {
             auto& e = entry_of(o);

@@ -61,6 +61,7 @@ private:
     std::shared_ptr<space_body> roster_;
     object_type &removed_type_, &silent_type_;
     removals removals_;
+    std::map<node_id, node_holdings> accepted_; // the entries of each removed node that spaces may accept, decoded once
     attendance attendance_;
     std::optional<std::chrono::milliseconds> clock_ahead_; // how far the wall clock is ahead of the steady one
     std::vector<known_peer> known_;
@@ -86,7 +87,8 @@ private:
     void answer(node_id const& n, removals::step what);
     void gather(node_id const& n, bool limit, std::function<void(node_holdings const&, bool on_disk)> done);
     using changed = std::function<void(bool was_possible)>;
-    void change(object_type& type, node_id const& n, std::function<void(object&)> how, changed then = [](bool) {});
+    void change(
+        object_type& type, node_id const& n, std::function<void(object&)> how, changed then = [](bool) {});
     void lines_read(std::vector<std::shared_ptr<object>> const& lines);
     void write_lines();
     void remove_silent();

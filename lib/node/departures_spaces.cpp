@@ -22,6 +22,7 @@ static id_vector stored_runs_of(node_id const& n, stored_space const& held) {
 }
 
 void departures::apply(node_id const& n) {
+    accepted_[n] = removals_.ended_by(n) ? removals_.end(n) : removals_.has_been_told(n);
     for (auto& [name, s] : node_.spaces()) apply(n, s);
 }
 
@@ -32,7 +33,8 @@ void departures::inform(std::shared_ptr<space_body> const& s) {
 void departures::apply(node_id const& n, std::shared_ptr<space_body> const& s) {
     auto heir = removals_.ended_by(n);
     if (s == roster_ || (!heir && !removals_.has_told(n, node_.id()))) return;
-    auto most = (heir ? removals_.end(n) : removals_.has_been_told(n))[s->name()];
+    auto& holdings = accepted_[n];
+    auto most = holdings.contains(s->name()) ? holdings.at(s->name()) : id_vector();
     boost::asio::post(s->executor(), [s, n, heir, most = std::move(most), weak = node_.weak_from_this()] {
         if (s->stopped()) return;
         if (!heir) return s->runs().removed().limit(n, most);

@@ -24,9 +24,12 @@ public:
     std::map<std::string, stored_space> closed;
     /// Dropped spaces that the directory may still list. The start finds them in the file.
     std::set<std::string> dropped_before;
-    /// Drops whose marks are not known to be on disk: the names of the spaces, and their numbers in the file.
-    std::set<std::string> unlisted_soon;
-    std::vector<std::uint32_t> unmarked;
+    std::set<std::string> unlisted_soon; // dropped spaces whose marks are not known to be on disk
+    /// Drops for which no write waits yet: the names of the spaces, and their numbers in the file.
+    struct drops {
+        std::vector<std::string> names;
+        std::vector<std::uint32_t> numbers;
+    } unmarked;
     std::deque<leftover> uncleared; // their rows must be deleted
     std::deque<leftover> cleared;   // they can be used again when the log is cut
     bool is_clearing = false;

@@ -58,6 +58,7 @@ void node_body::drop() {
             boost::asio::post(s->executor(), [s = s, world = machine_, file = store_] { s->stop(); });
     store_.reset();
     spaces_.clear();
+    for (auto& one : std::exchange(await_marks_, {})) one.done(node_errc::stopped);
     answer_all(starting_, node_errc::stopped);
     answer_all(stopping_, node_errc::stopped);
 }
@@ -84,7 +85,7 @@ std::shared_ptr<space_body> node_body::make_space(std::string const& name, any_i
     setup.memory_setting = setting_text("memory", std::to_string(options_.memory()));
     setup.log_bytes = options_.log_budget();
     setup.alone = is_alone_in(name);
-    setup.may_sleep = space_directory::lists(name);
+    setup.has_own_members = space_directory::lists(name);
     setup.presence_timeout = options_.presence_timeout();
     if (outside_) setup.thresholds = outside_->thresholds;
     if (outside_ && outside_->closes_runs)

@@ -23,6 +23,7 @@
 #include "file_content.hpp"
 #include "repair.hpp"
 #include <atomic>
+#include <list>
 #include <mutex>
 
 namespace dunlin {
@@ -48,7 +49,6 @@ public:
     /// Called if the directory lists this node for a space that it does not hold. Opens it, unless it was dropped.
     void take_up(std::string const& space);
     std::map<std::string, stored_space> const& closed_spaces() const { return ended_.closed; }
-    void reopen_closed_spaces();
     std::size_t cluster_nodes_max() const { return (outside_ ? outside_->thresholds : usual_thresholds).cluster_nodes; }
     node_id const& id() const { return id_; }
     writer_id const& writer() const { return writer_; }
@@ -116,14 +116,20 @@ private:
     bool saving_ = false, saved_again_ = false; // stop() waits for its last save; that save was retried
     std::chrono::seconds reopen_delay_{1};
     bool reopening_ = false;
+    bool file_is_doubtful_ = false; // the file has failed, and was not found whole since
     /// True if the data file was damaged, deleted or replaced. This run then does not open the file again.
     bool file_moved_ = false;
     std::function<void()> after_reopening_;
     std::map<std::string, std::shared_ptr<space_body>> spaces_;
     std::mutex spaces_mutex_; // for changes of spaces_, and for space_named() on other threads
     ended_spaces ended_;
-    std::set<std::string> needs_detector_;                   // the spaces that need the failure detector
-    std::shared_ptr<memory_pool> memory_;                    // null without options.node_memory
+    struct waiting_caller {
+        ending_answer done;
+        std::unique_ptr<timer> deadline;
+    };
+    std::list<waiting_caller> await_marks_; // callers of close() and drop() whose marks are being written
+    std::set<std::string> needs_detector_;  // the spaces that need the failure detector
+    std::shared_ptr<memory_pool> memory_;   // null without options.node_memory
     std::vector<std::shared_ptr<space_body>> silent_spaces_; // spaces that cannot stop: their executors do not run
     std::unique_ptr<node_links> links_;
     std::vector<std::unique_ptr<done_handler>> starting_, stopping_;
@@ -177,6 +183,7 @@ private:
     void unlink_space(std::string const& name, std::uint32_t run);
     void mark_closed(std::string const& name, stored_space const& held, ending_answer const& done);
     void mark_dropped(std::string const& name, ending_answer const& done);
+    ending_answer with_deadline(ending_answer done);
     void when_marked(ending_answer const& done);
     void clear_dropped();
     void make_stored_spaces(file_content& found);
@@ -185,7 +192,8 @@ private:
     // node_stop.cpp
     using next = std::function<void()>;
     next later(void (node_body::*step)());
-    std::shared_ptr<space_body> ended_space(std::string const& name, any_io_executor executor);
+    std::shared_ptr<space_body> ended_space(std::string const& name, any_io_executor executor,
+                                            boost::system::error_code why = node_errc::stopped);
     void leave_silent_spaces(next then);
     void end_changes();
     void save();

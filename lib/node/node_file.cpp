@@ -208,6 +208,7 @@ void node_body::when_written(std::function<void(boost::system::error_code)> then
 /// failed attempt.
 void node_body::file_failed(boost::system::error_code ec) {
     if (!writer_.run) return;
+    file_is_doubtful_ = true;
     for (auto& [name, s] : spaces_) boost::asio::post(s->executor(), [s = s, ec] { s->file().fail(ec); });
     if (stopped_) return; // while the node stops, mend_file() reopens the file
     if (!starting_.empty() || cannot_start_) return give_up_start(ec);
@@ -283,6 +284,7 @@ void node_body::reopened(file_content& found, boost::system::error_code ec, stor
         store_->write(meta_write{meta_run, run.take()});
     }
     reopen_delay_ = std::chrono::seconds(1);
+    file_is_doubtful_ = false;
     resume_ended();
     for (auto& [name, space] : spaces_) {
         auto held = std::make_shared<stored_space>(found.take(store_->find(name_kind::space, name)));

@@ -71,7 +71,8 @@ void node_links::tell_holders(std::string const& name) {
         view.stays += stay;
     }
     for (auto& n : holders) {
-        for (auto list : {&cluster_view::members, &cluster_view::others, &cluster_view::absent})
+        for (auto list :
+             {&cluster_view::members, &cluster_view::others, &cluster_view::absent, &cluster_view::without_address})
             if ((all.*list).contains(n)) (view.*list).insert(n);
         if (n == node_.id()) continue;
         if (basis_.members.contains(n)) members.insert(n);

@@ -32,7 +32,10 @@ public:
     /// Tells the space who the members are now. `guests`: how many other nodes have no file. `whole`: the roster was
     /// read and is up to date.
     void count(std::set<node_id> const& members, std::size_t guests, bool whole);
-    void cluster_is(cluster_view view) { space_->features().closer.cluster_is(std::move(view)); }
+    void cluster_is(cluster_view view) {
+        space_->gossip().relay_between(view.without_address);
+        space_->features().closer.cluster_is(std::move(view));
+    }
     any_io_executor executor() const { return space_->executor(); }
 };
 

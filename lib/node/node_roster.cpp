@@ -295,6 +295,8 @@ void node_links::erase_own(std::vector<object_type*> types, std::function<void()
 void node_links::tell_cluster() {
     cluster_view view;
     name_older_nodes(view);
+    for (auto& p : roster_)
+        if (p.addresses.empty()) view.without_address.insert(p.node);
     if (whole_) name_nodes(view);
     for (auto name : {"dunlin", "main"})
         if (auto l = lines_.find(name); l != lines_.end())

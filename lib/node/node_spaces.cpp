@@ -17,6 +17,9 @@ namespace dunlin {
 
 std::shared_ptr<space_body> node_body::open_while_running(std::string const& name, any_io_executor executor) {
     bool const is_new_stay = !ended_.closed.contains(name);
+    // The heads of a closed space would claim rows that the file may have lost.
+    if (!is_new_stay && (file_is_doubtful_ || store_->state() == store_state::broken))
+        return ended_space(name, std::move(executor), about_data(store_errc::reopen_needed));
     if (spaces_.size() >= wire_bounds::held_spaces_max || (store_ && !store_->intern(name_kind::space, name)))
         throw_bad_call("the node has no room for the space '" + printable(name) + "': close or drop other spaces");
     ended_.dropped_before.erase(name);
@@ -63,11 +66,6 @@ void node_body::take_up(std::string const& space) {
     }
 }
 
-void node_body::reopen_closed_spaces() {
-    while (!ended_.closed.empty() && !stopped_ && spaces_.size() < wire_bounds::held_spaces_max)
-        open_while_running(std::string(ended_.closed.begin()->first), executor_);
-}
-
 // ---- closing and dropping
 
 void node_body::end_space(std::shared_ptr<space_body> const& s, std::optional<drop_options> drop, ending_answer done) {
@@ -75,10 +73,10 @@ void node_body::end_space(std::shared_ptr<space_body> const& s, std::optional<dr
     auto const it = spaces_.find(s->name());
     if (stopped_) return done(node_errc::stopped);
     if (it == spaces_.end() || it->second != s) return done(drop ? node_errc::closed : boost::system::error_code());
-    if (repair_.keeps_from_serving())
+    if (repair_.is_under_way())
         return done(
             reworded(node_errc::bad_call, "no space can be closed or dropped during a repair; try again later"));
-    // The caller is answered once, also if the node is destroyed first.
+    // The caller gets only the first answer.
     auto answer = [done = std::make_shared<ending_answer>(std::move(done))](boost::system::error_code ec) {
         if (auto once = std::exchange(*done, nullptr)) once(ec);
     };
@@ -91,10 +89,26 @@ void node_body::end_space(std::shared_ptr<space_body> const& s, std::optional<dr
             auto self = weak.lock();
             if (!self || self->stopped_) return answer(node_errc::stopped);
             self->unlink_space(name, run);
-            drops ? self->mark_dropped(name, answer) : self->mark_closed(name, held, answer);
+            auto const marked = self->with_deadline(answer);
+            drops ? self->mark_dropped(name, marked) : self->mark_closed(name, held, marked);
         });
     };
     boost::asio::post(s->executor(), [s, what = std::move(what)] { s->ending().begin(what); });
+}
+
+/// A full disk can hold a mark up for any time. Call the result at most once.
+node_body::ending_answer node_body::with_deadline(ending_answer done) {
+    constexpr std::chrono::seconds patience{10};
+    auto const it = await_marks_.insert(await_marks_.end(), {std::move(done), seams_->clock.make_timer(executor_)});
+    it->deadline->expires_after(patience, [it] {
+        it->done(reworded(node_errc::timed_out, "the space has ended, but the file cannot be written, so a restart may "
+                                                "bring the space back; check the free space of the disk"));
+    });
+    return while_alive(weak_from_this(), [this, it](boost::system::error_code ec) {
+        if (await_marks_.empty()) return; // drop() has answered
+        it->done(ec);
+        await_marks_.erase(it);
+    });
 }
 
 void node_body::unlink_space(std::string const& name, std::uint32_t run) {
@@ -123,20 +137,25 @@ void node_body::mark_dropped(std::string const& name, ending_answer const& done)
     for (auto& stored : {name, stored_space::staging_prefix + name})
         if (auto number = store_->find(name_kind::space, stored)) {
             store_->rename_space(number, dropped_space_name(number, name));
-            ended_.unmarked.push_back(number);
+            ended_.unmarked.numbers.push_back(number);
         }
     ended_.unlisted_soon.insert(name);
+    ended_.unmarked.names.push_back(name);
     when_marked(done);
 }
 
 /// Goes on with the drops so far, when their new names are on disk. If the file fails, the store writes these names
 /// again once it is open, and resume_ended() repeats this call.
 void node_body::when_marked(ending_answer const& done) {
-    auto marked = [this, numbers = std::exchange(ended_.unmarked, {}), names = ended_.unlisted_soon](auto const& r) {
-        if (r.error) return void(ended_.unmarked.insert(ended_.unmarked.end(), numbers.begin(), numbers.end()));
-        for (auto number : numbers) ended_.uncleared.push_back({number, r.row});
+    auto marked = [this, drops = std::exchange(ended_.unmarked, {})](write_result const& r) {
+        if (r.error) {
+            std::ranges::copy(drops.names, std::back_inserter(ended_.unmarked.names));
+            std::ranges::copy(drops.numbers, std::back_inserter(ended_.unmarked.numbers));
+            return;
+        }
+        for (auto number : drops.numbers) ended_.uncleared.push_back({number, r.row});
         clear_dropped();
-        for (auto& name : names)
+        for (auto& name : drops.names)
             if (ended_.unlisted_soon.erase(name) && links_ && !holds(name)) links_->directory().release(name);
     };
     store_->write(checkpoint_write{0}, [weak = weak_from_this(), marked, done](write_result const& r) {
@@ -197,7 +216,7 @@ void node_body::resume_ended() {
         release(held.number);
     }
     for (auto& one : ended_.cleared) release(one.number);
-    if (!ended_.unmarked.empty()) when_marked([](auto) {});
+    if (!ended_.unmarked.names.empty()) when_marked([](auto) {});
     clear_dropped();
 }
 

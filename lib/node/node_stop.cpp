@@ -77,9 +77,10 @@ void node_body::leave_silent_spaces(next then) {
         });
 }
 
-/// Creates a space that is first requested while the node is stopping or has stopped. This space refuses changes,
-/// because it could not save them.
-std::shared_ptr<space_body> node_body::ended_space(std::string const& name, any_io_executor executor) {
+/// Creates a space that is requested while it cannot be opened, for example because the node is stopping. This space
+/// refuses changes with `why`.
+std::shared_ptr<space_body> node_body::ended_space(std::string const& name, any_io_executor executor,
+                                                   boost::system::error_code why) {
     space_setup setup;
     setup.name = name;
     setup.executor = std::move(executor);
@@ -89,6 +90,7 @@ std::shared_ptr<space_body> node_body::ended_space(std::string const& name, any_
     setup.node = id_;
     auto s = std::make_shared<space_body>(std::move(setup));
     s->own(writer_);
+    s->context().stop_reason = why;
     s->stop();
     return s;
 }

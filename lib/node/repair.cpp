@@ -109,7 +109,9 @@ void node_repair::enter(stage next) {
 }
 
 void node_repair::hand_over() {
-    node_.reopen_closed_spaces(); // they may have entries that the source lacks
+    if (!node_.closed_spaces().empty())
+        return give_up("this node has closed spaces, such as " + printable(node_.closed_spaces().begin()->first) +
+                       ", and only open ones can be handed over; let the program open or drop them");
     auto ask = [source = planned_.source, is_last = stage_ == stage::handing_over](space_body& s) {
         report r{s.hand_over(source, is_last)};
         r.is_empty = !s.known().size() && !s.known().closed().closing();

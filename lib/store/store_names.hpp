@@ -1,8 +1,8 @@
 // Store names: gives each space, type and writer a small number, and knows which names this process has used.
 //
 // Spaces, types and writers are numbered separately: 1, 2, ... in the order of first use. The number 0 means none. A
-// number is never used for another name, not even if its row is damaged or erased. Only the number of a dropped space is
-// used again, when nothing refers to it any more.
+// number is never used for another name, not even if its row is damaged or erased. Only the number of a dropped space
+// is used again, when nothing refers to it any more.
 //
 // If no row refers to a writer any more, its name is erased from the file (name_collector.hpp). The name stays here
 // until the process ends, because a row that was read earlier may still refer to it.

@@ -68,8 +68,8 @@ void replication::peer_up(peer_number n, node_id const& node, bool counted, inst
     p.node = node;
     // The peer must learn how many entries of its own runs are on our disk. committed() sends that for the owed slots.
     space_.known().table().each_run(node, [&](std::uint32_t slot) { owe(p, slot); });
-    count(node, counted, out);
     if (space_.known().closed().closing()) send_closed(p, out);
+    count(node, counted, out);
     send_heads(p, true, false, out);
 }
 
@@ -82,8 +82,11 @@ void replication::peer_down(peer_number n, instant now, actions&) {
 }
 
 void replication::count(node_id const& node, bool counted, actions& out) {
-    for (auto& p : peers_)
-        if (p.node == node) p.counted = counted;
+    for (auto& p : peers_) {
+        if (p.node != node) continue;
+        p.counted = counted;
+        hurry(p, out);
+    }
     if (copies_.count(node, counted)) out.emplace_back(event::copies_changed{});
 }
 
@@ -91,7 +94,9 @@ void replication::congested(peer_number n, bool is, instant, actions& out) {
     auto p = find(n);
     if (!p || p->congested == is) return;
     p->congested = is;
-    if (!is) offer(*p, out);
+    if (is) return;
+    offer(*p, out);
+    hurry(*p, out);
 }
 
 std::size_t replication::counted_links() const {

@@ -20,7 +20,7 @@
 // While too many of its writes wait for the disk, a space takes no entries and does not pull. It pulls when it has room
 // again. A range repeats the version vector of the pull that it answers (`basis`), so a late range does no harm.
 //
-// After this node has applied entries of other nodes, it announces its new heads to three peers, at most once in 100 ms.
+// After this node has applied entries of other nodes, it sends its new heads to three peers, at most once in 100 ms.
 // So entries spread to nodes that have no link to their author, at a cost that does not grow with the cluster. An entry
 // whose author is linked is probably on its way, so it is pulled only after 20 ms.
 //
@@ -282,6 +282,9 @@ class replication {
     series gathered_;           // own entries that are pushed at push_due_
     version_vector announced_;  // the heads at the last announcement
     std::size_t next_told_ = 0; // the index of the peer that gets the next announcement
+    std::set<node_id> relayed_;
+    bool must_relay_ = false; // an entry of these nodes has come since the last announcement
+    dot hurried_;             // the entry of the last hurry()
     fork_detector forks_;
     instant now_{}; // the time that was passed to the latest call
     instant next_pull_{}, heads_due_{}, first_peer_{}, push_due_{};
@@ -368,6 +371,8 @@ public:
     void refuse_entries(bool is, instant now, actions& out);
     /// Sends all heads to every peer, so that each pulls what it lacks.
     void offer_all(actions& out);
+    /// These nodes have no links to each other. So each of them is told of the entries of the others.
+    void relay_between(std::set<node_id> nodes) { relayed_ = std::move(nodes); }
     /// True if each peer announces its new heads to all others.
     bool hears_all_heads() const { return peers_.size() <= bounds_.heads_fanout; }
     /// Asks the next peer for its whole state. Call it when data is missing here, for example after a damaged row.
@@ -429,6 +434,7 @@ private:
     bool announce(peer& p, actions& out);
     bool learn_durable(peer const& p, std::uint64_t digest, actions& out);
     void push(series const& s, actions& out);
+    void hurry(peer& p, actions& out);
     void report_durable(peer& p, actions& out);
     void ask(instant now, chance& random, actions& out);
     void send_digest(peer& p, std::uint64_t digest, actions& out);

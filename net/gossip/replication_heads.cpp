@@ -20,7 +20,10 @@ void replication::on(peer& p, word::same& w, instant, actions& out) {
     p.synced = w.synced;
     if (p.asked) --p.asked;
     if (w.synced) become_synced(out);
-    if (!p.asked && p.digest_sent == space_.known().digest()) confirmed_.hear(p.node, space_.known().applied());
+    if (!p.asked && p.digest_sent == space_.known().digest()) {
+        confirmed_.hear(p.node, space_.known().applied());
+        p.unknown_more = false;
+    }
     if (!learn_durable(p, w.durable, out)) send_heads(p, true, true, out);
 }
 
@@ -154,6 +157,9 @@ void replication::offer(peer& p, actions& out) {
 void replication::flush_heads(instant now, actions& out) {
     if (heads_due_ == instant{} || now < heads_due_) return;
     heads_due_ = {};
+    if (std::exchange(must_relay_, false))
+        for (auto& p : peers_)
+            if (relayed_.contains(p.node)) announce(p, out);
     auto left = bounds_.heads_fanout;
     for (auto n = peers_.size(); n && left; --n)
         if (announce(peers_[++next_told_ % peers_.size()], out)) --left;

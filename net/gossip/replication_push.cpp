@@ -88,14 +88,18 @@ void replication::on(peer& p, word::durable& w, instant, actions& out) {
 }
 
 void replication::hurry(dot change, actions& out) {
-    word::hurry const w{{space_.known().table().id(change.slot()), change.number()}};
-    for (auto& p : peers_) {
-        bool is_asked = p.hurried.writer == w.entry.writer && p.hurried.number >= w.entry.number;
-        if (!p.counted || p.congested || is_asked || copies_.on_disk(p.node, change.slot()) >= change.number())
-            continue;
-        p.hurried = w.entry;
-        send(p, w, out);
-    }
+    hurried_ = change;
+    for (auto& p : peers_) hurry(p, out);
+}
+
+/// Also called when a peer can be asked for the first time, because the wait may still go on.
+void replication::hurry(peer& p, actions& out) {
+    if (!hurried_ || !p.counted || p.congested || space_.known().is_closed(hurried_.slot())) return;
+    writer_number const entry{space_.known().table().id(hurried_.slot()), hurried_.number()};
+    bool const is_asked = p.hurried.writer == entry.writer && p.hurried.number >= entry.number;
+    if (is_asked || copies_.on_disk(p.node, hurried_.slot()) >= entry.number) return;
+    p.hurried = entry;
+    send(p, word::hurry{entry}, out);
 }
 
 void replication::on(peer& p, word::hurry& w, instant, actions& out) {

@@ -50,6 +50,7 @@ awaitable<void> link::arrive(std::size_t least) {
         try {
             auto n = co_await stream_->read_some(room);
             to_ += n;
+            received_bytes_ += n;
         } catch (system_error const& e) { ended = e.code(); }
         reading_ = false;
         if (failed_) throw system_error(failed_, stream_->remote_address());

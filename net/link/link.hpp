@@ -88,6 +88,8 @@ public:
     [[nodiscard]] bool try_flush();
     /// queue() and flush(). Throws net_error::busy when the queue is full.
     awaitable<void> send(bytes_view message);
+    /// Counts the parts of unfinished messages too.
+    std::uint64_t received_bytes() const { return received_bytes_; }
     std::size_t queued_bytes() const { return out_.size() + writing_.size(); }
 
     /// Sends a goodbye, and closes when the other node has read everything and closed too, or after close_time.
@@ -123,6 +125,7 @@ private:
     noise::cipher_state send_, receive_;
     std::string in_; // bytes [from_, to_) have arrived and are not yet read
     std::size_t from_ = 0, to_ = 0;
+    std::uint64_t received_bytes_ = 0;
     std::string partial_; // the first part of a message that comes in several frames
     std::string out_, writing_;
     bool open_ = false, closing_ = false, flushing_ = false, reading_ = false;

@@ -21,6 +21,7 @@ void mesh::inside::plan_beat() {
 void mesh::inside::beat(nanoseconds took) {
     for (auto& [number, c] : links) {
         if (c->remote.tool) continue;
+        note_bytes(*c); // a large message may take long
         auto next = c->detector.beat(took);
         if (next == failure_detector::step::ping) send(*c, word::ping{c->messages_in});
         if (next == failure_detector::step::suspect) c->spaces.suspected(true);

@@ -18,6 +18,7 @@ struct mesh::connection {
     std::string buffer;
     std::unique_ptr<timer> watch;
     failure_detector detector;
+    std::uint64_t bytes_heard = 0; // the received bytes that the detector was told of
     std::chrono::nanoseconds heard{}, since{};
     std::uint64_t messages_in = 0, messages_out = 0;
     std::size_t questions = 0; // a tool's questions that are not answered yet

@@ -257,6 +257,10 @@ public:
         });
     }
 
+    static void note_bytes(connection& c) {
+        auto const bytes = c.over->received_bytes();
+        if (std::exchange(c.bytes_heard, bytes) != bytes && c.detector.heard()) c.spaces.suspected(false);
+    }
     void plan_beat();
     void beat(nanoseconds took);
 
@@ -315,7 +319,7 @@ public:
     bool hear(connection& c, refusal& why) {
         if (c.ended) return false; // the spaces were told that the link is down, and must get no more messages
         c.heard = now();
-        if (c.detector.heard()) c.spaces.suspected(false);
+        note_bytes(c);
         decoder in(c.buffer);
         message content;
         while (c.names.read(in, content, why)) {

@@ -108,6 +108,17 @@ TEST(presence_timeout, outlasts_a_short_partition) {
     }
 }
 
+TEST(presence_timeout, erases_nothing_of_a_guest_that_others_hear) {
+    cluster c(3, seed(8), [](std::size_t i, dunlin::options& o) {
+        if (i == 1) o.presence_timeout(5s).listen({});
+        if (i == 2) o.data({}).listen({});
+    });
+    enter(c, 2);
+    c.advance(20min);
+    EXPECT_EQ(present(c, 1), 0U);
+    EXPECT_EQ(present(c, 0), 1U);
+}
+
 TEST(presence_timeout, has_limits) {
     cluster c(
         1, seed(7), [](std::size_t, dunlin::options& o) { o.presence_timeout(4s); }, false);

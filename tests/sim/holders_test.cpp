@@ -61,6 +61,32 @@ TEST(holders, move_rights_among_themselves) {
     EXPECT_FALSE(spends(c, 0, "part", 1));
 }
 
+TEST(holders, do_not_let_a_node_spend_again_what_it_spent_before_a_drop) {
+    cluster c(5, seed(12));
+    for (std::size_t const i : {0, 1, 2, 3}) add_points(c, i, "part", 1);
+    edit(c, 0, "part", [](board& b) { b.coins.deposit(100); });
+    ASSERT_FALSE(close(c, 0, "part")); // the rights go to the reserve
+    add_points(c, 0, "part", 1);
+    c.advance(2s);
+    ASSERT_FALSE(close(c, 3, "part"));
+    ASSERT_TRUE(spends(c, 0, "part", 100));
+    for (std::size_t const i : {0, 2}) ASSERT_FALSE(drop(c, i, "part"));
+    ASSERT_FALSE(close(c, 1, "part"));
+    for (std::size_t const i : {3, 4, 0}) c.node(i).space("part");
+    c.advance(10s);
+    EXPECT_FALSE(spends(c, 0, "part", 100));
+}
+
+TEST(holders, wait_only_once_for_those_that_have_closed_the_space) {
+    cluster c(2, seed(13));
+    for (std::size_t const i : {0, 1}) add_points(c, i, "part", 1);
+    for (std::size_t const i : {0, 1}) ASSERT_FALSE(close(c, i, "part"));
+    EXPECT_EQ(points(c, 1, "part"), 2);
+    auto const began = c.time().now();
+    EXPECT_EQ(points(c, 1, "part", "other"), 0);
+    EXPECT_LT(c.time().now() - began, 100ms);
+}
+
 TEST(holders, open_a_new_space_without_waiting_for_the_deadline) {
     cluster c(4, seed(4));
     c.advance(3s);
@@ -143,6 +169,32 @@ TEST(many_spaces, sleep_when_they_are_quiet_and_wake_for_a_change) {
     c.advance(40s);
     EXPECT_EQ(points(c, 2, "s8"), 4);
     EXPECT_FALSE(has_alarm(c, 1, "differ"));
+}
+
+struct pass {
+    dunlin::counter uses;
+    dunlin::expiry until;
+};
+DUNLIN_OBJECT_AS("matches.pass", pass, uses, until)
+
+TEST(many_spaces, erase_in_their_sleep_what_a_former_holder_left_to_expire) {
+    cluster c(3, seed(14));
+    for (std::size_t const i : {0, 1}) add_points(c, i, "part", 1);
+    c.run(2, [](dunlin::node& n) -> awaitable<void> {
+        auto const s = n.space("part");
+        auto p = co_await s.open<pass>("p");
+        p->uses += 1;
+        p->until(5min);
+    });
+    ASSERT_FALSE(drop(c, 2, "part"));
+    c.run(0, [](dunlin::node& n) -> awaitable<void> {
+        auto const s = n.space("part");
+        co_await s.open<pass>("p");
+    });
+    c.advance(4min);
+    auto const before = c.vector(1, "part");
+    c.advance(3min);
+    EXPECT_NE(c.vector(1, "part"), before);
 }
 
 TEST(heavy_many_spaces, are_all_replicated_beyond_the_numbers_of_a_link) {

@@ -112,6 +112,16 @@ TEST(large_cluster, costs_in_proportion_to_its_copies) {
     EXPECT_LT(for_each_copy(16), for_each_copy(5) * 3 / 2);
 }
 
+TEST(large_cluster, relays_between_all_nodes_that_do_not_listen) {
+    cluster c(10, seed(7), [](std::size_t i, dunlin::options& o) {
+        if (i) o.listen({}).join("n0:1");
+    });
+    c.advance(5s);
+    add_one(c, 1);
+    c.advance(200ms);
+    for (std::size_t i = 0; i < c.size(); ++i) EXPECT_EQ(score(c, i, "p"), 1) << i;
+}
+
 TEST(large_cluster, reaches_a_node_that_has_no_link_to_the_author) {
     cluster c(8, seed(6));
     c.advance(5s);

@@ -95,10 +95,11 @@ public:
     virtual void contact_changed() {}
     /// Returns true if the message belongs to this feature. The replication gets all others.
     virtual bool receive(peer_number /*from*/, space_message&) { return false; }
-    /// Comes only while there are links: ten times a second, or with each digest if the space is quiet. A feature may
+    /// Comes only while there are links: about once a second, or once a minute in a space that sleeps. A feature may
     /// change objects here.
     virtual void tick() {}
-    /// When the feature needs its next tick in a quiet space. Call gossip_runner::schedule() if this becomes earlier.
+    /// When the feature needs a tick, if it cannot wait for the usual one. It gets at most ten a second. This is asked
+    /// after each tick, and by gossip_runner::schedule().
     virtual instant tick_due() { return instant::max(); }
     /// The space has caught up with the cluster.
     virtual void synced() {}

@@ -27,7 +27,8 @@ struct space_setup {
     dunlin::thresholds thresholds;
     std::chrono::milliseconds sync_deadline{3000};
     std::chrono::milliseconds presence_timeout{90'000};
-    bool may_sleep = false; // the digests of a quiet space become rare
+    /// False for the spaces that every node holds. The others may sleep, and their holders come and go.
+    bool has_own_members = false;
     /// Tells the node whether this space needs the failure detector.
     std::function<void(bool)> needs_detector;
     closing_pace closing;

@@ -249,6 +249,7 @@ void space_log::write_again() {
         write(context_.table.id(entries_.at(p).at.slot()), p);
         rare_path<"reopen: an entry is written again">();
     }
+    hurry();
     post_commit();
 }
 

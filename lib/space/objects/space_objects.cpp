@@ -182,6 +182,8 @@ void space_objects::take_reserved(error_code ec, object* found) {
     auto& [type, key, opened] = reservations_[reserved_.size()];
     auto& o = found ? *found : cache_.make(*type, key);
     if (!found) pin(o);
+    // A new space may begin while the file is closed after a failure. Without entries, it has no rows to miss.
+    if (ec.category() == store_category() && !log_.known().size()) ec = {};
     if (ec || context_.state.progress.replaces_rows()) {
         cold_.set_unknown({type, key}, log_.known().applied());
         gossip_.want_state();

@@ -11,7 +11,7 @@ void gossip_runner::own(replica& space) {
     space_ = &space;
     auto& setup = context_.setup;
     replication_bounds bounds;
-    if (setup.may_sleep) bounds.pull_quiet = sleep_time;
+    if (setup.has_own_members) bounds.pull_quiet = sleep_time;
     bounds.busy_entries = setup.thresholds.busy_entries;
     bounds.gathered_bytes = setup.thresholds.gathered_bytes;
     bounds.heads_fanout = setup.thresholds.heads_fanout;
@@ -47,13 +47,13 @@ void gossip_runner::act() {
     context_.figures.changed();
     if (copies) context_.observer().copies_changed();
     if (sync) context_.observer().synced();
-    schedule();
+    if (has_ticks()) tick_by(machine_->next_tick());
 }
 
 /// Without ticks, nothing would push gathered entries.
 void gossip_runner::publish(series const& s, bool hold) {
-    bool const has_ticks = contact_.links() && context_.state.allows(activity::messages);
-    run([&](auto& m, auto& out) { has_ticks ? m.publish(s, hold, context_.now(), out) : m.sealed(s, hold, out); });
+    bool const may_gather = has_ticks() && context_.state.allows(activity::messages);
+    run([&](auto& m, auto& out) { may_gather ? m.publish(s, hold, context_.now(), out) : m.sealed(s, hold, out); });
 }
 
 void gossip_runner::pull_refused() {
@@ -90,6 +90,10 @@ void gossip_runner::suspected(peer_number p, bool is) {
     context_.observer().peer_suspected(p, is);
 }
 
+void gossip_runner::relay_between(std::set<node_id> const& nodes) {
+    if (machine_) machine_->relay_between(nodes);
+}
+
 void gossip_runner::await_only(std::set<node_id> const& holders) {
     if (!is_running() || synced()) return;
     holders_ = holders;
@@ -120,23 +124,21 @@ void gossip_runner::receive(peer_number from, space_message&& content) {
 
 // ---- time
 
-instant gossip_runner::next_tick(instant now) const {
+void gossip_runner::schedule() {
     using namespace std::chrono_literals;
-    auto wanted = now + 100ms;
-    if (machine_->is_quiet()) {
-        auto const by_us = now < awake_until_ ? now + 2s : instant::max();
-        wanted = std::max(wanted, std::min(by_us, context_.observer().tick_due()));
-    }
-    return std::max<instant>(std::min(wanted, machine_->next_tick()), now + 1ms);
+    if (!has_ticks()) return;
+    auto const now = context_.now();
+    auto const by_features = std::max<instant>(context_.observer().tick_due(), now + 100ms);
+    tick_by(std::min({by_features, machine_->next_tick(), now < awake_until_ ? now + 2s : instant::max()}));
 }
 
-void gossip_runner::schedule() {
-    if (!contact_.links() || !machine_ || has_ended()) return; // without peers there is nothing to do
-    auto const now = context_.now(), due = next_tick(now);
+void gossip_runner::tick_by(instant due) {
     if (due >= tick_at_) return;
+    auto const now = context_.now();
+    auto const delay = std::max<instant>(due, now + std::chrono::milliseconds(1)) - now;
     tick_at_ = due;
-    slept_ = std::max(slept_, due - now);
-    timer_->expires_after(due - now, [this] { tick(); });
+    slept_ = std::max(slept_, delay);
+    timer_->expires_after(delay, [this] { tick(); });
 }
 
 void gossip_runner::tick() {
@@ -144,12 +146,15 @@ void gossip_runner::tick() {
     if (has_ended()) return;
     notice_pause();
     context_.observer().tick();
-    if (!context_.state.allows(activity::messages)) return run([](auto& m, auto& out) { m.push_gathered(out); });
-    run([&](auto& m, auto& out) { m.tick(context_.now(), *context_.setup.chance, out); });
+    bool const may_tick = context_.state.allows(activity::messages);
+    run([&](auto& m, auto& out) {
+        may_tick ? m.tick(context_.now(), *context_.setup.chance, out) : m.push_gathered(out);
+    });
+    schedule();
 }
 
 void gossip_runner::check_suspension() {
-    constexpr std::chrono::seconds awake_time{8}; // the sweeper erases five seconds after a change of contact
+    constexpr std::chrono::seconds awake_time{8}; // the sweeper erases five seconds after a pause
     if (!notice_pause()) return;
     awake_until_ = context_.now() + awake_time;
     schedule();
@@ -163,7 +168,10 @@ bool gossip_runner::notice_pause() {
     auto const missed = contact_.missed(now, setup.clock->wall_now());
     auto const planned = std::exchange(slept_, tick_at_ == instant::max() ? instant() : tick_at_ - now);
     if (missed < noticed) return false;
-    if (missed - (planned < noticed ? instant() : planned) >= links_may_be_dead && setup.renew_links) {
+    awake_since_ = now;
+    auto const lost = missed - (planned < noticed ? instant() : planned);
+    if (lost < noticed) return true;
+    if (lost >= links_may_be_dead && setup.renew_links) {
         contact_.distrust_links();
         setup.renew_links();
     }

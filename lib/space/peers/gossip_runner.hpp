@@ -1,8 +1,8 @@
 // Gossip runner: runs the replication machine of a space (net/gossip/replication.hpp). The machine has no timer and no
 // links of its own. So the runner tells it of links, messages and ticks, and carries out the actions that it asks for.
 //
-// While there are links, the machine gets a tick when it wants one, but at least ten ticks a second. A quiet space gets
-// only the ticks that the machine or a feature asks for. If it may sleep, that is about one in a minute.
+// While there are links, the machine and the features get a tick when one of them asks for it. That is at least once
+// for each digest: about once a second, or once a minute in a space that sleeps.
 // Threads  Used only on the executor of the space.
 //
 // Folder lib/space/peers/: the links of a space. Read next: cluster_contact.hpp (who can be reached).
@@ -53,6 +53,7 @@ public:
     void congested(peer_number p, bool is);
     void suspected(peer_number p, bool is);
     void count(node_id const& node, bool counted);
+    void relay_between(std::set<node_id> const& nodes);
     /// No other nodes hold the space. So it is synced as soon as it has all entries of these, even if there are none.
     void await_only(std::set<node_id> const& holders);
     /// What the roster says: the number of other members that have a file, and of other nodes without one.
@@ -60,13 +61,15 @@ public:
     void receive(peer_number from, space_message&& content);
 
     // ---- time
-    /// Plans the next tick, unless one is planned that comes early enough.
+    /// Plans the tick that the machine and the features ask for, unless an earlier one is planned.
     void schedule();
     /// Cancels the tick. None is planned after the space has stopped or was shut out.
     void stop() { timer_->cancel(); }
     /// If this process was suspended, its links may have missed data. This has the node reconnect them then. A
-    /// space that has slept cannot tell, so it reports a change of contact too, and stays awake for a few seconds.
+    /// space that has slept cannot tell, so it stays awake for a few seconds, in which it reads what it has missed.
     void check_suspension();
+    /// Since when the space has looked at the time without a pause.
+    instant awake_since() const { return awake_since_; }
 
 private:
     space_context& context_;
@@ -77,7 +80,7 @@ private:
     std::unique_ptr<timer> timer_;
     instant tick_at_ = instant::max(); // max: no tick is planned
     instant slept_{};                  // the longest pause that was planned since the last check for a suspension
-    instant awake_until_{};
+    instant awake_since_ = instant::min() / 2, awake_until_{};
     std::optional<std::set<node_id>> holders_; // see await_only()
     bool was_full_ = false;                    // entries of peers were refused for lack of room
 
@@ -85,7 +88,8 @@ private:
     bool has_ended() const { return context_.is_stopped() || context_.state.is(run_stage::shut_out); }
     void act();
     void tick();
-    instant next_tick(instant now) const;
+    bool has_ticks() const { return contact_.links() && machine_ && !has_ended(); }
+    void tick_by(instant due);
     bool notice_pause();
 };
 
