@@ -4,18 +4,20 @@
 
 namespace dunlin {
 
-using objects_read = std::function<void(boost::system::error_code, std::vector<std::shared_ptr<object>> const&)>;
-
-/// Passes all objects of the type to `done`, also erased ones. If the space is destroyed first, `done` is not called.
-inline void read_all(std::shared_ptr<space_body> const& from, object_type& type, objects_read done,
-                     std::int64_t after = -1, std::vector<std::shared_ptr<object>> found = {}) {
-    auto add = [weak = std::weak_ptr(from), &type, done = std::move(done), found = std::move(found)](
+/// Passes `done` a map from the key of each live object to copy(its struct). The objects themselves cannot be kept,
+/// because they may be evicted after their page. If the space is destroyed first, `done` is not called.
+template <class Struct, class Copy, class Done, class Value = std::invoke_result_t<Copy, Struct const&>>
+void read_all(std::shared_ptr<space_body> const& from, Copy copy, Done done, std::int64_t after = -1,
+              std::map<std::string, Value> found = {}) {
+    constexpr std::size_t page_objects = 1024;
+    auto add = [weak = std::weak_ptr(from), copy, done = std::move(done), found = std::move(found)](
                    boost::system::error_code ec, auto const& page, std::int64_t last, bool end) mutable {
-        found.insert(found.end(), page.begin(), page.end());
-        if (ec || end) return done(ec, found);
-        if (auto space = weak.lock()) read_all(space, type, std::move(done), last, std::move(found));
+        for (auto& o : page)
+            if (o->live()) found.emplace(o->key, copy(*static_cast<Struct const*>(std::as_const(*o).value())));
+        if (ec || end) return done(ec, std::move(found));
+        if (auto space = weak.lock()) read_all<Struct>(space, copy, std::move(done), last, std::move(found));
     };
-    from->lister().list(&type, after, 1024, std::move(add));
+    from->lister().list(&from->type_of(struct_of<Struct>(), true), after, page_objects, std::move(add));
 }
 
 } // namespace dunlin

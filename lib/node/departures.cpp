@@ -194,21 +194,20 @@ void departures::look(std::vector<known_peer> const& roster, std::set<node_id> c
     members_ = members;
     ids_.clear();
     for (auto& p : known_) ids_.insert(p.node);
-    read_all(roster_, silent_type_, while_alive(std::weak_ptr(alive_), [this](auto ec, auto const& lines) {
-                 if (!stopped_ && !ec) lines_read(lines);
-             }));
+    auto line_of = [](silent_entry const& e) {
+        return attendance::line{std::chrono::milliseconds(e.since_ms.value()), e.others.value()};
+    };
+    read_all<silent_entry>(roster_, line_of, while_alive(std::weak_ptr(alive_), [this](auto ec, auto const& lines) {
+                               if (!stopped_ && !ec) lines_read(lines);
+                           }));
     advance();
 }
 
 /// Passes the records of silent nodes ("lines") to attendance_. Each record says since when a node is silent.
-void departures::lines_read(std::vector<std::shared_ptr<object>> const& lines) {
+void departures::lines_read(std::map<std::string, attendance::line> const& lines) {
     std::map<node_id, attendance::line> in_roster;
-    for (auto& o : lines) {
-        node_id n;
-        if (!o->live() || !read_hex(o->key, n)) continue;
-        auto& e = *static_cast<silent_entry const*>(static_cast<object const&>(*o).value());
-        in_roster[n] = {std::chrono::milliseconds(e.since_ms.value()), e.others.value()};
-    }
+    for (auto& [key, line] : lines)
+        if (node_id n; read_hex(key, n)) in_roster[n] = line;
     attendance_.read_roster(ids_, in_roster, now());
     if (!attendance_.all_there()) wake(look_interval);
 }

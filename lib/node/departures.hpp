@@ -89,7 +89,7 @@ private:
     using changed = std::function<void(bool was_possible)>;
     void change(
         object_type& type, node_id const& n, std::function<void(object&)> how, changed then = [](bool) {});
-    void lines_read(std::vector<std::shared_ptr<object>> const& lines);
+    void lines_read(std::map<std::string, attendance::line> const& lines);
     void write_lines();
     void remove_silent();
     void remove(node_id const& n, std::function<void(std::string const& problem)> then);

@@ -141,14 +141,19 @@ private:
     void refresh_soon(std::chrono::milliseconds delay);
     void refresh_when_synced(std::chrono::milliseconds at_most);
     void refresh(std::function<void()> then = {});
-    void each_entry(object_type* type, objects_read read);
     void roster_unreadable(boost::system::error_code ec);
     void send_members(std::shared_ptr<space_peers> const& side);
     bool all_registered() const;
-    using object_list = std::vector<std::shared_ptr<object>>;
-    void note_readers(object_list const& readers, object_list const& roster);
+    struct roster_row {
+        std::string name, address;
+        bool member = false;
+    };
+    using roster_rows = std::map<std::string, roster_row>; // by the key of the object
+    using rows_read = std::function<void(boost::system::error_code, roster_rows const&)>;
+    void read_rows(rows_read const& done);
+    void note_readers(std::map<std::string, std::uint64_t> const& readers, roster_rows const& roster);
     std::uint64_t kinds_of(node_id const& n) const;
-    void read_roster(object_list const& objects);
+    void read_roster(roster_rows const& rows);
     void register_nodes();
     void tell_cluster();
     void name_nodes(cluster_view& view) const;

@@ -11,15 +11,12 @@ namespace dunlin {
 /// must confirm each move of a bounded counter's rights.
 void node_body::count_members() {
     auto roster = spaces_.at("dunlin");
-    auto counted = while_alive(weak_from_this(), [this](auto ec, auto const& objects) {
+    auto counted = while_alive(weak_from_this(), [this](auto ec, auto const& rows) {
         if (ec || stopped_) return;
         cluster_view view;
         view.is_known = true;
-        for (auto& o : objects) {
-            auto& e = *static_cast<roster_entry const*>(static_cast<object const&>(*o).value());
-            if (node_id n; o->live() && read_hex(o->key, n) && n != id_)
-                (e.member ? view.members : view.others).insert(n);
-        }
+        for (auto& [key, is_member] : rows)
+            if (node_id n; read_hex(key, n) && n != id_) (is_member ? view.members : view.others).insert(n);
         view.absent = view.members;
         if (has_file()) view.members.insert(id_);
         cluster_ = view;
@@ -29,7 +26,8 @@ void node_body::count_members() {
                 s->features().closer.cluster_is(view);
             });
     });
-    read_all(roster, roster->type_of(struct_of<roster_entry>(), true), counted);
+    read_all<roster_entry>(
+        roster, [](roster_entry const& e) { return bool(e.member); }, counted);
 }
 
 void node_body::start_links() {

@@ -41,43 +41,53 @@ void node_links::refresh_when_synced(std::chrono::milliseconds at_most) {
                                     }));
 }
 
+// A node that is missing among the guests counts as a member, and one without a reader_entry as an older release. So a
+// failure of the file ends the reading, and a damaged row leaves what was known.
 void node_links::refresh(std::function<void()> then) {
-    auto read = [this, then](auto ec, auto const& objects) {
+    auto end = [this, then = std::move(then)](boost::system::error_code ec, roster_rows const& rows) {
         if (ec && !leaving_) roster_unreadable(ec);
         if (!ec && !leaving_) {
-            read_roster(objects);
+            read_roster(rows);
             sponsor();
         }
         if (then) then();
     };
-    // A node that is missing in these two lists counts as a member, or as an older release. So a failure of the file
-    // ends the reading, and a damaged row leaves what was known.
-    each_entry(guest_type_, [this, read](auto guests_ec, auto const& guests) {
-        if (guests_ec.category() == store_category()) return read(guests_ec, guests);
-        if (!guests_ec) guests_.clear();
-        for (auto& o : guests)
-            if (node_id n; o->live() && read_hex(o->key, n)) guests_.insert(n);
-        // A node's reader_entry is written before its roster_entry, so it must be read after it.
-        each_entry(roster_type_, [this, read](auto roster_ec, auto const& roster) {
-            if (roster_ec) return read(roster_ec, roster);
-            each_entry(reader_type_, [this, read, roster](auto readers_ec, auto const& readers) {
-                if (readers_ec.category() == store_category()) return read(readers_ec, readers);
-                has_all_readers_ = !readers_ec;
-                note_readers(readers, roster);
-                read(boost::system::error_code(), roster);
-            });
-        });
-    });
+    auto guests_read = [this, end](boost::system::error_code ec, std::map<std::string, bool> const& guests) {
+        if (ec.category() == store_category()) return end(ec, {});
+        if (!ec) guests_.clear();
+        for (auto& [key, is] : guests)
+            if (node_id n; read_hex(key, n)) guests_.insert(n);
+        read_rows(end);
+    };
+    read_all<guest_entry>(
+        roster_space_, [](guest_entry const&) { return true; }, while_alive(std::weak_ptr(alive_), guests_read));
+}
+
+/// A node's reader_entry is written before its roster_entry, so it must be read after it.
+void node_links::read_rows(rows_read const& done) {
+    auto row_of = [](roster_entry const& e) { return roster_row{e.name.value(), e.address.value(), bool(e.member)}; };
+    auto roster_read = [this, done](boost::system::error_code ec, roster_rows rows) {
+        if (ec) return done(ec, rows);
+        auto readers_read = [this, done, rows = std::move(rows)](auto readers_ec, auto const& readers) {
+            if (readers_ec.category() == store_category()) return done(readers_ec, rows);
+            has_all_readers_ = !readers_ec;
+            note_readers(readers, rows);
+            done({}, rows);
+        };
+        read_all<reader_entry>(
+            roster_space_, [](reader_entry const& e) { return e.kinds.value(); },
+            while_alive(std::weak_ptr(alive_), std::move(readers_read)));
+    };
+    read_all<roster_entry>(roster_space_, row_of, while_alive(std::weak_ptr(alive_), roster_read));
 }
 
 /// A guest may have erased both of its objects since `roster` was read. So a record stays while the roster names it.
-void node_links::note_readers(object_list const& readers, object_list const& roster) {
+void node_links::note_readers(std::map<std::string, std::uint64_t> const& readers, roster_rows const& roster) {
     auto before = std::exchange(readers_, {});
-    for (auto& o : roster)
-        if (node_id n; read_hex(o->key, n) && before.contains(n)) readers_[n] = before[n];
-    for (auto& o : readers)
-        if (node_id n; o->live() && read_hex(o->key, n))
-            readers_[n] = static_cast<reader_entry const*>(std::as_const(*o).value())->kinds;
+    for (auto& [key, row] : roster)
+        if (node_id n; read_hex(key, n) && before.contains(n)) readers_[n] = before[n];
+    for (auto& [key, kinds] : readers)
+        if (node_id n; read_hex(key, n)) readers_[n] = kinds;
 }
 
 /// Which kinds of fields a node in the roster can read. Only a node of the first release has no reader_entry. But while
@@ -87,11 +97,6 @@ std::uint64_t node_links::kinds_of(node_id const& n) const {
     if (has_all_readers_) return 0;
     auto before = std::ranges::find(roster_, n, &known_peer::node);
     return before == roster_.end() ? kinds_known : before->kinds;
-}
-
-/// Reads all objects of one type in the roster's space. `read` is not called if this node_links is destroyed first.
-void node_links::each_entry(object_type* type, objects_read read) {
-    read_all(roster_space_, *type, while_alive(std::weak_ptr(alive_), std::move(read)));
 }
 
 void node_links::write_guest_entry() {
@@ -128,18 +133,17 @@ void node_links::send_members(std::shared_ptr<space_peers> const& side) {
     boost::asio::post(side->executor(), [side, others, guests, whole = whole_] { side->count(others, guests, whole); });
 }
 
-void node_links::read_roster(object_list const& objects) {
+void node_links::read_roster(roster_rows const& rows) {
     std::vector<known_peer> now;
     std::set<node_id> members;
-    for (auto& o : objects) {
+    for (auto& [key, e] : rows) {
         node_id id;
         // Skip removed nodes: a node of an older release may have added them to the roster again.
-        if (!o->live() || !read_hex(o->key, id) || departures_->is_removed(id)) continue;
-        auto& e = *static_cast<roster_entry const*>(static_cast<object const&>(*o).value());
+        if (!read_hex(key, id) || departures_->is_removed(id)) continue;
         known_peer p;
         p.node = id;
-        p.name = e.name.value();
-        if (!e.address.value().empty()) p.addresses.push_back(e.address.value());
+        p.name = e.name;
+        if (!e.address.empty()) p.addresses.push_back(e.address);
         if (e.member) members.insert(id);
         p.kinds = kinds_of(id);
         if (id != node_.id()) mesh_.learn(p, peers::source::roster);

@@ -52,14 +52,15 @@ void space_directory::mark_changed(std::string const& space) {
 }
 
 void space_directory::read_everything() {
-    read_all(roster_, type_, while_running([this](boost::system::error_code ec, auto const& objects) {
-                 if (ec) return read_again_->expires_after(directory_retry, [this] { read_everything(); });
-                 for (auto& [space, nodes] : std::exchange(holders_, {})) changed_.insert(space);
-                 entries_.clear();
-                 for (auto& o : objects) read(*o);
-                 for (auto& [space, what] : wanted_) unwritten_.insert(space);
-                 has_read();
-             }));
+    read_all<holder_entry>(roster_, row_of, while_running([this](boost::system::error_code ec, auto const& rows) {
+                               if (ec)
+                                   return read_again_->expires_after(directory_retry, [this] { read_everything(); });
+                               for (auto& [space, nodes] : std::exchange(holders_, {})) changed_.insert(space);
+                               entries_.clear();
+                               for (auto& [key, one] : rows) read(key, one);
+                               for (auto& [space, what] : wanted_) unwritten_.insert(space);
+                               has_read();
+                           }));
 }
 
 void space_directory::read_next_change() {
@@ -68,22 +69,22 @@ void space_directory::read_next_change() {
         is_reading_ = true;
         if (c->key.empty()) return read_everything(); // more has changed than the watch can list
         roster_->open(type_, c->key, [this, alive = std::weak_ptr(alive_), space = roster_](auto failed, object* o) {
-            if (alive.lock() && !failed) read(*o);
+            if (alive.lock() && !failed)
+                read(o->key, o->live() ? row_of(*static_cast<holder_entry const*>(std::as_const(*o).value())) : row());
             if (!failed) space->unpin(*o);
             if (alive.lock()) failed ? read_everything() : has_read();
         });
     }));
 }
 
-void space_directory::read(object const& o) {
+void space_directory::read(std::string const& key, row const& content) {
     node_id n;
-    if (!read_hex(std::string_view(o.key).substr(0, node_digits), n)) return;
-    erase(n, o.key);
-    auto& entry = *static_cast<holder_entry const*>(o.value());
-    auto const space = entry.space.value();
-    if (!o.live() || !entry.stay.value() || o.key != holder_key(n, space)) return;
-    entries_[n][o.key] = space;
-    holders_[space][n] = entry.stay.value();
+    if (!read_hex(std::string_view(key).substr(0, node_digits), n)) return;
+    erase(n, key);
+    auto& space = content.space;
+    if (!content.stay || key != holder_key(n, space)) return;
+    entries_[n][key] = space;
+    holders_[space][n] = content.stay;
     changed_.insert(space);
     if (n == self() && is_pending(space)) unwritten_.insert(space);
 }

@@ -45,6 +45,10 @@ public:
     void forget(node_id const& n);
 
 private:
+    struct row {
+        std::string space;
+        std::uint64_t stay = 0; // 0: the object is absent
+    };
     struct wish {
         std::uint64_t stay = 0; // 0: no entry
         bool is_any_stay_enough = false, is_being_written = false;
@@ -67,7 +71,8 @@ private:
     template <class F> auto while_running(F f) { return while_alive(std::weak_ptr(alive_), std::move(f)); }
     void read_everything();
     void read_next_change();
-    void read(object const& o);
+    static row row_of(holder_entry const& e) { return {e.space.value(), e.stay.value()}; }
+    void read(std::string const& key, row const& content);
     void erase(node_id const& n, std::string const& key);
     void has_read();
     void want(std::string const& space, wish what);

@@ -6,6 +6,12 @@ namespace {
 
 void slow_saves(std::size_t, dunlin::options& o) { o.save_delay(5s); }
 
+void even_network(cluster& c) {
+    dunlin::sim::faults even;
+    even.delay_mean = 1us;
+    c.wire().set_faults(even);
+}
+
 /// How long it takes to run `f` at node i.
 template <class F> nanoseconds time_of(cluster& c, std::size_t i, F f) {
     auto const began = c.time().now();
@@ -89,7 +95,7 @@ TEST(save_delay, has_limits) {
 
 TEST(gathered_pushes, share_messages_and_arrive_within_5_ms) {
     cluster c(2, seed(7));
-    c.wire().set_faults({.delay_mean = 1us});
+    even_network(c);
     c.advance(3s);
     auto const before = c.wire().carried_segments();
     for (long k = 1; k <= 2000; ++k) {
@@ -106,7 +112,7 @@ TEST(gathered_pushes, share_messages_and_arrive_within_5_ms) {
 
 TEST(gathered_pushes, do_not_slow_a_program_that_waits_for_each_change) {
     cluster c(2, seed(8));
-    c.wire().set_faults({.delay_mean = 1us});
+    even_network(c);
     c.advance(3s);
     int slow = 0;
     for (long k = 1; k <= 2000; ++k) {
