@@ -10,9 +10,10 @@ constexpr std::pair<node_errc, char const*> messages[] = {
      "dunlin.node.overloaded: changes are made faster than the disk can save them; this one was not made; co_await "
      "node.ready() and try again"},
     {node_errc::memory_full,
-     "dunlin.node.memory_full: refs keep so many objects in memory that options.memory is used up, or an index needs "
-     "more than half of it; drop refs that you do not need (a key<T> names an object without keeping it in memory), "
-     "or raise options.memory"},
+     "dunlin.node.memory_full: refs keep so many objects in memory that the limit is reached, or an index needs "
+     "more than half of options.memory; drop refs that you do not need (a key<T> names an object without keeping it in "
+     "memory), "
+     "or raise options.memory or options.node_memory"},
     {node_errc::timed_out,
      "dunlin.node.timed_out: not confirmed before the deadline; nothing was undone: the change is kept, and will "
      "still be saved and sent to the peers"},

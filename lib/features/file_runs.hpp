@@ -50,7 +50,8 @@ public:
             auto run = in.u32();
             all.runs_.emplace_back(run, in.u32());
         }
-        all.has_met_holders = in.left() && in.u8() == 1;
+        all.has_met_holders = in.left() != 0;
+        if (all.has_met_holders && in.u8() != 1) return {};
         return in.finished() ? all : file_runs();
     }
 };

@@ -7,7 +7,7 @@ namespace dunlin {
 using namespace std::chrono_literals;
 
 /// Witnesses protect a move only as long as the members change slowly. But the holders of a space come and go, and this
-/// node may have dropped a copy whose spends only one of them has kept. So each new copy must hear from all of them once.
+/// node may have dropped a copy whose spends only one of them has kept. So a new copy must hear from all of them once.
 bool rights::knows_own_past() {
     if (record_.has_met_holders() || !context_.setup.has_own_members) return true;
     if (!has_file_ && table_.id(self_).run == 1) return true; // the first run of a new node

@@ -44,8 +44,10 @@ std::string node_body::status() {
                 vector[hex_of(w.node).substr(0, 8) + "/" + std::to_string(w.run)] = n;
             }
     }
-    auto& roster = out["roster"].emplace_array();
+    // Adding a key may move the others, so both are added before a reference is taken.
+    out["roster"].emplace_array();
     auto& list = out["links"].emplace_array();
+    auto& roster = out["roster"].as_array();
     if (!links_) return json_text(std::move(out));
     for (auto& p : links_->roster()) {
         auto& one = roster.emplace_back(boost::json::object()).as_object();

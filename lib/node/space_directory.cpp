@@ -14,6 +14,16 @@ std::string holder_key(node_id const& n, std::string const& space) {
     name.update(space);
     return hex_of(n) + to_hex(view_of(name.finish()));
 }
+
+/// Unpins an entry. An erased one leaves memory and the file at once, because its key will hardly be used again.
+void let_go(space_body& roster, object& o) {
+    auto& type = *o.type;
+    auto const key = o.key;
+    roster.unpin(o);
+    auto const left = roster.find(type, key);
+    if (left && !left->pins && !left->leaving && !left->live() && roster.context().state.allows(activity::evict))
+        roster.objects().evict(*left);
+}
 } // namespace
 
 space_directory::space_directory(std::shared_ptr<space_body> roster, std::function<void()> on_current)
@@ -71,7 +81,7 @@ void space_directory::read_next_change() {
         roster_->open(type_, c->key, [this, alive = std::weak_ptr(alive_), space = roster_](auto failed, object* o) {
             if (alive.lock() && !failed)
                 read(o->key, o->live() ? row_of(*static_cast<holder_entry const*>(std::as_const(*o).value())) : row());
-            if (!failed) space->unpin(*o);
+            if (!failed) let_go(*space, *o);
             if (alive.lock()) failed ? read_everything() : has_read();
         });
     }));

@@ -21,6 +21,29 @@ TEST(gateway_server, an_object_is_read_changed_and_erased) {
     EXPECT_EQ(g.get(home).status(), 404);
 }
 
+asio::awaitable<void> open_match(dunlin::node& n) {
+    auto const match = n.space("match");
+    dunlin::ref<page> p = co_await match.open<page>("home");
+    p->title = "Match";
+}
+asio::awaitable<void> drop_match(dunlin::node& n) {
+    auto const match = n.space("match");
+    auto const how = dunlin::drop_options().copies_left(0);
+    co_await match.drop(how);
+}
+
+TEST(gateway_server, a_space_is_served_only_while_it_is_open) {
+    running g;
+    std::string const in_match = "/v1/match/page/home";
+    for (int round = 0; round < 2; ++round) {
+        g.run(open_match(g.node()));
+        EXPECT_EQ(g.patch(in_match, add_visits(2)).json().at("visits"), 2);
+        g.run(drop_match(g.node()));
+        EXPECT_EQ(g.get(in_match).status(), 404);
+        EXPECT_EQ(g.patch(in_match, add_visits(1)).status(), 404);
+    }
+}
+
 TEST(gateway_server, several_operations_are_made_together_or_not_at_all) {
     running g;
     auto half_wrong = g.patch(home, "[" + add_visits(1) + R"(,{"op":"add","path":"/nothing","value":1}])");

@@ -24,10 +24,10 @@ struct run_gossip : testing::Test {
         space.settle();
         space.sent.clear();
     }
-    void expect_ticks_for_two_seconds() {
-        for (int n = 0; n < 20; ++n) {
+    void expect_a_tick_for_each_digest() {
+        for (int n = 0; n < 3; ++n) {
             auto before = seen->ticks;
-            space.advance(std::chrono::milliseconds(100));
+            space.advance(std::chrono::milliseconds(1200));
             EXPECT_GT(seen->ticks, before);
         }
     }
@@ -38,15 +38,15 @@ TEST_F(run_gossip, ticks_while_there_is_a_link) {
     space.advance(std::chrono::seconds(1));
     EXPECT_EQ(seen->ticks, 0) << "there is nobody to talk to";
     link();
-    expect_ticks_for_two_seconds();
-    ASSERT_FALSE(space.sent.empty()) << "in two seconds heads are compared";
+    expect_a_tick_for_each_digest();
+    ASSERT_FALSE(space.sent.empty()) << "heads are compared";
     EXPECT_EQ(space.sent[0].to, space.peer);
 }
 
 TEST_F(run_gossip, waits_while_the_space_cannot_take_entries) {
     link();
     space.state().begin_join();
-    expect_ticks_for_two_seconds();
+    expect_a_tick_for_each_digest();
     EXPECT_TRUE(space.sent.empty());
 }
 

@@ -221,7 +221,7 @@ TEST_F(peers_test, strangers_cannot_fill_it) {
     }
     EXPECT_LE(p.known().size(), 1024u);
     known_peer many{node(77), "y", {}};
-    peers q(node(5));
+    peers q(node(5), {.links = 64});
     for (int i = 0; i < 100; ++i) {
         many.addresses = {"g" + std::to_string(i) + ":1"};
         q.learn(many);

@@ -56,7 +56,7 @@ TEST(confirmed_changes, stay_if_an_earlier_process_had_a_failed_sync) {
 // The checkpoint of the reopened file ends half way, because the database cannot grow.
 TEST(confirmed_changes, stay_after_a_failed_sync_a_full_disk_and_a_power_cut) {
     for (std::uint64_t room = 0; room < 100'000; room += 8'192) {
-        cluster c(1, seed(1));
+        cluster c(1, seed(1), [](std::size_t, dunlin::options& o) { o.save_delay(0s); });
         add_one(c, 0);
         c.advance(5s); // the idle store checkpoints the WAL
         c.disk(0).add(disk_fault(on_sync, 1).dropping());

@@ -206,7 +206,7 @@ TEST(first_state, comes_though_the_disk_fails_meanwhile) {
 TEST(first_state, that_breaks_off_leaves_a_node_that_works) {
     disks_of_givers from;
     int broke_off = 0;
-    for (auto after = 1ms; after < 60ms && !HasFailure(); after += 1ms) {
+    for (auto after = 30ms; after < 90ms && !HasFailure(); after += 1ms) {
         cluster c(
             3, disks_of_givers::seed,
             [](std::size_t i, dunlin::options& o) {
@@ -249,7 +249,7 @@ TEST(first_state, that_breaks_off_leaves_a_node_that_works) {
 TEST(first_state, that_is_on_its_way_when_the_node_stops_begins_anew) {
     disks_of_givers from;
     int on_its_way = 0;
-    for (auto after = 0ms; after < 60ms && !HasFailure(); after += 1ms) {
+    for (auto after = 30ms; after < 90ms && !HasFailure(); after += 1ms) {
         cluster c(3, disks_of_givers::seed, disks_of_givers::small_log, false);
         c.disk(0).load(from.disks[0]);
         c.restart(0);

@@ -40,11 +40,13 @@ TEST(holes, in_the_log_are_filled_though_the_file_fails_meanwhile) {
         auto before = c.disk(1).counts.fired;
         c.disk(1).add({dunlin::sim::on_write | dunlin::sim::on_sync, nth});
         c.heal();
+        while (!c.node(1).space("main").body()->gossip().contact().links()) c.advance(10ms);
         c.advance(900ms);
         fired = c.disk(1).counts.fired > before;
         c.partition({1}, {0, 2}); // so node 1 falls behind and needs a second state
         for (int k = 0; k < 40; ++k)
-            change(c, 0, "filler", [&](player& p) { p.name = std::string(1500, char('a' + k % 26)); }, true);
+            change(
+                c, 0, "filler", [&](player& p) { p.name = std::string(1500, char('a' + k % 26)); }, true);
         c.heal();
         c.advance(3s);
         c.disk(1).clear_faults();
@@ -65,7 +67,9 @@ TEST(holes, in_the_log_are_filled_though_the_file_fails_meanwhile) {
 TEST(holes, that_are_gone_again_do_not_let_an_older_state_in) {
     cluster c(3, seed(48));
     auto add_one = [&](int keys) {
-        for (int k = 0; k < keys; ++k) change(c, 2, "p" + std::to_string(k), [](player& p) { p.score += 1; }, true);
+        for (int k = 0; k < keys; ++k)
+            change(
+                c, 2, "p" + std::to_string(k), [](player& p) { p.score += 1; }, true);
     };
     add_one(5);
     ASSERT_SETTLES(c);
@@ -112,14 +116,17 @@ TEST(holes, that_are_gone_again_do_not_let_an_older_state_in) {
 // 1 joins a state, the old row must not make it lose the object.
 TEST(holes, that_were_mended_do_not_take_an_object_away_when_a_state_comes) {
     cluster c(3, seed(49), [](std::size_t, dunlin::options& o) { o.log_budget(32 << 10); });
-    for (int k = 0; k < 5; ++k) change(c, 0, "p" + std::to_string(k), [](player& p) { p.score += 7; }, true);
+    for (int k = 0; k < 5; ++k)
+        change(
+            c, 0, "p" + std::to_string(k), [](player& p) { p.score += 7; }, true);
     ASSERT_SETTLES(c);
     c.stop(1);
     ASSERT_EQ(
         change_file(c, 1, "INSERT INTO quarantine SELECT 1000, h, 0, type, key, x'' FROM object WHERE key = x'7033'"),
         1);
     for (int k = 0; k < 60; ++k)
-        change(c, 0, "filler", [&](player& p) { p.name = std::string(1500, char('a' + k % 26)); }, true);
+        change(
+            c, 0, "filler", [&](player& p) { p.name = std::string(1500, char('a' + k % 26)); }, true);
     c.advance(5s);
     ASSERT_GT(cut_entries(c, 0), 20u) << "only a state can help";
     c.restart(1);
@@ -136,7 +143,8 @@ TEST(holes, in_the_log_of_a_node_that_is_alone_are_told_and_left) {
     c.advance(5s);
     EXPECT_TRUE(told(c, 0, "no other member has"));
     EXPECT_EQ(score(c, 0, "p11"), 12);
-    change(c, 0, "p11", [](player& p) { p.score += 1; }, true);
+    change(
+        c, 0, "p11", [](player& p) { p.score += 1; }, true);
     c.kill(0);
     c.restart(0);
     c.advance(5s); // after each start, the node first has to find that it has no peers
@@ -157,10 +165,13 @@ TEST(holes, in_the_log_of_a_node_without_links_are_left) {
 // node 1 must not send them when node 0 pulls. New changes must still reach node 0.
 TEST(holes, in_what_no_peer_has_do_not_end_pulling) {
     cluster c(2, seed(50));
-    change(c, 0, "shared", [](player& p) { p.score += 1; }, true);
+    change(
+        c, 0, "shared", [](player& p) { p.score += 1; }, true);
     ASSERT_SETTLES(c);
     c.partition({1}, {0});
-    for (int k = 0; k < 8; ++k) change(c, 1, "own" + std::to_string(k), [](player& p) { p.score += 1; }, true);
+    for (int k = 0; k < 8; ++k)
+        change(
+            c, 1, "own" + std::to_string(k), [](player& p) { p.score += 1; }, true);
     c.kill(1);
     ASSERT_EQ(
         change_file(c, 1, "UPDATE log SET bytes = zeroblob(length(bytes)) WHERE id = (SELECT max(id) - 4 FROM log)"),
@@ -171,7 +182,8 @@ TEST(holes, in_what_no_peer_has_do_not_end_pulling) {
     ASSERT_SETTLES(c);
     for (int k = 0; k < 2; ++k) {
         c.partition({1}, {0});
-        change(c, 1, "late", [](player& p) { p.score += 1; }, true);
+        change(
+            c, 1, "late", [](player& p) { p.score += 1; }, true);
         c.heal();
         ASSERT_SETTLES(c);
         EXPECT_EQ(score(c, 0, "late"), k + 1);
@@ -195,7 +207,8 @@ TEST(holes, in_the_last_row_are_not_found_again) {
     EXPECT_EQ(score(c, 0, "p4"), 5);
     auto before = found();
     EXPECT_GT(before, 0);
-    change(c, 0, "p4", [](player& p) { p.score += 1; }, true);
+    change(
+        c, 0, "p4", [](player& p) { p.score += 1; }, true);
     c.kill(0);
     c.restart(0);
     c.advance(5s);
@@ -287,7 +300,8 @@ void expect_no_replay_after_a_join(void (*go_away)(cluster&), void (*come_back)(
     fill_log(c, 0);
     erase(c, 0, "alice");
     erase(c, 0, "carol");
-    change(c, 0, "bob", [](player& p) { p.friends.erase("x"); }, true);
+    change(
+        c, 0, "bob", [](player& p) { p.friends.erase("x"); }, true);
     c.advance(10s);
     come_back(c);
     ASSERT_SETTLES(c);
@@ -320,9 +334,11 @@ TEST(holes, that_a_joined_state_left_are_not_filled_from_rows_of_the_same_run) {
 // continued from that file, it would undo changes that its peers know. So it must refuse to open objects.
 TEST(holes, at_the_end_of_the_file_are_not_taken_for_what_was_saved) {
     cluster c(3, seed(45), little_memory);
-    change(c, 1, "alice", [](player& p) { p.score += 1; }, true);
+    change(
+        c, 1, "alice", [](player& p) { p.score += 1; }, true);
     c.advance(5s); // SQLite checkpoints the WAL
-    change(c, 1, "alice", [](player& p) { p.score += 10; }, true);
+    change(
+        c, 1, "alice", [](player& p) { p.score += 10; }, true);
     crowd_out(c);
     ASSERT_SETTLES(c);
     c.disk(1).flip_at_rest("node.db-wal", (32 + 24 + 2000) * 8);
@@ -345,9 +361,12 @@ TEST(holes, at_the_end_of_the_file_are_not_taken_for_what_was_saved) {
 // notices the loss when it reopens the file, and asks for a restart.
 TEST(holes, at_the_end_of_the_file_end_the_saving_until_a_restart) {
     cluster c(3, seed(44));
-    change(c, 1, "early", [](player& p) { p.score += 1; }, true);
+    change(
+        c, 1, "early", [](player& p) { p.score += 1; }, true);
     c.advance(5s); // SQLite checkpoints the WAL
-    for (int k = 0; k < 12; ++k) change(c, 1, "p" + std::to_string(k), [](player& p) { p.score += 1; }, true);
+    for (int k = 0; k < 12; ++k)
+        change(
+            c, 1, "p" + std::to_string(k), [](player& p) { p.score += 1; }, true);
     c.disk(1).flip_at_rest("node.db-wal", (32 + 24 + 2000) * 8);
     c.disk(1).add({dunlin::sim::on_sync, 1});
     change(c, 1, "last", [](player& p) { p.score += 1; });
@@ -366,10 +385,12 @@ TEST(holes, in_a_wal_that_was_checked_in_when_the_file_was_opened_again_take_not
     int again = 0;
     for (unsigned nth = 0; nth < 60; ++nth) {
         cluster c(3, seed(46), little_memory);
-        change(c, 1, "alice", [](player& p) { p.score += 1; }, true);
+        change(
+            c, 1, "alice", [](player& p) { p.score += 1; }, true);
         c.advance(5s); // SQLite checkpoints the WAL
         for (int k = 0; k < 12; ++k)
-            change(c, 1, k % 2 ? "alice" : "q" + std::to_string(k), [](player& p) { p.score += 1; }, true);
+            change(
+                c, 1, k % 2 ? "alice" : "q" + std::to_string(k), [](player& p) { p.score += 1; }, true);
         crowd_out(c);
         ASSERT_SETTLES(c);
         c.disk(1).add({dunlin::sim::on_sync, 1});

@@ -157,7 +157,7 @@ TEST(life, of_a_node_may_end_while_a_tool_asks_and_the_node_stops) {
 
 TEST(life, of_a_file_may_be_longer_than_that_of_its_node) {
     lone l;
-    l.make(on_file(), true);
+    l.make(on_file().save_delay(0s), true);
     l.call([&](dunlin::node& n) { n.space("shop", l.run.make_executor()); });
     l.complete([](dunlin::node& n) -> awaitable<void> {
         dunlin::ref<player> p = co_await n.open<player>("alice");

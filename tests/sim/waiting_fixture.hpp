@@ -130,7 +130,9 @@ struct alone {
     dunlin::ref<player> here;
     waiter one;
 
-    alone() : c(2, seed(31), [](std::size_t, dunlin::options& o) { o.log_budget(64 << 10); }, false) {
+    alone()
+        : c(
+              2, seed(31), [](std::size_t, dunlin::options& o) { o.log_budget(64 << 10); }, false) {
         c.partition({0}, {1});
         c.restart(0);
         c.restart(1);
@@ -148,7 +150,7 @@ struct alone {
         c.run(1, [this](node& n) -> awaitable<void> {
             here->score += 1;
             n.seal();
-            co_await c.time().sleep(10ms); // the sync has begun
+            co_await c.time().sleep(110ms); // the save_delay has passed, and the sync has begun
         });
     }
     ~alone() { here = {}; }
