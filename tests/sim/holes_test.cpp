@@ -41,7 +41,7 @@ TEST(holes, in_the_log_are_filled_though_the_file_fails_meanwhile) {
         c.disk(1).add({dunlin::sim::on_write | dunlin::sim::on_sync, nth});
         c.heal();
         while (!c.node(1).space("main").body()->gossip().contact().links()) c.advance(10ms);
-        c.advance(900ms);
+        c.advance(1300ms); // the join begins at the next digest
         fired = c.disk(1).counts.fired > before;
         c.partition({1}, {0, 2}); // so node 1 falls behind and needs a second state
         for (int k = 0; k < 40; ++k)

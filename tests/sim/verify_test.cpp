@@ -247,7 +247,6 @@ TEST(verify, compares_objects_that_are_larger_than_a_page) {
             for (char n = 'a'; n < 'm'; ++n) p.friends.insert(std::string(60'000, n));
         });
     ASSERT_SETTLES(c);
-    c.advance(5s); // for the checkpoint, so that the log does not bring the row back
     lose_rows(c, 1, "p2");
     c.advance(1s);
     auto round = verify(c, 0).at("rounds").at(1);

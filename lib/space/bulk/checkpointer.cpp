@@ -65,7 +65,9 @@ bool checkpointer::has_written_all() const {
 void checkpointer::finish() {
     constexpr std::size_t bytes_max = 4 << 20;
     if (!is_possible() || turns_.in_atomic() || file_->half_full() || !objects_.deltas().are_few()) return;
-    if (stage_ == stage::idle && log_.written_bytes() == log_bytes_before_) return;
+    // A checkpoint does not cover the entries that still waited for their commit when it ended.
+    bool is_covered = log_.all_saved() && log_.entries().last_row() <= log_.checkpoint_row();
+    if (stage_ == stage::idle && log_.written_bytes() == log_bytes_before_ && is_covered) return;
     auto& saver = objects_.saver();
     bool are_few = saver.unsaved().are_at_most(context_.setup.thresholds.checkpoint_at_stop_objects, bytes_max);
     if (rare_path<"checkpoint: too much has changed for one at a stop">(!are_few)) return;
