@@ -139,8 +139,10 @@ void entry_log::begin(version_vector const& heads) {
     forget_above(heads);
     auto rows = held_by_rows();
     for (std::uint32_t s = 0; s < heads.size(); ++s) {
-        auto first = s < rows.size() ? rows[s].first : 0;
-        if (heads[s]) last_dropped_.raise(s, first ? first - 1 : heads[s]);
+        if (!heads[s]) continue;
+        // If the writer's last entries came with a state, the rows end before its head, and help nobody.
+        bool const reaches_head = s < rows.size() && rows[s].last == heads[s];
+        last_dropped_.raise(s, reaches_head ? rows[s].first - 1 : heads[s]);
     }
 }
 

@@ -8,31 +8,32 @@ using dunlin::version_vector;
 
 TEST(entry_log, answers_from_the_first_number_after_the_last_gap) {
     entry_log log;
-    version_vector heads;
-    for (std::uint32_t slot : {1, 2, 3}) heads.raise(slot, 60);
     // Returns the writer's last dropped entry, as a node would find it if it started with the rows added so far.
-    auto last_dropped = [&](std::uint32_t slot) {
+    auto last_dropped = [&](std::uint32_t slot, std::uint64_t head) {
+        version_vector heads;
+        heads.raise(slot, head);
         auto begun = log;
         begun.begin(heads);
         return begun.last_dropped()[slot];
     };
-    EXPECT_EQ(last_dropped(1), 60u) << "nothing of it is in the log";
+    EXPECT_EQ(last_dropped(1, 60), 60u) << "nothing of it is in the log";
     log.row_found(10, {{1, 1, 3}, {2, 1, 1}});
     log.row_found(11, {{1, 4, 6}});
-    EXPECT_EQ(last_dropped(1), 0u);
-    EXPECT_EQ(last_dropped(2), 0u);
-    EXPECT_EQ(last_dropped(3), 60u);
-    log.row_found(12, {{1, 50, 52}}); // entries 7 to 49 came with a peer's state, so no log row has them
-    EXPECT_EQ(last_dropped(1), 49u) << "what stands before the gap helps nobody who lacks the gap";
-    EXPECT_EQ(last_dropped(2), 0u);
+    EXPECT_EQ(last_dropped(1, 6), 0u);
+    EXPECT_EQ(last_dropped(2, 1), 0u);
+    EXPECT_EQ(last_dropped(3, 60), 60u);
+    EXPECT_EQ(last_dropped(1, 49), 49u) << "entries 7 to 49 came with a peer's state, so no log row has them";
+    log.row_found(12, {{1, 50, 52}});
+    EXPECT_EQ(last_dropped(1, 52), 49u) << "what stands before the gap helps nobody who lacks the gap";
+    EXPECT_EQ(last_dropped(2, 1), 0u);
     log.row_found(13, {{2, 9, 9}, {1, 53, 53}});
-    EXPECT_EQ(last_dropped(1), 49u);
-    EXPECT_EQ(last_dropped(2), 8u);
+    EXPECT_EQ(last_dropped(1, 53), 49u);
+    EXPECT_EQ(last_dropped(2, 9), 8u);
     log.row_found(14, {{2, 10, 10}});
-    EXPECT_EQ(last_dropped(2), 8u);
+    EXPECT_EQ(last_dropped(2, 10), 8u);
     log.rows_were_cut(14);
-    EXPECT_EQ(last_dropped(2), 9u);
-    EXPECT_EQ(last_dropped(1), 60u);
+    EXPECT_EQ(last_dropped(2, 10), 9u);
+    EXPECT_EQ(last_dropped(1, 60), 60u);
     EXPECT_EQ(log.last_dropped()[1], 53u);
     EXPECT_EQ(log.last_dropped()[2], 9u);
 }
