@@ -20,12 +20,15 @@ std::chrono::milliseconds roster_pause(bool peer_waits, bool is_remote) {
     return std::chrono::milliseconds(!peer_waits ? 50 : is_remote ? 5 : 0);
 }
 
-/// How long a node waits after a new link before it adds the peer to the roster. The pause grows with the number of
-/// links. So if a new node has reached several nodes, the one with the fewest links adds it first. A node whose roster
-/// is not up to date waits one `step` longer, so that the peer's first messages can arrive.
-std::chrono::milliseconds sponsor_pause(std::size_t links, bool has_whole_roster) {
-    constexpr std::chrono::milliseconds step{5}, longest{300};
-    return std::min(step * int(has_whole_roster ? links - 1 : links), longest);
+/// How long a node waits after a new link before it adds the peer to the roster. One node is enough, so they take
+/// turns, in the order of their ids from the peer's id on. A node whose roster is not up to date waits one `step`
+/// longer, so that the peer's first messages can arrive.
+std::chrono::milliseconds sponsor_pause(node_id const& self, node_id const& peer,
+                                        std::map<node_id, known_peer> const& linked, bool has_whole_roster) {
+    constexpr std::chrono::milliseconds step{5};
+    auto const place = [&](node_id const& n) { return std::pair(n < peer, n); };
+    auto const is_ahead = [&](auto& one) { return one.first != peer && place(one.first) < place(self); };
+    return step * (std::ranges::count_if(linked, is_ahead) + (has_whole_roster ? 0 : 1));
 }
 
 /// Reports the changes of the roster's space, except those of the directory. These come with each new space, and must
@@ -92,12 +95,17 @@ node_links::node_links(node_body& node)
                 troubles_.over_at(std::string(host_of(a)));
                 troubles_.over("link " + a);
             }
-        } else
+        } else {
             linked_.erase(p.node);
+            sponsor_at_.erase(p.node);
+        }
         if (!leaving_) node_.alarm(link_event(p, up));
         departures_->linked(p.node, up);
         tell_cluster();
-        if (up) refresh_soon(sponsor_pause(linked_.size(), whole_)); // adds the peer to the roster if it is new
+        if (!up) return;
+        auto const pause = sponsor_pause(node_.id(), p.node, linked_, whole_);
+        sponsor_at_[p.node] = node_.seams().clock.steady_now() + pause;
+        refresh_soon(pause); // adds the peer to the roster if it is new
     });
     mesh_.refuse([this](node_id const& n) { return departures_->is_removed(n); });
     mesh_.limit_nodes([this](node_id const& n) { return has_room_for(n); });

@@ -110,6 +110,7 @@ private:
     std::map<node_id, std::uint64_t> readers_; // which kinds of fields each node can read
     std::set<node_id> registered_;             // the nodes in the roster, as it is on the disk of this node
     std::map<node_id, known_peer> linked_;
+    std::map<node_id, std::chrono::nanoseconds> sponsor_at_; // when it is this node's turn to add each linked peer
     std::unique_ptr<dunlin::departures> departures_;
     std::unique_ptr<space_directory> directory_;
     cluster_view view_;                // of the whole cluster

@@ -222,10 +222,15 @@ void node_links::sponsor() {
     if (known) directory_->allow_writes();
     if (known && !node_.has_file() && !guests_.contains(self.node)) write_guest_entry();
     if (!known && !founds_the_roster()) return refresh_soon(std::chrono::milliseconds(1000));
-    for (auto& [n, p] : linked_)
-        if (auto it = in_roster(n); it == roster_.end() || p.kinds < it->kinds ||
-                                    (!it->addresses.empty() && is_everywhere(it->addresses.front())))
-            write(p, false);
+    auto const now = node_.seams().clock.steady_now();
+    for (auto& [n, p] : linked_) {
+        auto const it = in_roster(n);
+        bool const lacks_data = it == roster_.end() || p.kinds < it->kinds ||
+                                (!it->addresses.empty() && is_everywhere(it->addresses.front()));
+        if (!lacks_data) continue;
+        auto const left = std::chrono::ceil<std::chrono::milliseconds>(sponsor_at_[n] - now);
+        left > left.zero() ? refresh_soon(left) : write(p, false);
+    }
 }
 
 static void fill_in(object& o, known_peer const& who, bool member) {
