@@ -412,6 +412,7 @@ void history::check_copies() {
 /// Checks that new nodes become equal to the others, and that the files hold all that the nodes have shown.
 void history::check_newcomers() {
     auto all_read = [this](char const* when) {
+        if (what.rot && !c.settle(settle_limit)) tend(); // a new node makes the others read pages for the first time
         if (!c.settle(settle_limit)) return fail(std::string("no convergence ") + when + "\n" + c.describe());
         for (std::size_t i = 0; i < c.size(); ++i) read_objects(i);
         c.advance(milliseconds(100));
