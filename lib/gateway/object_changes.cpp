@@ -161,6 +161,17 @@ public:
         co_await ask_program();
     }
 
+    /// True if the change needs no atomic, and so can share an entry with other requests.
+    bool is_single() const { return !edit_ && !keeps_ && !c_.q.is_conditional && operations_.size() <= 1; }
+
+    awaitable<void> make_and_wait(bool needs_disk) {
+        change_and_keep();
+        describe_answer(c_.q, c_.a);
+        auto const saving = c_.s.saving;
+        auto const token = co_await saving->wait(needs_disk);
+        if (!token.empty()) c_.a.add_header(token_field, token);
+    }
+
     /// Returns a receipt that converts to false if the request was refused.
     receipt make(std::size_t kept_max) {
         auto& a = c_.a;
@@ -198,6 +209,11 @@ awaitable<void> objects::change(call& c) const {
     if (c.t.why()) co_return c.a.problem(c.t.why());
     change_call one(c, text);
     co_await one.prepare();
+    bool const has_own_wait = wanted.copies || c.earlier.has_deadline() || !c.earlier.empty();
+    if (one.is_single() && !has_own_wait && c.s.is_here) {
+        co_await one.make_and_wait(wanted.saved);
+        co_return;
+    }
     auto const before = one.last_entry();
     auto made = one.make(options_.kept_max());
     if (!made) co_return;

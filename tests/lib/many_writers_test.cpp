@@ -228,6 +228,14 @@ TEST(hostile_entries, that_name_an_object_twice_are_refused_whole) {
     off.u(said.first); // the delta removes the change that set the flag, and writes nothing new
     for (int k = 0; k < 2; ++k) twice.says("golden.flags", "k", "on", "F", off.view());
     EXPECT_FALSE(takes(b, twice.made()));
+    for (bool repeats : {true, false}) { // the same after many other objects
+        stranger_entry many(stranger(repeats ? 1 : 2));
+        many.depends(said.writer, said.first);
+        ASSERT_EQ(many.index(said.writer), 1u);
+        for (int k = 0; k < 20; ++k) many.says("golden.flags", std::to_string(k), "on", "F", off.view());
+        if (repeats) many.says("golden.flags", "19", "on", "F", off.view());
+        EXPECT_EQ(takes(b, many.made()), !repeats);
+    }
     EXPECT_EQ(b.body->known().of(stranger(1)).number, 0u);
     EXPECT_EQ(a.digest(), b.digest());
     stranger_entry once(stranger(1));

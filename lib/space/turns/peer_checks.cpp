@@ -2,16 +2,37 @@
 #include "../../../crdt/bytes/value.hpp"
 #include "../../../crdt/type/struct.hpp"
 #include "../../entries/entry_delta.hpp"
+#include <boost/container/small_vector.hpp>
+#include <boost/container/static_vector.hpp>
 #include <boost/unordered/unordered_flat_set.hpp>
+#include <span>
 
 namespace dunlin {
 
 // ---- entries
 
+namespace {
+/// The objects that an entry has named. Most entries name only a few, and these need no allocation.
+class object_names {
+    using name = std::pair<bytes_view, bytes_view>;
+    boost::container::static_vector<name, 8> first_;
+    boost::unordered_flat_set<name> others_;
+
+public:
+    /// False if the object was named before.
+    bool add(name const& one) {
+        if (std::ranges::find(first_, one) != first_.end()) return false;
+        if (first_.size() == first_.capacity()) return others_.insert(one).second;
+        first_.push_back(one);
+        return true;
+    }
+};
+} // namespace
+
 /// An entry may refer only to changes that its author had seen, according to its dependencies. For each writer in the
 /// entry, this function writes to `seen` the last entry number that the author had seen. Returns false if the author
 /// had seen nothing of one of these writers.
-static bool find_seen(entry const& e, entry_body const& body, heads const& of, std::vector<std::uint64_t>& seen) {
+static bool find_seen(entry const& e, entry_body const& body, heads const& of, std::span<std::uint64_t> seen) {
     for (auto& d : body.dependencies) seen[d.writer] = d.number;
     auto& before = of.of(e.writer).dependencies;
     for (std::uint32_t i = 1; i < seen.size(); ++i) {
@@ -27,11 +48,11 @@ static bool find_seen(entry const& e, entry_body const& body, heads const& of, s
 /// The check also refuses an entry that names an object twice. A turn merges all changes of an object into one delta,
 /// and joins rely on that.
 bool peer_checks::check(entry const& e, entry_body const& body, heads const& of) const {
-    std::vector<std::uint64_t> seen(body.indices());
-    if (!find_seen(e, body, of, seen)) return false;
-    boost::unordered_flat_set<std::pair<bytes_view, bytes_view>> named;
+    boost::container::small_vector<std::uint64_t, 16> seen(body.indices());
+    if (!find_seen(e, body, of, {seen.data(), seen.size()})) return false;
+    object_names named;
     return each_object_delta(body.delta, [&](object_delta const& one) {
-        bool once = named.insert({one.type, one.key}).second;
+        bool once = named.add({one.type, one.key});
         if (!is_utf8(one.type) || !is_utf8(one.key) || !once) return false;
         if (one.type == space_schema::type_name && !schema_.learn(one.delta, e.writer.node)) return false;
         // Only look the type up, because an entry that is refused must not create a type.
