@@ -40,7 +40,9 @@ TEST(holes, in_the_log_are_filled_though_the_file_fails_meanwhile) {
         auto before = c.disk(1).counts.fired;
         c.disk(1).add({dunlin::sim::on_write | dunlin::sim::on_sync, nth});
         c.heal();
-        while (!c.node(1).space("main").body()->gossip().contact().links()) c.advance(10ms);
+        // If the fault hits the repair of the roster, the space gets no link before the next start.
+        auto const& contact = c.node(1).space("main").body()->gossip().contact();
+        for (int k = 0; k < 500 && !contact.links(); ++k) c.advance(10ms);
         c.advance(1300ms); // the join begins at the next digest
         fired = c.disk(1).counts.fired > before;
         c.partition({1}, {0, 2}); // so node 1 falls behind and needs a second state

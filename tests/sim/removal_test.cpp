@@ -69,7 +69,7 @@ TEST(removal, ends_although_only_a_peer_names_a_closed_run) {
     change(c, 2, "a", [](player& p) { p.score += 1; });
     c.stop(2), c.restart(2);
     change(c, 2, "a", [](player& p) { p.score += 1; });
-    c.advance(30s);
+    c.advance(90s); // a node looks for ended runs once a minute
     ASSERT_EQ(c.node(0).space("main").body()->known().closed().closing(), 1u);
     auto id = id_of(c, 2);
     c.stop(2), c.stop(0), c.restart(0);
