@@ -265,6 +265,13 @@ watch     watch_queues_without_bound             sim_tests   heavy_bounds.of_sav
 protocol  protocol_takes_its_own_entries_from_others  sim_tests  enemy.cannot_write_under*
 protocol  protocol_pulls_from_who_never_answers  sim_tests   enemy_protocol.that_promises*
 protocol  protocol_freezes_on_hearsay            sim_tests   enemy.freezes_nobody*
+scale     log_offers_rows_that_end_before_the_head  lib_tests  entry_log.*
+scale     drop_is_confirmed_by_who_drops_too     sim_tests   dropped_space.*
+scale     drop_is_confirmed_from_memory          sim_tests   dropped_space.*
+scale     rights_move_before_the_holders_are_heard  sim_tests  holders.*
+scale     copies_wait_for_the_save_delay         sim_tests   save_delay.*
+scale     push_waits_too_long                    sim_tests   gathered_pushes.*
+scale     cluster_has_no_limit                   sim_tests   large_cluster.*
 LIST
 }
 
