@@ -179,7 +179,8 @@ boost::system::error_code store_file::put_back(store_options const& options) {
 boost::system::error_code store_file::look_again(store_options const& options) {
     if (auto error = open(options)) return error;
     store_statement check;
-    int rc = check.prepare(connection_->db, "PRAGMA quick_check(1)");
+    // quick_check is not enough. It misses an index that differs from its table, which makes the same write fail again.
+    int rc = check.prepare(connection_->db, "PRAGMA integrity_check(1)");
     bool whole = false;
     if (!rc) {
         store_statement::use q(check);

@@ -136,7 +136,7 @@ public:
     bool has_place() const { return !name_.empty(); }
 
     // ---- damaged pages; call these while the file is closed (store_aside.cpp)
-    /// Opens the file and runs quick_check, because a damaged page may only have been read wrongly. Returns no error if
+    /// Opens the file and checks all of it, because a damaged page may only have been read wrongly. Returns no error if
     /// the file is sound. Close the file afterwards.
     boost::system::error_code look_again(store_options const& options);
     /// Renames the file and its WAL to PATH.WHY-N, for example game.db.damaged-1. The next opening creates a new file.

@@ -420,4 +420,29 @@ TEST(holes, in_a_wal_that_was_checked_in_when_the_file_was_opened_again_take_not
     EXPECT_GT(again, 0) << "one of them was the first write after it was open again";
 }
 
+// SQLite cannot delete a row that its index does not have, so the row cannot be set aside.
+TEST(holes, in_an_index_end_with_a_new_file) {
+    cluster c(2, seed(49));
+    for (int k = 0; k < 3; ++k) change(c, 0, "p" + std::to_string(k), [](player& p) { p.score += 1; });
+    ASSERT_SETTLES(c);
+    c.stop(1);
+    auto define_index = [&](std::string const& rest) {
+        change_file(c, 1,
+                    "PRAGMA writable_schema = ON; UPDATE sqlite_schema SET sql = "
+                    "'CREATE INDEX object_type ON object(type)" +
+                        rest + "' WHERE name = 'object_type'");
+    };
+    define_index(" WHERE 0"); // so that the index misses the next change
+    ASSERT_EQ(change_file(c, 1, "UPDATE object SET type = type + 64 WHERE CAST(key AS TEXT) = 'p1'"), 1);
+    define_index("");
+    c.restart(1);
+    opening(c, 1, "p1");
+    c.advance(10s);
+    ASSERT_TRUE(told(c, 1, "restart this node")) << c.describe();
+    c.kill(1);
+    c.restart(1);
+    ASSERT_SETTLES(c);
+    for (std::size_t i = 0; i < 2; ++i) EXPECT_EQ(score(c, i, "p1"), 1);
+}
+
 } // namespace holes_tests
