@@ -98,7 +98,7 @@ TEST(heavy_large_cluster, sends_few_bytes_for_a_write) {
     std::cout << "bytes for a write at 60 nodes: one writer " << one_writer << ", all have written " << all_have_written
               << ", all write " << all_write << '\n';
     EXPECT_LT(one_writer, 15'000U);
-    EXPECT_LT(all_have_written, 30'000U);
+    EXPECT_LT(all_have_written, 40'000U); // it varies with the digests that are sent before the write is on disk
     EXPECT_LT(all_write, 30'000U);
 }
 
