@@ -213,6 +213,14 @@ std::string difference_to_what_is_known(dunlin::space_body& space, dunlin::objec
 /// Checks the ephemeral values. All nodes must know the same values, and objects in memory must show exactly these. One
 /// more write must then reach all nodes.
 void history::check_told() {
+    // If nobody wrote during a partition, the objects are equal before the links are back.
+    auto are_linked = [this] {
+        for (std::size_t i = 0; i < what.nodes; ++i)
+            for (std::size_t k = 0; k < i; ++k)
+                if (!c.node(i).space("main").body()->gossip().contact().is_linked(c.node(k).id())) return false;
+        return true;
+    };
+    for (int tries = 0; tries < 20 && !are_linked(); ++tries) c.advance(seconds(3));
     bool partly = compare_told();
     check_last_words(partly);
 }
