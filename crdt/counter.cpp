@@ -12,7 +12,11 @@ wide_int reach_of(counter::slot const& s) {
 }
 
 template <class Slots> auto place_of(Slots& slots, std::uint32_t writer) {
-    return std::lower_bound(slots.begin(), slots.end(), writer, [](auto& x, auto w) { return x.at.slot() < w; });
+    // The slots are seldom in the CPU's cache. A count loads them all at once, and a binary search one after the other.
+    constexpr std::size_t few_slots = 16;
+    auto const is_before = [writer](auto& x) { return x.at.slot() < writer; };
+    if (slots.size() <= few_slots) return slots.begin() + std::ranges::count_if(slots, is_before);
+    return std::ranges::partition_point(slots, is_before);
 }
 } // namespace
 

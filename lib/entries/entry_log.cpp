@@ -9,22 +9,24 @@ std::uint64_t entry_log::append(dot at, std::uint64_t stamp, std::uint64_t prior
     return next_position() - 1;
 }
 
+static void add_span(std::vector<entry_log::span>& known, entry_log::span const& r) {
+    if (!known.empty() && known.back().slot == r.slot && known.back().last + 1 == r.first)
+        known.back().last = r.last;
+    else
+        known.push_back(r);
+}
+
 void entry_log::row_found(std::uint64_t id, std::vector<span> const& spans) {
     if (rows_.empty() || rows_.back().id != id) rows_.push_back({id, {}});
-    auto& known = rows_.back().spans;
-    for (auto& r : spans) {
-        if (!known.empty() && known.back().slot == r.slot && known.back().last + 1 == r.first)
-            known.back().last = r.last;
-        else
-            known.push_back(r);
-    }
+    for (auto& r : spans) add_span(rows_.back().spans, r);
 }
 
 entry_log::item const& entry_log::saved(std::uint64_t position, std::uint64_t id) {
     auto& e = tail_[position - first_position_];
     saved_ = position + 1;
     unsaved_bytes_ -= cost(e);
-    row_found(id, {span{e.at.slot(), e.at.number(), e.at.number()}});
+    row_found(id, {});
+    add_span(rows_.back().spans, {e.at.slot(), e.at.number(), e.at.number()});
     if (row_of_.empty() || row_of_.back().row != id) row_of_.push_back({position, id});
     if (stamps_.empty() || stamps_.back().row < id) stamps_.push_back({id, e.stamp});
     while (first_position_ < position && tail_bytes_ - unsaved_bytes_ > kept_saved_bytes_) pop_front();

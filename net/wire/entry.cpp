@@ -209,7 +209,7 @@ bool series::read_after_writer(decoder& in) {
     if (!in.ok()) return false;
     bodies.assign(begin, std::size_t(in.position() - begin));
     count = std::uint32_t(n);
-    entry_body scratch;
+    thread_local entry_body scratch; // keeps its memory from one push to the next
     if (check(scratch)) return true;
     in.fail();
     return false;

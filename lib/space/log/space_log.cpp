@@ -56,10 +56,11 @@ void space_log::write(writer_id const& w, std::uint64_t position) {
     one.first = i.at.number();
     one.first_stamp = i.stamp;
     one.prior = i.prior;
-    one.add(i.body);
+    one.count = 1;
     encoder bytes;
     bytes.buffer().reserve(i.body.size() + 64);
     one.write(bytes);
+    bytes.bytes(i.body); // as series::add() would have done, but without a copy
     written_bytes_ += bytes.size();
     entry_span span{file_.number(), codec_.number_of(w), one.first, one.first};
     file_.write(log_write{span, bytes.take()}, [this, position](write_result const& r) { entry_saved(position, r); });

@@ -44,6 +44,8 @@ void gossip_runner::act() {
         else if (auto text = alarm_text(a); !text.empty())
             setup.alarm({alarm_kind::entry, text});
     }
+    todo.clear();
+    if (actions_.empty()) actions_.swap(todo); // keeps the memory for the next actions
     context_.figures.changed();
     if (copies) context_.observer().copies_changed();
     if (sync) context_.observer().synced();
