@@ -7,9 +7,7 @@
 // begins its own round later, and by then the other does not answer any more.
 // Threads  Used only on the executor of the space.
 #pragma once
-#include "../wire/message.hpp"
-#include "heads.hpp"
-#include <algorithm>
+#include "rounds.hpp"
 #include <set>
 
 namespace dunlin {
@@ -18,11 +16,7 @@ class drop_round {
 public:
     /// Begins a round about the entries that this node has now. `ticket` is random.
     drop_round(heads const& known, std::uint64_t ticket)
-        : question_{ticket, known.closed().closing(), {}}, digest_(known.digest()) {
-        for (std::uint32_t s = 0; s < known.size(); ++s)
-            if (known[s].number) question_.vector.push_back({known.table().id(s), known[s].number});
-        std::sort(question_.vector.begin(), question_.vector.end());
-    }
+        : question_{ticket, known.closed().closing(), named_entries(known, known.applied())}, digest_(known.digest()) {}
 
     /// False if the space has too many writers for one message.
     bool can_ask() const { return question_.vector.size() <= wire_bounds::vector_max; }
@@ -36,11 +30,7 @@ public:
 
     /// True if a node with these heads, and these entries on disk, has all that the question names.
     static bool has_all(word::keep const& question, heads const& known, version_vector const& on_disk) {
-        auto has = [&](writer_number const& x) {
-            auto slot = known.table().find(x.writer);
-            return known.closed().contains(x.writer) || (slot != writers::none && on_disk[slot] >= x.number);
-        };
-        return known.closed().closing() >= question.closing && std::ranges::all_of(question.vector, has);
+        return includes_entries(known, on_disk, question.closing, question.vector);
     }
 
 private:

@@ -467,6 +467,10 @@ private:
     void on(peer&, word::compared&, instant, actions&) {}
     void on(peer&, word::keep&, instant, actions&) {} // these two are for drop_round
     void on(peer&, word::kept&, instant, actions&) {}
+    void on(peer&, word::ask&, instant, actions&) {} // these four are for decisions
+    void on(peer&, word::answer&, instant, actions&) {}
+    void on(peer&, word::call&, instant, actions&) {}
+    void on(peer&, word::reply&, instant, actions&) {}
     void on(peer& p, word::hurry& w, instant now, actions& out);
     void on(peer& p, word::closed& w, instant now, actions& out);
     void send_closed(peer& p, actions& out, bool outdated = false);

@@ -51,7 +51,8 @@ constexpr std::size_t held_spaces_max = 1u << 16;
 
 /// Which kinds of fields and records a release knows. Each level includes the ones below it. The first release has 0.
 constexpr std::uint64_t kinds_with_sequences = 1; // texts and lists
-constexpr std::uint64_t kinds_with_holders = 2;   // the holders of each space, and the messages `hurry` and `keep`
+constexpr std::uint64_t kinds_with_holders =
+    2; // the holders of each space, decisions, and the messages from `hurry` on
 constexpr std::uint64_t kinds_known = kinds_with_holders;
 
 /// What a node says about itself in the handshake (link.hpp: `hello`), before any message.
@@ -278,13 +279,37 @@ struct kept {
     std::uint64_t ticket = 0;
     bool operator==(kept const&) const = default;
 };
+/// "Answer when you have these closings and entries on disk" (rounds.hpp). The user of the round defines the flags.
+struct ask {
+    std::uint64_t ticket = 0, flags = 0, closing = 0;
+    id_vector vector;
+    bool operator==(ask const&) const = default;
+};
+/// The answer to `ask`: "I have. I am this run, and this is all that my disk has."
+struct answer {
+    std::uint64_t ticket = 0, flags = 0;
+    writer_id writer;
+    std::uint64_t closing = 0;
+    id_vector vector;
+    bool operator==(answer const&) const = default;
+};
+/// Requests for the decider, and its results (lib/decide/request.hpp).
+struct call {
+    std::string bytes;
+    bool operator==(call const&) const = default;
+};
+struct reply {
+    std::string bytes;
+    bool operator==(reply const&) const = default;
+};
 
 } // namespace word
 
 using space_message =
     std::variant<word::digest, word::same, word::heads, word::pull, word::range, word::push, word::durable,
                  word::behind, word::state_pull, word::state_chunk, word::busy, word::ephemerals, word::closed,
-                 word::progress, word::compare, word::compared, word::hurry, word::keep, word::kept>;
+                 word::progress, word::compare, word::compared, word::hurry, word::keep, word::kept, word::ask,
+                 word::answer, word::call, word::reply>;
 /// `space` is the name of the space. In a message that was read, it points into the session, and is valid until the
 /// next read.
 struct in_space {

@@ -215,6 +215,21 @@ struct message_reader::fields {
         w.vector = vector();
     }
     void get(word::kept& w) { w.ticket = in.u64(); }
+    void get(word::ask& w) {
+        w.ticket = in.u64();
+        w.flags = in.u();
+        w.closing = in.u();
+        w.vector = vector();
+    }
+    void get(word::answer& w) {
+        w.ticket = in.u64();
+        w.flags = in.u();
+        w.writer = writer();
+        w.closing = in.u();
+        w.vector = vector();
+    }
+    void get(word::call& w) { w.bytes = text_of(in, wire_bounds::chunk_max); }
+    void get(word::reply& w) { w.bytes = text_of(in, wire_bounds::chunk_max); }
     void get(word::ping& w) { w.token = in.u(); }
     void get(word::pong& w) { w.token = in.u(); }
     void get(word::close& w) {

@@ -175,6 +175,21 @@ struct message_writer::fields {
         vector(w.vector);
     }
     void operator()(word::kept const& w) { out.u64(w.ticket); }
+    void operator()(word::ask const& w) {
+        out.u64(w.ticket);
+        out.u(w.flags);
+        out.u(w.closing);
+        vector(w.vector);
+    }
+    void operator()(word::answer const& w) {
+        out.u64(w.ticket);
+        out.u(w.flags);
+        writer(w.writer);
+        out.u(w.closing);
+        vector(w.vector);
+    }
+    void operator()(word::call const& w) { out.bytes(w.bytes); }
+    void operator()(word::reply const& w) { out.bytes(w.bytes); }
 
     void operator()(in_space const& w) { in(w.space, w.content); }
     void operator()(word::ping const& w) {

@@ -242,6 +242,8 @@ void add_vector_samples(std::vector<std::string>& out) {
     add_frame(out, in_main(word::compare{1, true, false, 0, wire_bounds::hash_max, 0, {}}), in_main(compared));
     add_frame(out, in_main(word::compare{2, false, true, 5, 9, 3, vector}));
     add_frame(out, in_main(word::hurry{vector.front()}), in_main(word::keep{7, 0, vector}), in_main(word::kept{7}));
+    add_frame(out, in_main(word::ask{7, 1, 0, vector}), in_main(word::answer{7, 3, vector.front().writer, 0, vector}),
+              in_main(word::call{"c"}), in_main(word::reply{"r"}));
 }
 
 word::ephemerals sample_ephemerals() {

@@ -100,6 +100,12 @@ std::vector<sample> samples() {
         {"keep", "name_space, two name_writer, keep: three closings",
          main(word::keep{0x1122334455667788ull, 3, some_vector()})},
         {"kept", "name_space, kept", main(word::kept{0x1122334455667788ull})},
+        {"ask", "name_space, two name_writer, ask: it leads, three closings",
+         main(word::ask{0x1122334455667788ull, 1, 3, some_vector()})},
+        {"answer", "name_space, two name_writer, answer: ready, has a decider",
+         main(word::answer{0x1122334455667788ull, 3, writer(1), 3, some_vector()})},
+        {"call", "name_space, call", main(word::call{"abc"})},
+        {"reply", "name_space, reply", main(word::reply{"abc"})},
     };
 }
 

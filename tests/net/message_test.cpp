@@ -128,6 +128,14 @@ struct maker {
             return word::keep{random(), any(), vector()};
         case 18:
             return word::kept{random()};
+        case 19:
+            return word::ask{random(), any(), any(), vector()};
+        case 20:
+            return word::answer{random(), any(), writer(), any(), vector()};
+        case 21:
+            return word::call{text(300)};
+        case 22:
+            return word::reply{text(300)};
         default:
             return word::closed{any(), random(), random(), bool(below(2))};
         }
