@@ -4,6 +4,7 @@
 // The exit status is 0 on success, 1 if the command failed (no answer, wrong key, no such object), and 2 if the
 // arguments are wrong. `verify` ends with 3 if nodes differ.
 #include "asking.hpp"
+#include "decisions.hpp"
 #include "objects.hpp"
 #include "release.hpp"
 #include "repair.hpp"
@@ -31,6 +32,10 @@ dunlin remove ADDRESS MEMBER         takes a member that will never return out o
 dunlin release ADDRESS               lets the cluster spend the rights that this node withholds ("withheld" in its status)
 dunlin repair ADDRESS SOURCE         replaces the state of a node with that of the node at SOURCE; needs a restart
 dunlin repair ADDRESS                follows the repair of that node until it ends
+dunlin decisions ADDRESS             the voters, who is missing, and the names and queues that the node owns
+dunlin decisions force ADDRESS       makes this node the only voter, when most voters are gone for good
+dunlin jobs ADDRESS QUEUE            the jobs that were set aside, because they keep failing
+dunlin jobs retry ADDRESS QUEUE ID   starts such a job again
 dunlin help                          this text
 
 ADDRESS is host:port of any running node. FILE is the data file of a node that does not run. MEMBER is the id of a node
@@ -81,6 +86,8 @@ constexpr command commands[] = {{"key", "new, and perhaps a FILE for it", 1, 2},
                                 {"set", "ADDRESS TYPE KEY PATH OPERATION, and perhaps a VALUE", 4, 10'000},
                                 {"release", "ADDRESS", 1},
                                 {"repair", "ADDRESS SOURCE, or ADDRESS alone to follow a repair", 1, 2},
+                                {"decisions", "ADDRESS, or force ADDRESS", 1, 2},
+                                {"jobs", "ADDRESS QUEUE, or retry ADDRESS QUEUE ID", 2, 4},
                                 {"remove", "ADDRESS MEMBER", 2}};
 
 /// Throws unless `words` is a known command with the right number of arguments.
@@ -108,6 +115,8 @@ int run(std::vector<std::string> words) {
     if (words[0] == "schema") return schema(words[1], key);
     if (words[0] == "remove") return print(ask(words[1], key, {"remove", words[2]}), words[1]);
     if (words[0] == "release") return release(words[1], key);
+    if (words[0] == "decisions") return decisions(words, key);
+    if (words[0] == "jobs") return jobs(words, key);
     if (words[0] == "repair") return words.size() > 2 ? repair(words[1], words[2], key) : follow_repair(words[1], key);
     object_name const object{words[1], words[2], words[3]};
     if (words[0] == "watch") return watch(object, key);

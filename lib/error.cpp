@@ -70,6 +70,11 @@ constexpr std::pair<node_errc, char const*> messages[] = {
     {node_errc::last_copy,
      "dunlin.node.last_copy: too few other nodes have confirmed that they keep this space, so it stays open here; open "
      "it on another node, or pass drop_options().copies_left(0) to drop() if the last copy may go"},
+    {node_errc::no_majority,
+     "dunlin.node.no_majority: too few voters answer, so nothing can be decided; `dunlin decisions` names them; the "
+     "call may still take effect, and is safe to repeat"},
+    {node_errc::not_owner,
+     "dunlin.node.not_owner: this ownership has ended, and nothing was stored; stop the work, and call own() again"},
 };
 
 class category final : public boost::system::error_category {

@@ -35,6 +35,8 @@ enum class node_errc {
     forbidden,        // the program does not let this client of the gateway do that
     closed,           // the space was closed or dropped, or is being dropped
     last_copy,        // drop(): too few other nodes have confirmed that they keep the space
+    no_majority,      // too few voters answer, so nothing can be decided; the text names them
+    not_owner,        // store(): the ownership has ended
 };
 
 /// The category of node errors. Errors of values have crdt_category().

@@ -9,7 +9,7 @@
 //   field      value
 //   time       2026-12-18T19:32:07Z
 //   node       where the node can be found: its address, else its data file or its name
-//   kind       for an alarm: file, link, clock, entry, membership, setting or difference; otherwise: event
+//   kind       for an alarm: file, link, clock, entry, membership, setting, difference or job; otherwise: event
 //   times      how often this has occurred since it was last logged, if more than once
 //   peer, address, run, file        only in some events
 #pragma once

@@ -118,6 +118,29 @@ void add_peers(exposition& out, std::vector<peer_stats> const& peers) {
          [](auto& p) { return p.differing_objects; });
 }
 
+void add_decisions(exposition& out, decision_stats const& d, node_id const& self) {
+    out.gauge("dunlin_decision_term", "Grows with each election of a decider.", d.term);
+    out.gauge("dunlin_decision_voters", "Members that vote on decisions.", d.voters.size());
+    out.gauge("dunlin_decider", "Whether this node was the last to be elected.", d.decider == self);
+    out.gauge("dunlin_decision_trouble", "Whether a voter does not answer this node.", !d.trouble.empty());
+    out.gauge("dunlin_decisions_waiting", "Calls of this node that wait for a decision.", d.waiting);
+    out.gauge("dunlin_owned_names", "Names, queues and periodic work that this node owns.", d.owned);
+    out.family("dunlin_decisions_total", "counter", "Calls of this node for claims, numbers, stock and owners.");
+    out.add({{"result", "answered"}}, d.answered);
+    out.add({{"result", "failed"}}, d.failed);
+    out.family("dunlin_jobs", "gauge", "Jobs of a queue. Only the node that runs it counts them.");
+    for (auto const& q : d.queues) {
+        out.add({{"queue", q.name}, {"state", "waiting"}}, q.waiting);
+        out.add({{"queue", q.name}, {"state", "running"}}, q.running);
+        out.add({{"queue", q.name}, {"state", "set_aside"}}, q.set_aside);
+    }
+    out.family("dunlin_job_runs_total", "counter", "Runs of jobs that have ended on this node.");
+    for (auto const& q : d.queues) {
+        out.add({{"queue", q.name}, {"result", "done"}}, q.done);
+        out.add({{"queue", q.name}, {"result", "failed"}}, q.failures);
+    }
+}
+
 } // namespace
 
 std::string metrics_text(node_stats const& s) {
@@ -125,6 +148,7 @@ std::string metrics_text(node_stats const& s) {
     add_node(out, s);
     add_spaces(out, s.spaces);
     add_peers(out, s.peers);
+    if (s.decisions) add_decisions(out, *s.decisions, s.node);
     return std::move(out.text);
 }
 

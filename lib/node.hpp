@@ -10,7 +10,9 @@
 // Errors  Each call reports its own errors. Problems that do not belong to any call are reported to on_alarm.
 #pragma once
 #include "../crdt/causal/writer.hpp"
+#include "decisions.hpp"
 #include "error.hpp"
+#include "jobs.hpp"
 #include "log.hpp"
 #include "options.hpp"
 #include "space.hpp"
@@ -39,7 +41,7 @@ struct surroundings {
     std::size_t closes_runs = 0;               // close ended runs when there are this many; 0: the default
     std::chrono::milliseconds closes_every{0}; // after this time, fewer than closes_runs are enough
     dunlin::thresholds thresholds = {};
-    comparison_pace comparing = {};            // how often the node compares its objects with its peers
+    comparison_pace comparing = {}; // how often the node compares its objects with its peers
 };
 
 class node {
@@ -88,6 +90,59 @@ public:
         return wait_for<void(boost::system::error_code, std::int64_t)>(std::forward<Token>(token), releasing());
     }
 
+    // ---- what needs one winner. decisions.hpp says how these calls fail. A name has 1 to 250 bytes of UTF-8
+
+    /// Claims `name` for `holder`, and returns true if that holder has it now. At most one holder has a name of a
+    /// `kind`, until it releases it. Only a hash of `name` is stored, so it may be any bytes, and must match exactly.
+    template <class Token = default_token>
+    auto claim(std::string_view kind, std::string_view name, std::string_view holder,
+               decision_deadline deadline = usual_decision_deadline, Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code, bool)>(std::forward<Token>(token),
+                                                               claiming(kind, name, holder, deadline));
+    }
+    /// Frees the name, if this holder has it.
+    template <class Token = default_token>
+    auto release_claim(std::string_view kind, std::string_view name, std::string_view holder,
+                       decision_deadline deadline = usual_decision_deadline, Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code)>(std::forward<Token>(token),
+                                                         unclaiming(kind, name, holder, deadline));
+    }
+    /// The holder of a claim, if it has one.
+    template <class Token = default_token> auto holder_of(std::string_view kind, std::string_view name,
+                                                          decision_deadline deadline = usual_decision_deadline,
+                                                          Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code, std::optional<std::string>)>(
+            std::forward<Token>(token), finding_holder(kind, name, deadline));
+    }
+    /// The sequence with this name.
+    unique_numbers sequence(std::string name) const;
+    /// The stock with this name. It begins at 0.
+    decided_stock stock(std::string name) const;
+    /// Waits until this node owns the name. Without a deadline, it may wait for ever.
+    template <class Token = default_token> auto
+    own(std::string name, decision_deadline deadline = std::chrono::nanoseconds::max(), Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code, ownership)>(std::forward<Token>(token),
+                                                                    owning(std::move(name), deadline));
+    }
+    /// The node that owns the name, if any. It may have failed in the last five seconds.
+    template <class Token = default_token> auto owner_of(std::string const& name,
+                                                         decision_deadline deadline = usual_decision_deadline,
+                                                         Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code, std::optional<node_id>)>(std::forward<Token>(token),
+                                                                                 finding_owner(name, deadline));
+    }
+    /// Runs `work` once in each period, on one of the nodes that have called this. The first run is at once. Missed
+    /// periods become one run. If `work` throws, there is an alarm, and it is tried again after a growing pause.
+    void every(std::string name, time_span<std::chrono::milliseconds> period,
+               std::function<awaitable<void>()> work) const;
+    /// The queue of jobs with this name, see jobs.hpp. The name has no slash. Do not call it inside an atomic.
+    job_queue queue(std::string name) const;
+    /// Makes this node the only voter, when most voters are gone for good. Decisions that it has not seen are lost.
+    /// Fails with bad_call if the voters can still decide. It takes five seconds to find that out.
+    template <class Token = default_token> auto force_decisions(Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code)>(std::forward<Token>(token), forcing());
+    }
+
     ///@{
     /// Calls the function of the same name of the space `main`, see space.hpp.
     template <class T, class... A> auto open(A&&... a) const { return main_.open<T>(std::forward<A>(a)...); }
@@ -131,6 +186,15 @@ private:
     call_start<nothing> stopping() const;
     call_start<nothing> removing(std::string member) const;
     call_start<std::int64_t> releasing() const;
+    call_start<bool> claiming(std::string_view kind, std::string_view name, std::string_view holder,
+                              std::chrono::nanoseconds deadline) const;
+    call_start<nothing> unclaiming(std::string_view kind, std::string_view name, std::string_view holder,
+                                   std::chrono::nanoseconds deadline) const;
+    call_start<std::optional<std::string>> finding_holder(std::string_view kind, std::string_view name,
+                                                          std::chrono::nanoseconds deadline) const;
+    call_start<std::shared_ptr<deciding::tenure>> owning(std::string name, std::chrono::nanoseconds deadline) const;
+    call_start<std::optional<node_id>> finding_owner(std::string const& name, std::chrono::nanoseconds deadline) const;
+    call_start<nothing> forcing() const;
     static std::string id_text(node_id const& n);
 };
 

@@ -90,9 +90,16 @@ public:
         return *this;
     }
 
+    /// So many members vote on decisions, if the cluster has that many. From 1 to 9; more than half
+    /// must answer. If you set it, the voters are chosen at the start. Default 0: three, when they are first needed.
+    options& voters(std::size_t count) {
+        voters_ = count;
+        return *this;
+    }
+
     /// Reads the variables DUNLIN_DATA, _LISTEN, _ANNOUNCE, _JOIN, _KEY_FILE, _NAME; _MEMORY, _NODE_MEMORY and
     /// _LOG_BUDGET (bytes); _SYNC_DEADLINE and _SAVE_DELAY (milliseconds); _REMOVE_AFTER and _PRESENCE_TIMEOUT
-    /// (seconds); and _DETECT_FAILURES (0 or 1). Throws bad_option with the variable's name.
+    /// (seconds); _DETECT_FAILURES (0 or 1); and _VOTERS. Throws bad_option with the variable's name.
     static options from_env();
 
     ///@{
@@ -111,6 +118,7 @@ public:
     std::chrono::milliseconds save_delay() const { return save_delay_; }
     std::chrono::seconds presence_timeout() const { return presence_timeout_; }
     bool detect_failures() const { return detect_failures_; }
+    std::size_t voters() const { return voters_; }
     ///@}
 
 private:
@@ -123,6 +131,7 @@ private:
     std::chrono::milliseconds save_delay_{100};
     std::chrono::seconds presence_timeout_{90};
     bool detect_failures_ = false;
+    std::size_t voters_ = 0;
 };
 
 } // namespace dunlin

@@ -7,6 +7,7 @@
 #include <array>
 #include <chrono>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -79,6 +80,28 @@ struct peer_stats {
     bool suspected = false;
 };
 
+/// A queue for which this node has called work(). Only the node that runs the queue knows its jobs.
+struct queue_stats {
+    std::string name;
+    bool runs_here = false;
+    std::uint64_t waiting = 0; // due now or later
+    std::uint64_t running = 0;
+    std::uint64_t set_aside = 0;
+    std::uint64_t done = 0, failures = 0; // on this node
+};
+
+struct decision_stats {
+    std::uint64_t term = 0;         // grows with each election
+    std::optional<node_id> decider; // of that term
+    std::vector<node_id> voters;    // empty until the first ones are chosen
+    bool is_ready = false;          // this node could vote: it has heard from the other voters since its start
+    std::string trouble;            // names the voters that do not answer; empty if this node knows of none
+    std::uint64_t answered = 0, failed = 0, waiting = 0; // calls of this node
+    std::uint64_t owned = 0;                             // names that this node owns, with its queues and periodic work
+    std::vector<std::pair<std::string, std::uint64_t>> owned_names; // the first 100, with their tokens
+    std::vector<queue_stats> queues;
+};
+
 struct node_stats {
     node_id node{};
     std::string name, address;
@@ -94,6 +117,7 @@ struct node_stats {
     std::uint64_t node_memory_limit_bytes = 0; // options.node_memory; 0: there is none
     std::uint64_t closed_spaces = 0;           // spaces that are in the file, but not open
     bool detects_failures = false;             // the failure detector is on
+    std::optional<decision_stats> decisions;   // empty while no node of the cluster uses them
 };
 
 } // namespace dunlin

@@ -27,7 +27,8 @@ char const* name_of(severity s) { return s == severity::note ? "note" : s == sev
 } // namespace
 
 char const* name_of(alarm_kind k) {
-    constexpr char const* names[] = {"file", "link", "clock", "entry", "membership", "setting", "difference", "event"};
+    constexpr char const* names[] = {"file",    "link",       "clock", "entry", "membership",
+                                     "setting", "difference", "job",   "event"};
     return names[std::size_t(k)];
 }
 

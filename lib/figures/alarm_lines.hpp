@@ -26,7 +26,7 @@
 namespace dunlin {
 
 /// What an alarm is about. See docs/monitoring.md.
-enum class alarm_kind : std::uint8_t { file, link, clock, entry, membership, setting, difference, event };
+enum class alarm_kind : std::uint8_t { file, link, clock, entry, membership, setting, difference, job, event };
 /// The number of kinds, without `event`: an event is no alarm, and only a handler set with on_log receives it.
 constexpr std::size_t alarm_kinds = std::size_t(alarm_kind::event);
 char const* name_of(alarm_kind k);

@@ -34,7 +34,8 @@ constexpr std::string_view known[] = {"DUNLIN_DATA",
                                       "DUNLIN_NODE_MEMORY",
                                       "DUNLIN_SAVE_DELAY",
                                       "DUNLIN_PRESENCE_TIMEOUT",
-                                      "DUNLIN_DETECT_FAILURES"};
+                                      "DUNLIN_DETECT_FAILURES",
+                                      "DUNLIN_VOTERS"};
 /// The longest time that a variable can set: nearly 100 years. Clocks count nanoseconds in 64 bits, so a much longer
 /// time would overflow.
 constexpr std::size_t for_ever_ms = 3'000'000'000'000;
@@ -172,6 +173,7 @@ options options::from_env() {
                 explained(node_errc::bad_option, "DUNLIN_DETECT_FAILURES '" + printable(value) + "' is not 0 or 1"));
         o.detect_failures(value == "1");
     });
+    text("DUNLIN_VOTERS", [&](std::string const& v) { o.voters(number("DUNLIN_VOTERS", v, "voters, such as 3")); });
     was_read = true;
     return o;
 }

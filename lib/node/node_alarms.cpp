@@ -155,6 +155,8 @@ void node_body::check_settings() const {
     if (auto timeout = options_.presence_timeout(); timeout < 5s || timeout > 90s)
         refuse(node_errc::bad_option,
                setting_text("presence_timeout", std::to_string(timeout.count())) + " is not between 5 and 90 seconds");
+    if (options_.voters() > 9)
+        refuse(node_errc::bad_option, setting_text("voters", std::to_string(options_.voters())) + " is more than 9");
     bool in_files = store_ && (!outside_ || outside_->vfs.empty());
     if (in_files && options_.data().starts_with("file:") && !std::filesystem::exists(options_.data()))
         refuse(node_errc::bad_option, data_text() + " is a URI: name the path alone");

@@ -3,6 +3,7 @@
 #include "../../crdt/json/json_text.hpp"
 #include "../call/while_alive.hpp"
 #include "../space/listing.hpp"
+#include "decision_report.hpp"
 #include "node_body.hpp"
 #include "node_links.hpp"
 #include "verify_report.hpp"
@@ -24,6 +25,7 @@ std::string node_body::status() {
     out["file"] = json_name(options_.data());
     out["closed_spaces"] = ended_.closed.size();
     out["detects_failures"] = links_ && links_->detects_failures();
+    out["decisions"] = decisions_json(decision_figures());
     auto& spaces = out["spaces"].emplace_object();
     for (auto& [name, s] : spaces_) {
         auto& one = spaces[name].emplace_object();
@@ -151,7 +153,7 @@ void node_links::answer(std::vector<std::string> const& words, std::function<voi
             out["removed"] = hex_of(removed);
             reply(tool_reply{!problem.empty(), problem.empty() ? json_text(std::move(out)) : problem});
         });
-    reply(tool_reply{true, unknown_question});
+    if (!answer_about_decisions(node_, words, reply)) reply(tool_reply{true, unknown_question});
 }
 
 /// Answers a tool. Newer tools ask in JSON, and get the answer in pages. Tools of the first release get the whole

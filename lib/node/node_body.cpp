@@ -50,6 +50,7 @@ void node_body::drop() {
     stop_timer_.reset();
     divide_timer_.reset();
     repair_.stop();
+    drop_decisions();
     drop_links();
     for (auto& [name, s] : spaces_)
         if (s->executor() == executor_)
@@ -224,6 +225,8 @@ void node_body::finish_start(boost::system::error_code ec) {
     if (ec && ec != node_errc::stopped && !alarm_)
         alarm({alarm_kind::setting, "the node did not start: " + ec.message(), severity::error});
     if (!ec) alarm(started_event());
+    if (links_ && options_.voters()) join_decisions();
+    tell_decisions();
     answer_all(starting_, ec);
 }
 

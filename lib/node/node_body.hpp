@@ -93,6 +93,19 @@ public:
     std::map<std::string, std::shared_ptr<space_body>>& spaces() { return spaces_; }
     bool started() const { return started_; }
     bool is_forked() const { return (store_ || links_) && forks() != forks_; }
+    /// True if the node neither listens nor joins.
+    bool is_unlinked() const { return options_.listen().empty() && options_.join().empty(); }
+
+    // node_decisions.cpp
+    /// Made by the first call.
+    std::shared_ptr<deciding::decisions_body> const& decisions();
+    /// Called when some node holds the space of the decisions.
+    void join_decisions();
+    /// Called when the members may have changed.
+    void tell_decisions();
+    std::optional<decision_stats> decision_figures() const;
+    /// Grows with each call, and follows the wall clock.
+    std::uint64_t next_job_stamp();
 
 private:
     any_io_executor executor_;
@@ -132,6 +145,8 @@ private:
     std::shared_ptr<memory_pool> memory_;   // null without options.node_memory
     std::vector<std::shared_ptr<space_body>> silent_spaces_; // spaces that cannot stop: their executors do not run
     std::unique_ptr<node_links> links_;
+    std::shared_ptr<deciding::decisions_body> decisions_; // null until they are needed
+    std::uint64_t last_job_stamp_ = 0;
     std::vector<std::unique_ptr<done_handler>> starting_, stopping_;
     std::atomic<bool> started_ = false;      // atomic, because spaces read it on their own executors
     std::uint32_t run_before_ = 0;           // latest run number in an outdated file that was moved aside
@@ -203,6 +218,11 @@ private:
     void send_goodbye();
     void close_file();
     void end();
+    // node_decisions.cpp
+    void decide_alone();
+    void begin_decisions();
+    void stop_decisions(next then);
+    void drop_decisions();
     // node_network.cpp
     void start_links();
     void count_members();

@@ -3,6 +3,7 @@
 // A node talks about such a space only with the holders that the directory on its disk names, and only when it is named
 // there itself. So a crash cannot make it forget a node that has entries of the space (lib/members/closing.hpp).
 #include "../call/while_alive.hpp"
+#include "../decide/space_values.hpp"
 #include "node_links.hpp"
 #include <boost/asio/post.hpp>
 
@@ -28,6 +29,7 @@ void node_links::tell_holders() {
     if (leaving_ || !directory_->is_current()) return;
     auto changed = directory_->take_changed();
     changed.erase("");
+    if (changed.contains(deciding::space_name)) node_.join_decisions();
     for (auto& name : changed) match_own_entry(name);
     unadmitted_.insert(changed.begin(), changed.end());
 
@@ -50,7 +52,7 @@ void node_links::match_own_entry(std::string const& name) {
     bool const is_listed = directory_->holders(name).contains(node_.id());
     if (is_listed == node_.holds(name)) return;
     if (!is_listed) return directory_->hold(name, true);
-    node_.take_up(name);
+    if (name != deciding::space_name) node_.take_up(name);
 }
 
 void node_links::tell_holders(std::string const& name) {

@@ -78,6 +78,7 @@ public:
     }
     std::vector<link_status> links() const { return mesh_.links(); }
     std::vector<known_peer> roster() const { return roster_; }
+    cluster_view const& cluster() const { return view_; }
     bool is_member(node_id const& n) const { return members_.contains(n); }
     dunlin::departures& departures() { return *departures_; }
     /// Removes a member from the cluster: reads the roster again, and then calls departures::remove.

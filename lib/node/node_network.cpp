@@ -25,6 +25,7 @@ void node_body::count_members() {
                 s->gossip().members_are(view.absent.size(), view.others.size());
                 s->features().closer.cluster_is(view);
             });
+        tell_decisions();
     });
     read_all<roster_entry>(
         roster, [](roster_entry const& e) { return bool(e.member); }, counted);
@@ -32,7 +33,7 @@ void node_body::count_members() {
 
 void node_body::start_links() {
     if (stopped_) return;
-    if (options_.listen().empty() && options_.join().empty()) {
+    if (is_unlinked()) {
         for (auto& [name, s] : spaces_) boost::asio::post(s->executor(), [s = s] { s->recovery().nobody_else(); });
         count_members();
         return finish_start({});

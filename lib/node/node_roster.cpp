@@ -311,6 +311,7 @@ void node_links::tell_cluster() {
         if (auto l = lines_.find(name); l != lines_.end())
             boost::asio::post(l->second.side->executor(), [side = l->second.side, view] { side->cluster_is(view); });
     view_ = std::move(view);
+    node_.tell_decisions();
     tell_holders();
 }
 

@@ -53,6 +53,9 @@ struct thresholds {
     std::size_t gathered_bytes = 64 << 10; // a batch of this size is pushed at once
     std::size_t heads_fanout = 3;          // so many peers are told of new heads
 
+    // ---- decisions
+    std::size_t decision_bytes = 256 << 10; // further requests wait for the next proposal
+
     // ---- a limit that tests lower
     std::size_t cluster_nodes = 256; // a further node is refused
 };

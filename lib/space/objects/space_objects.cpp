@@ -38,6 +38,13 @@ object* space_objects::local(object_type& type, std::string_view key) {
     return o;
 }
 
+object& space_objects::create(object_type& type, std::string_view key) {
+    thread_check::scope const inside(context_.threads());
+    auto& o = cache_.make(type, key);
+    cache_.pin(o);
+    return o;
+}
+
 void space_objects::unpin(object& o) {
     context_.threads().look();
     bool is_idle = cache_.unpin(o);

@@ -27,6 +27,8 @@ public:
     object* find(object_type const& type, std::string_view key) const { return cache_.find(type, key); }
     /// Returns the object, pinned, if it is in memory. If not, a space with a file returns null; others create it.
     object* local(object_type& type, std::string_view key);
+    /// Makes an object whose key was never used, without reading the file. It is pinned.
+    object& create(object_type& type, std::string_view key);
     /// Loads the object if necessary. The handler gets it pinned, or an error. It is never called from here.
     void open(object_type& type, std::string key, open_handler handler);
     /// Loads an object for a feature, calls f with it, and unpins it. Unlike open(), this works when the program holds

@@ -1,0 +1,51 @@
+#include "caller.hpp"
+
+namespace dunlin::deciding {
+
+void caller::add(request r, instant deadline, result_handler done, instant now) {
+    if (calls_.empty()) heard_at_ = now;
+    calls_.emplace_hint(calls_.end(), ++last_id_, call{std::move(r), deadline, std::move(done)});
+    deadlines_.emplace(deadline, last_id_);
+}
+
+std::optional<call_message> caller::next_message(route const& to, instant now) {
+    constexpr std::chrono::seconds patience{3};
+    constexpr std::size_t sent_bytes_max = 512 << 10; // a link drops messages when it has 4 MiB to send
+    if (to != route_ || (sent_bytes_ && now >= std::max(sent_at_, heard_at_) + patience)) {
+        route_ = to;
+        ++attempt_;
+        last_sent_ = sent_bytes_ = 0;
+    }
+    if (!sent_bytes_) sent_at_ = now;
+    call_message m{to.term, attempt_, {}};
+    for (auto it = calls_.upper_bound(last_sent_); it != calls_.end() && sent_bytes_ < sent_bytes_max; ++it) {
+        last_sent_ = it->first;
+        sent_bytes_ += it->second.request.bytes();
+        m.requests.emplace_back(it->first, it->second.request);
+    }
+    return m.requests.empty() ? std::nullopt : std::optional(std::move(m));
+}
+
+result_handler caller::take(std::uint64_t id) {
+    auto one = std::move(calls_.extract(id).mapped());
+    deadlines_.erase({one.deadline, id});
+    if (id <= last_sent_) sent_bytes_ -= one.request.bytes();
+    return std::move(one.done);
+}
+
+void caller::receive(reply_message&& reply, instant now) {
+    if (reply.attempt != attempt_) return;
+    // If the decider has dropped an older request, replies to later ones must not put off the next attempt.
+    if (!reply.results.empty() && (calls_.empty() || reply.results.front().first <= calls_.begin()->first))
+        heard_at_ = now;
+    for (auto& [id, r] : std::move(reply).results)
+        if (calls_.contains(id)) take(id)(boost::system::error_code(), std::move(r));
+}
+
+void caller::fail(instant until, boost::system::error_code why) {
+    std::vector<result_handler> late;
+    while (!deadlines_.empty() && deadlines_.begin()->first <= until) late.push_back(take(deadlines_.begin()->second));
+    for (auto& done : late) std::move(done)(why, result());
+}
+
+} // namespace dunlin::deciding

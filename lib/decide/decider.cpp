@@ -1,0 +1,92 @@
+#include "decider.hpp"
+
+namespace dunlin::deciding {
+
+decider::decider(std::shared_ptr<space_body> space, space_values& values, consensus& votes, replier reply,
+                 std::function<void()> wake)
+    : space_(std::move(space)), values_(values), votes_(votes), reply_(std::move(reply)),
+      wake_(std::make_shared<std::function<void()>>(std::move(wake))), term_(values.greatest_term()) {}
+
+void decider::receive(peer_number from, call_message&& call) {
+    constexpr std::size_t waiting_bytes_max = 16 << 20;
+    if (call.term != term_) return;
+    for (auto& [id, r] : std::move(call).requests) {
+        if (waiting_bytes_ > waiting_bytes_max) return;
+        waiting_bytes_ += r.bytes();
+        auto const& added =
+            waiting_.emplace_back(task{from, call.attempt, id, std::move(r), std::make_shared<loaded_records>()});
+        for (auto const* key : {&added.request.key, &added.request.mark})
+            if (!key->empty()) load(added.records, *key);
+    }
+}
+
+void decider::load(std::shared_ptr<loaded_records> const& into, std::string const& key) {
+    auto& type = values_.record_type();
+    if (auto* const o = space_->objects().local(type, key)) return void(into->pins.emplace_back(space_, o));
+    ++into->missing;
+    space_->open(type, key, [into, space = space_, wake = std::weak_ptr(wake_)](auto failed, object* o) {
+        --into->missing;
+        into->has_failed = into->has_failed || failed;
+        into->pins.emplace_back(space, o);
+        if (auto const alive = wake.lock()) (*alive)();
+    });
+}
+
+bool decider::has_first_records(instant now) {
+    constexpr std::chrono::seconds retry_after{1};
+    if (!first_records_ || (first_records_->has_failed && now >= loaded_at_ + retry_after)) {
+        first_records_ = std::make_shared<loaded_records>();
+        loaded_at_ = now;
+        for (auto const* key : {leases_key, token_key}) load(first_records_, key);
+        each_write(values_.latest().writes, [this](auto key, auto) { load(first_records_, std::string(key)); });
+    }
+    return !first_records_->missing && !first_records_->has_failed;
+}
+
+void decider::step(instant now) {
+    if (!has_first_records(now) || !votes_.is_idle()) return;
+    values_.apply();
+    if (!values_.is_sound()) return; // the disk is behind
+    send_replies();
+    batch next([this](std::string const& key) { return values_.record(key); }, values_.latest().epoch);
+    end_silent_leases(next, now);
+    auto decided = fill(next, now);
+    votes_.propose(next.writes(), !decided.empty(), now);
+    proposed_ = std::move(decided);
+}
+
+void decider::send_replies() {
+    std::map<std::pair<peer_number, std::uint64_t>, reply_message> replies;
+    for (auto& t : std::exchange(proposed_, {})) {
+        auto& reply = replies[{t.from, t.attempt}];
+        reply.attempt = t.attempt;
+        reply.results.emplace_back(t.id, std::move(t.result));
+    }
+    for (auto& [to, reply] : replies) reply_(to.first, std::move(reply));
+}
+
+void decider::end_silent_leases(batch& next, instant now) {
+    std::erase_if(renewed_, [&](auto const& one) { return !next.leases().contains(one.first); });
+    for (auto const& [lease, node] : next.leases()) renewed_.try_emplace(lease, votes_.elected_at());
+    for (auto const& [lease, at] : renewed_)
+        if (now >= at + lease_time) next.end_lease(lease);
+}
+
+/// Keeps the order of the requests. So a request that has timed out cannot undo a later one of the same node.
+std::vector<decider::task> decider::fill(batch& next, instant now) {
+    std::vector<task> decided;
+    auto const bytes_max = space_->context().setup.thresholds.decision_bytes;
+    while (!waiting_.empty() && !waiting_.front().records->missing && next.bytes() < bytes_max) {
+        auto t = std::move(waiting_.front());
+        waiting_.pop_front();
+        waiting_bytes_ -= t.request.bytes();
+        if (t.records->has_failed) continue;
+        t.result = next.decide(t.request);
+        if (t.result.is_yes() && t.request.operation == operation::begin_lease) renewed_[t.result.number] = now;
+        if (t.result.is_yes() && t.request.operation == operation::renew_lease) renewed_[t.request.lease] = now;
+        decided.push_back(std::move(t));
+    }
+    return decided;
+}
+
+} // namespace dunlin::deciding

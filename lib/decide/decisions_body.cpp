@@ -1,0 +1,272 @@
+#include "decisions_body.hpp"
+#include "../../net/explain.hpp"
+
+namespace dunlin::deciding {
+
+using namespace std::chrono_literals;
+
+decisions_body::decisions_body(std::shared_ptr<space_body> main, std::function<void()> start_node)
+    : main_(std::move(main)), start_node_(std::move(start_node)), timer_(context().make_timer()),
+      stop_timer_(context().make_timer()) {}
+
+// ---- life
+
+void decisions_body::cluster_is(cluster_facts facts) {
+    facts_ = std::move(facts);
+    if (group_) group_->wake();
+}
+
+void decisions_body::begin(std::shared_ptr<space_body> space) {
+    space_ = std::move(space);
+    space_->waits().for_start(while_alive(weak_from_this(), [this](error_code) { open_group(); }));
+    for (auto const& d : duties_) d->begin();
+}
+
+void decisions_body::open_group() {
+    if (refusal()) return;
+    auto opened = [this, weak = weak_from_this(), space = space_](error_code failed, object* o) {
+        ref<group_entry> entry(space, o);
+        auto const alive = weak.lock();
+        if (!alive || !takes_owners_ || refusal()) return;
+        if (failed) return stop_timer_->expires_after(1s, [this] { open_group(); });
+        group_ = std::make_shared<group>(space, std::move(entry), facts_.electorate, calls_,
+                                         [this](std::string_view key) { owned_.record_changed(key); });
+        space->features().attach(group_);
+        group_->wake();
+        plan(context().now() + 1s);
+    };
+    space_->open(space_->type_of(struct_of<group_entry>(), true), "group", std::move(opened));
+}
+
+void decisions_body::refuse_waiting(error_code why) {
+    owned_.close(why);
+    calls_.fail(instant::max(), why);
+}
+
+void decisions_body::refuse(error_code why) {
+    if (!refusal_) refusal_ = why;
+    refuse_waiting(why);
+    if (why != node_errc::stopped && !duties_.empty())
+        context().setup.alarm({alarm_kind::job, "no job runs on this node: " + why.message(), severity::error});
+}
+
+void decisions_body::stop(std::function<void()> then) {
+    for (auto const& d : duties_) d->halt();
+    await_duties(context().now(), [this, then = std::move(then)] {
+        bool const is_busy = std::ranges::any_of(duties_, [](auto const& d) { return d->is_busy(); });
+        // The next owner of a queue should see which jobs are done.
+        main_->turns().try_seal();
+        if (main_->gossip().has_machine())
+            main_->gossip().run([](auto& machine, auto& out) { machine.push_gathered(out); });
+        takes_owners_ = false;
+        auto const lease = owned_.close(node_errc::stopped);
+        std::function<void()> const end = while_alive(weak_from_this(), [this, then] {
+            if (group_) group_->retire();
+            refuse(node_errc::stopped);
+            then();
+        });
+        // If a job still runs, the other nodes must wait until the lease is over.
+        if (!lease || is_busy) return end();
+        ask({.operation = operation::end_lease, .lease = lease}, deadline_after(1s),
+            [to = context().setup.executor, end](error_code, result const&) { boost::asio::post(to, end); });
+    });
+}
+
+void decisions_body::await_duties(instant since, std::function<void()> const& then) {
+    auto const waited = context().now() - since;
+    if (waited >= 2s || std::ranges::none_of(duties_, [](auto const& d) { return d->is_busy(); })) return then();
+    if (waited >= 1s)
+        for (auto const& d : duties_) d->cancel();
+    stop_timer_->expires_after(5ms, [this, since, then] { await_duties(since, then); });
+}
+
+void decisions_body::drop() {
+    for (auto const& d : duties_) d->halt();
+    refuse(node_errc::stopped);
+    for (auto const& d : std::exchange(duties_, {})) d->cancel();
+    group_.reset();
+    timer_->cancel();
+    stop_timer_->cancel();
+}
+
+// ---- requests
+
+decisions_body::error_code decisions_body::refusal() const {
+    if (refusal_) return refusal_;
+    return space_ ? space_->context().ended() : context().ended();
+}
+
+instant decisions_body::deadline_after(std::chrono::nanoseconds wait) const {
+    constexpr std::chrono::hours for_ever{24 * 365 * 100};
+    return wait >= for_ever ? instant::max() : context().now() + std::max<instant>(wait, {});
+}
+
+void decisions_body::ask(request r, instant deadline, result_handler done) {
+    constexpr std::size_t calls_max = 100'000;
+    thread_check::scope const inside(context().threads());
+    auto why = refusal();
+    if (!why && calls_.size() >= calls_max)
+        why = reworded(node_errc::overloaded, "100,000 calls wait for decisions on this node; try again later");
+    auto counted = while_alive(weak_from_this(), [this, done = std::move(done)](error_code ec, result answer) mutable {
+        ++(ec ? failed_ : answered_);
+        std::move(done)(ec, std::move(answer));
+    });
+    if (why) {
+        auto keep = [self = shared_from_this(), counted = std::move(counted)](error_code ec) mutable {
+            counted(ec, result());
+        };
+        return post_answer(context().setup.executor, std::move(keep), why);
+    }
+    calls_.add(std::move(r), deadline, std::move(counted), context().now());
+    plan(deadline);
+    if (group_) group_->wake();
+    if (!has_begun()) start_node_();
+}
+
+void decisions_body::ask_until_answered(request r, std::function<void(result&&)> then) {
+    if (refusal_) return;
+    auto done = [then = std::move(then)](error_code ec, result answer) {
+        if (!ec) then(std::move(answer));
+    };
+    calls_.add(std::move(r), instant::max(), std::move(done), context().now());
+    if (group_) group_->wake();
+}
+
+void decisions_body::own(std::string const& key, std::chrono::nanoseconds deadline, tenure_handler handler) {
+    thread_check::scope const inside(context().threads());
+    if (auto const why = takes_owners_ ? refusal() : node_errc::stopped)
+        return post_answer(context().setup.executor, std::move(handler), why, std::shared_ptr<tenure>());
+    bool const is_endless = deadline_after(deadline) == instant::max();
+    owned_.own(key, is_endless ? std::chrono::nanoseconds::max() : deadline, std::move(handler));
+    if (!has_begun()) start_node_();
+}
+
+void decisions_body::next_number(std::string const& key, instant deadline, number_blocks::number_handler handler) {
+    thread_check::scope const inside(context().threads());
+    if (auto const why = refusal())
+        return post_answer(context().setup.executor, std::move(handler), why, std::uint64_t(0));
+    numbers_.next(key, deadline, std::move(handler));
+}
+
+void decisions_body::add(std::shared_ptr<duty> const& d) {
+    thread_check::scope const inside(context().threads());
+    if (std::ranges::any_of(duties_, [&](auto const& other) { return other->key() == d->key(); }))
+        throw_bad_call("this node has a handler for '" + printable(d->key()) + "' already: set it only once");
+    if (refusal_ == node_errc::stopped) return;
+    duties_.push_back(d);
+    if (refusal_) return refuse(refusal_);
+    if (space_) d->begin();
+}
+
+void decisions_body::force(done_handler handler) {
+    auto const probe = [this](std::chrono::seconds wait, result_handler then) {
+        ask({operation::read, token_key}, deadline_after(wait), std::move(then));
+    };
+    auto const answer = [to = context().setup.executor, h = std::make_shared<done_handler>(std::move(handler))](
+                            error_code ec) { post_answer(to, std::move(*h), ec); };
+    probe(5s, [this, probe, answer](error_code failed, result const&) {
+        if (!failed) return answer(reworded(node_errc::bad_call, "the voters can decide, so nothing was forced"));
+        if (refusal()) return answer(refusal());
+        if (!group_ || !facts_.electorate.members.contains(context().setup.node) || !group_->force())
+            return answer(reworded(node_errc::bad_call,
+                                   "this node cannot vote, because it has no data file that works; "
+                                   "force the decisions at another node"));
+        context().setup.alarm({alarm_kind::membership, "an operator has made this node the only voter"});
+        probe(10s, [answer](error_code ec, result const&) { answer(ec); });
+    });
+}
+
+// ---- deadlines and trouble
+
+void decisions_body::plan(instant at) {
+    if (at >= timer_at_) return;
+    timer_at_ = at;
+    timer_->expires_after(at - context().now(), [this] { look(); });
+}
+
+void decisions_body::look() {
+    thread_check::scope const inside(context().threads());
+    auto const now = context().now();
+    timer_at_ = instant::max();
+    if (auto const why = refusal()) return refuse(why);
+    if (calls_.first_deadline() <= now) calls_.fail(now, why_undecided());
+    auto const since = calls_.waits_since();
+    bool const is_split = group_ && group_->values().has_two_foundings();
+    if ((is_split || (since && now >= *since + 10s)) && now >= next_alarm_) {
+        next_alarm_ = now + 1min;
+        auto const text = trouble();
+        context().setup.alarm({alarm_kind::membership,
+                               "nothing can be decided: " + (text.empty() ? "no decider answers" : text),
+                               severity::error});
+    }
+    plan(std::min(calls_.first_deadline(), now + 1s));
+}
+
+decisions_body::error_code decisions_body::why_undecided() const {
+    constexpr char const* advice = ". The call may still take effect, and is safe to repeat";
+    auto const text = trouble();
+    if (text.empty())
+        return reworded(node_errc::timed_out, std::string("no decision came before the deadline") + advice);
+    return reworded(node_errc::no_majority, text + advice, explained_by_others);
+}
+
+std::string decisions_body::names_of(node_set const& nodes) const {
+    constexpr std::size_t names_max = 5;
+    std::string text;
+    std::size_t count = 0;
+    for (auto const& n : nodes) {
+        if (count++ == names_max) return text + " and " + std::to_string(nodes.size() - names_max) + " more";
+        auto const it = facts_.names.find(n);
+        text += (text.empty() ? "" : ", ") + (it == facts_.names.end() ? hex_of(n) : it->second);
+    }
+    return text;
+}
+
+std::string decisions_body::trouble() const {
+    if (!group_) return {};
+    auto found = group_->trouble();
+    if (found.has_two_foundings)
+        return "two parts of this cluster have each chosen voters of their own, so a claim or a token may have been "
+               "given twice. Check your data, and then run `dunlin decisions force` at one node";
+    auto const& voters = group_->values().latest().voters;
+    if (voters.size() <= 1 && facts_.awaits_member)
+        return "this node has join addresses, and has not reached another member with a data file";
+    if (voters.empty() && facts_.electorate.members.empty()) return "no node has a data file, so none can vote";
+    node_set older;
+    for (auto const& n : facts_.older)
+        if (found.missing.erase(n)) older.insert(n);
+    std::string text;
+    auto const add = [&](std::string const& sentence) { text += (text.empty() ? "" : ". ") + sentence; };
+    if (!older.empty()) add("these members are too old to vote, so update them: " + names_of(older));
+    if (!found.missing.empty())
+        add(voters.empty() ? "all members must agree on the first voters, and these do not answer: " +
+                                 names_of(found.missing) + ". Start them, or `dunlin remove` them"
+                           : "these voters do not answer: " + names_of(found.missing) +
+                                 ". Start them. If most voters are gone for good, run `dunlin decisions force`");
+    if (!text.empty() && !voters.empty() && !found.recovering.empty())
+        add("These voters have restarted, and need the others: " + names_of(found.recovering));
+    return text;
+}
+
+decision_stats decisions_body::stats() const {
+    constexpr std::size_t listed_max = 100;
+    decision_stats out;
+    out.answered = answered_;
+    out.failed = failed_;
+    out.waiting = calls_.size();
+    owned_.each([&](tenure const& t) {
+        if (++out.owned <= listed_max) out.owned_names.emplace_back(t.key, t.token);
+    });
+    for (auto const& d : duties_) d->add_to(out);
+    if (refusal_) out.trouble = refusal_.message();
+    if (!group_) return out;
+    auto const& latest = group_->values().latest();
+    out.term = latest.term.number;
+    if (out.term) out.decider = latest.term.run.node;
+    out.voters.assign(latest.voters.begin(), latest.voters.end());
+    out.is_ready = group_->votes().own_vote(context().now()).is_ready;
+    if (!refusal_) out.trouble = trouble();
+    return out;
+}
+
+} // namespace dunlin::deciding

@@ -1,0 +1,93 @@
+// Decisions body: all that a node has for decisions. The node makes it when the program first needs one, or when
+// another node does. It takes requests at once, and they wait until the group runs.
+// Life     Handles may keep it after the node has ended. It then refuses every request.
+// Threads  Used only on the executor of the node.
+#pragma once
+#include "duty.hpp"
+#include "group.hpp"
+#include "number_blocks.hpp"
+
+namespace dunlin::deciding {
+
+/// What the node knows of its cluster.
+struct cluster_facts {
+    deciding::electorate electorate;
+    std::map<node_id, std::string> names; // for people
+    node_set older;                       // their release cannot vote
+    bool awaits_member = false;           // the node has `join` addresses, and knows no other member
+};
+
+template <class Handler, class... Values>
+void post_answer(any_io_executor const& to, Handler handler, boost::system::error_code ec, Values... values) {
+    boost::asio::post(to, [handler = std::move(handler), ec, ... values = std::move(values)]() mutable {
+        std::move(handler)(ec, std::move(values)...);
+    });
+}
+
+class decisions_body : public std::enable_shared_from_this<decisions_body> {
+public:
+    using error_code = boost::system::error_code;
+
+    /// `start_node` is called for each request that comes before begin(). It may call refuse_waiting().
+    decisions_body(std::shared_ptr<space_body> main, std::function<void()> start_node);
+
+    // ---- from the node
+    void cluster_is(cluster_facts facts);
+    bool has_begun() const { return space_ != nullptr || refusal_; }
+    /// Runs the group in this space, and begins the duties.
+    void begin(std::shared_ptr<space_body> space);
+    /// Fails the requests that wait now.
+    void refuse_waiting(error_code why);
+    /// Fails all requests from now on, and ends all ownerships. It tells nobody.
+    void refuse(error_code why);
+    /// Lets the duties end, releases all names, and gives up the office. That takes at most three seconds.
+    void stop(std::function<void()> then);
+    void drop();
+    decision_stats stats() const;
+
+    // ---- for the program
+    space_context& context() const { return main_->context(); }
+    std::shared_ptr<space_body> const& main() const { return main_; }
+    /// The moment at which a wait of this length ends.
+    instant deadline_after(std::chrono::nanoseconds wait) const;
+    /// The handler is not posted, but it is never called from here.
+    void ask(request r, instant deadline, result_handler done);
+    void own(std::string const& key, std::chrono::nanoseconds deadline, tenure_handler handler);
+    void next_number(std::string const& key, instant deadline, number_blocks::number_handler handler);
+    /// Throws bad_call if the node has a duty with this key already.
+    void add(std::shared_ptr<duty> const& d);
+    void force(done_handler handler);
+
+    // ---- for the parts
+    owned_names& owned() { return owned_; }
+    /// `then` is not called if the node ends first.
+    void ask_until_answered(request r, std::function<void(result&&)> then);
+    error_code refusal() const;
+    /// The error for a request whose deadline has passed.
+    error_code why_undecided() const;
+
+private:
+    std::shared_ptr<space_body> main_, space_;
+    std::function<void()> start_node_;
+    cluster_facts facts_;
+    caller calls_;
+    owned_names owned_{*this};
+    number_blocks numbers_{*this};
+    std::vector<std::shared_ptr<duty>> duties_;
+    std::shared_ptr<group> group_;
+    std::unique_ptr<timer> timer_, stop_timer_;
+    instant timer_at_ = instant::max(), next_alarm_ = instant::min();
+    error_code refusal_;
+    bool takes_owners_ = true;
+    std::uint64_t answered_ = 0, failed_ = 0;
+
+    void open_group();
+    void plan(instant at);
+    void look();
+    std::string names_of(node_set const& nodes) const;
+    /// Empty if no obstacle is known.
+    std::string trouble() const;
+    void await_duties(instant since, std::function<void()> const& then);
+};
+
+} // namespace dunlin::deciding

@@ -1,0 +1,71 @@
+#include "duty.hpp"
+#include "decisions_body.hpp"
+#include <boost/asio/bind_cancellation_slot.hpp>
+#include <boost/asio/co_spawn.hpp>
+
+namespace dunlin::deciding {
+
+namespace {
+std::string text_of(std::exception_ptr const& e) {
+    constexpr std::size_t text_max = 1000;
+    try {
+        std::rethrow_exception(e);
+    } catch (std::exception const& error) {
+        return std::string(std::string_view(error.what()).substr(0, text_max));
+    } catch (...) { return "an exception that is no std::exception"; }
+}
+} // namespace
+
+void duty::begin() {
+    auto const alive = body();
+    if (!alive || is_halted_) return;
+    auto ended = while_alive(weak_from_this(), [this](boost::system::error_code) {
+        tenure_.reset();
+        cancel();
+        lost();
+        duty::begin();
+    });
+    auto granted = [this, ended](boost::system::error_code failed, std::shared_ptr<tenure> t) {
+        if (failed || is_halted_) return;
+        tenure_ = std::move(t);
+        tenure_->when_ended(ended);
+        took_over();
+    };
+    alive->own(key_, std::chrono::nanoseconds::max(), while_alive(weak_from_this(), granted));
+}
+
+void duty::cancel() {
+    std::vector<std::shared_ptr<stop_signal>> signals; // a coroutine may end inside of emit()
+    for (auto& [number, one] : running_)
+        if (!std::exchange(one.was_cancelled, true)) signals.push_back(one.signal);
+    for (auto const& signal : signals) signal->emit(boost::asio::cancellation_type::terminal);
+}
+
+void duty::run(std::function<awaitable<void>()> work, std::chrono::nanoseconds limit,
+               std::function<void(ending)> done) {
+    auto const& executor = context().setup.executor;
+    auto const signal = std::make_shared<stop_signal>(executor);
+    auto& one = running_[++tasks_] = {signal, context().make_timer()};
+    if (limit != std::chrono::nanoseconds::max())
+        one.limit->expires_after(limit, [&one] {
+            one.is_late = true;
+            std::shared_ptr(one.signal)->emit(boost::asio::cancellation_type::terminal);
+        });
+    auto ended = [this, signal, number = tasks_, done = std::move(done)](std::exception_ptr const& e) {
+        auto const was = std::move(running_.extract(number).mapped());
+        ending how{std::nullopt, was.was_cancelled};
+        if (e) how.error = was.is_late ? "it was cancelled, because it took longer than its time limit" : text_of(e);
+        done(std::move(how));
+    };
+    // Asio calls `work` inside of the new coroutine, so an exception of that call arrives here too.
+    boost::asio::co_spawn(executor, std::move(work),
+                          boost::asio::bind_cancellation_slot(signal->slot(), while_alive(weak_from_this(), ended)));
+}
+
+std::chrono::milliseconds pause_after(std::uint64_t failures, std::chrono::milliseconds first,
+                                      std::chrono::milliseconds longest) {
+    for (; failures > 1 && first < longest; --failures) first *= 2;
+    return std::min(first, longest);
+}
+
+} // namespace dunlin::deciding

@@ -1,0 +1,73 @@
+// Duty: work that one node of the cluster does at a time. Each node that can do it waits to own its name. The owner runs
+// coroutines of the program, and cancels them when the ownership ends.
+// Threads  Used only on the executor of the node.
+#pragma once
+#include "../../net/system/stop_signal.hpp"
+#include "../space/space_body.hpp"
+#include "../stats.hpp"
+#include "owned_names.hpp"
+
+namespace dunlin::deciding {
+
+class duty : public std::enable_shared_from_this<duty> {
+public:
+    duty(std::weak_ptr<decisions_body> body, std::shared_ptr<space_body> main, std::string key)
+        : body_(std::move(body)), main_(std::move(main)), key_(std::move(key)) {}
+    duty(duty const&) = delete;
+    duty& operator=(duty const&) = delete;
+    virtual ~duty() = default;
+
+    std::string const& key() const { return key_; }
+    /// Waits for the ownership, and again each time that it has ended.
+    virtual void begin();
+    /// No further coroutine begins.
+    void halt() { is_halted_ = true; }
+    bool is_busy() const { return !running_.empty(); }
+    /// Cancels the coroutines. They end at their next wait.
+    void cancel();
+    virtual void add_to(decision_stats& /*stats*/) const {}
+
+protected:
+    /// How a coroutine has ended. Without `error` it has succeeded.
+    struct ending {
+        std::optional<std::string> error;
+        bool was_cancelled = false; // because the ownership has ended, or the node stops
+    };
+
+    virtual void took_over() = 0;
+    virtual void lost() = 0;
+
+    bool may_run() const { return !is_halted_ && tenure_ && tenure_->is_valid(); }
+    std::shared_ptr<tenure> const& held() const { return tenure_; }
+    std::shared_ptr<decisions_body> body() const { return body_.lock(); }
+    std::shared_ptr<space_body> const& main() const { return main_; }
+    space_context& context() const { return main_->context(); }
+    /// Wraps `f`, so that it is called only during the present ownership.
+    template <class F> auto while_owning(F f) {
+        return while_alive(weak_from_this(), [this, token = tenure_->token, f = std::move(f)](auto&&... a) mutable {
+            if (tenure_ && tenure_->token == token) f(std::forward<decltype(a)>(a)...);
+        });
+    }
+    /// Runs `work`, and cancels it after `limit`. `done` is not called if the duty is destroyed first.
+    void run(std::function<awaitable<void>()> work, std::chrono::nanoseconds limit, std::function<void(ending)> done);
+
+private:
+    struct task {
+        std::shared_ptr<stop_signal> signal;
+        std::unique_ptr<timer> limit;
+        bool was_cancelled = false, is_late = false;
+    };
+    std::weak_ptr<decisions_body> body_;
+    std::shared_ptr<space_body> main_;
+    std::string key_;
+    std::shared_ptr<tenure> tenure_;
+    std::map<std::uint64_t, task> running_;
+    std::uint64_t tasks_ = 0;
+    bool is_halted_ = false;
+};
+
+/// The pause after so many failures in a row. It doubles each time.
+std::chrono::milliseconds pause_after(std::uint64_t failures, std::chrono::milliseconds first,
+                                      std::chrono::milliseconds longest);
+
+} // namespace dunlin::deciding

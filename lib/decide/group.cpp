@@ -1,0 +1,215 @@
+#include "group.hpp"
+
+namespace dunlin::deciding {
+
+namespace {
+constexpr std::uint64_t leads_flag = 1;                       // of a question
+constexpr std::uint64_t ready_flag = 1, has_decider_flag = 2; // of an answer
+constexpr std::chrono::milliseconds tick_every{100};
+
+vote vote_in(word::answer const& a) {
+    return {a.writer, (a.flags & ready_flag) != 0, (a.flags & has_decider_flag) != 0};
+}
+std::uint64_t flags_of(vote const& v) { return (v.is_ready ? ready_flag : 0) | (v.has_decider ? has_decider_flag : 0); }
+} // namespace
+
+/// A node without a file votes only if it is alone.
+group::group(std::shared_ptr<space_body> space, ref<group_entry> entry, electorate const& roster, caller& calls,
+             std::function<void(std::string_view key)> record_changed)
+    : space_(std::move(space)), values_(space_, std::move(entry)), calls_(calls),
+      record_changed_(std::move(record_changed)), has_vote_(space_->file().exists() || roster.members.contains(self())),
+      rounds_(space_->known(), space_->file().exists() ? space_->durable() : space_->known().applied(),
+              space_->context().writer()),
+      votes_(*this, roster, space_->context().writer(), space_->context().setup.chance->next()),
+      tick_(space_->context().make_timer()), tickets_(space_->context().setup.chance->next()) {
+    tick_->expires_after(tick_every, [this] { tick(); });
+}
+
+// ---- events
+
+void group::object_changed(object& o, object_change const& change) {
+    if (o.type != &values_.record_type()) {
+        values_.changed();
+        if (change.remote) wake();
+    } else if (!change.remote) {
+        record_changed_(o.key);
+    }
+}
+
+void group::delta_arrived(object_type& type, std::string_view key, bytes_view, entry const&) {
+    if (&type == &values_.record_type()) record_changed_(key);
+}
+
+void group::rows_replaced() {
+    values_.changed();
+    record_changed_({});
+    wake();
+}
+
+void group::peer_down(peer_number p) {
+    rounds_.peer_down(p);
+    if (auto const& last = greatest_term().run.node; last != self() && !peer_of(last)) votes_.link_lost(last);
+    wake();
+}
+
+bool group::receive(peer_number from, space_message& content) {
+    auto const node = space_->machine().node_at(from);
+    if (auto* const question = std::get_if<word::ask>(&content)) {
+        if (node && has_vote_) on(from, *node, *question);
+    } else if (auto* const answer = std::get_if<word::answer>(&content)) {
+        if (node) on(from, *node, *answer);
+    } else if (auto const* const call = std::get_if<word::call>(&content)) {
+        if (auto m = call_message::read(call->bytes); m && decider_) decider_->receive(from, std::move(*m));
+    } else if (auto const* const reply = std::get_if<word::reply>(&content)) {
+        auto m = reply_message::read(reply->bytes);
+        if (m && route_ && route_->peer == from) calls_.receive(std::move(*m), now());
+    } else {
+        return false;
+    }
+    wake();
+    return true;
+}
+
+/// A repeated question shows that one of the two nodes lacks entries.
+void group::on(peer_number from, node_id const& node, word::ask& question) {
+    votes_.asked_by(node, (question.flags & leads_flag) != 0, now());
+    if (rounds_.receive(from, std::move(question))) offer_entries();
+}
+
+void group::on(peer_number from, node_id const& node, word::answer& answer) {
+    if (answer.writer.node != node) return;
+    votes_.hear(vote_in(answer), now());
+    rounds_.receive(from, std::move(answer));
+}
+
+// ---- steps
+
+void group::wake() {
+    if (std::exchange(is_posted_, true)) return;
+    space_->context().post(while_alive(weak_from_this(), [this] { step(); }));
+}
+
+void group::tick() {
+    tick_->expires_after(tick_every, [this] { tick(); });
+    wake();
+}
+
+void group::step() {
+    thread_check::scope const inside(space_->context().threads());
+    is_posted_ = false;
+    if (!values_.is_sound() || values_.has_two_foundings()) return;
+    try {
+        step_consensus();
+        send_calls();
+        step_decider();
+    } catch (boost::system::system_error const& e) {
+        // One entry has filled the queue of the file, so the next was refused. The round then runs out of time.
+        if (e.code() != node_errc::overloaded) throw;
+    }
+    if (rounds_.has_questions()) space_->log().hurry();
+}
+
+void group::step_consensus() {
+    constexpr std::chrono::milliseconds long_wait{500};
+    if (!has_vote_) return;
+    for (auto const& answer : rounds_.take_answers()) votes_.count(vote_in(answer));
+    if (rounds_.take_own_answer()) votes_.count(votes_.own_vote(now()));
+    votes_.step(now());
+    if (auto const since = calls_.waits_since(); since && now() >= *since + long_wait) votes_.probe(now());
+    for (auto& [to, answer] : rounds_.take_due(flags_of(votes_.own_vote(now())))) send(to, std::move(answer));
+    // Without a decider, each moment counts, and the answers change soon.
+    auto const pause = votes_.is() == consensus::role::deciding ? consensus::heartbeat : tick_every;
+    if (votes_.has_round() && now() >= asked_at_ + pause && ask()) offer_entries();
+}
+
+void group::step_decider() {
+    bool const decides = votes_.is() == consensus::role::deciding;
+    if (decider_ && (!decides || decider_->of_term() != greatest_term())) decider_.reset();
+    if (!decides) return;
+    if (!decider_) {
+        auto reply = [this](peer_number to, reply_message&& m) {
+            to == here ? calls_.receive(std::move(m), now()) : send(to, word::reply{m.bytes()});
+        };
+        decider_.emplace(space_, values_, votes_, std::move(reply), [this] { wake(); });
+        wake();
+    }
+    decider_->step(now());
+}
+
+/// A term has a decider once it has a proposal.
+void group::send_calls() {
+    auto const& t = greatest_term();
+    bool const is_here = decider_ && decider_->of_term() == t;
+    auto const peer = is_here ? here : peer_of(t.run.node);
+    if (!peer || latest().term != t) return;
+    route_ = {t, *peer};
+    if (auto m = calls_.next_message(*route_, now()))
+        is_here ? decider_->receive(here, std::move(*m)) : send(*peer, word::call{m->bytes()});
+}
+
+// ---- rounds
+
+void group::begin_round() {
+    rounds_.begin(++tickets_);
+    round_began_ = now();
+    ask();
+    wake();
+}
+
+/// Returns true if it has asked a peer whose answer is still needed. Those who lead ask all, as a sign of life.
+bool group::ask() {
+    asked_at_ = now();
+    auto question = rounds_.question();
+    if (question.vector.size() > wire_bounds::vector_max) return false;
+    question.flags = votes_.leads() ? leads_flag : 0;
+    bool is_any_needed = false;
+    for (auto const p : space_->gossip().contact().peers()) {
+        auto const node = space_->machine().node_at(p);
+        if (!node || !votes_.asks(*node)) continue;
+        bool const is_needed = votes_.awaits(*node);
+        if (is_needed || votes_.leads()) send(p, question);
+        is_any_needed = is_any_needed || is_needed;
+    }
+    return is_any_needed;
+}
+
+void group::offer_entries() {
+    if (now() < offered_at_ + consensus::heartbeat) return;
+    offered_at_ = now();
+    space_->gossip().run([](auto& machine, auto& out) { machine.offer_all(out); });
+}
+
+std::optional<peer_number> group::peer_of(node_id const& n) const {
+    for (auto const p : space_->gossip().contact().peers())
+        if (space_->machine().node_at(p) == n) return p;
+    return std::nullopt;
+}
+
+// ---- the operator
+
+bool group::force() {
+    if (!has_vote_ || !values_.is_sound() || space_->log().is_half_full()) return false;
+    votes_.force();
+    wake();
+    return true;
+}
+
+void group::retire() {
+    votes_.retire();
+    decider_.reset();
+}
+
+obstacles group::trouble() const {
+    obstacles found{values_.has_two_foundings(), {}, {}};
+    bool const could_answer = votes_.has_round() && now() >= round_began_ + consensus::heartbeat;
+    for (auto const& n : votes_.needed()) {
+        auto const it = votes_.votes().find(n);
+        bool const has_answered = it != votes_.votes().end();
+        if (n == self() ? !votes_.own_vote(now()).is_ready : has_answered && !it->second.is_ready)
+            found.recovering.insert(n);
+        if (n != self() && (!peer_of(n) || (could_answer && !has_answered))) found.missing.insert(n);
+    }
+    return found;
+}
+
+} // namespace dunlin::deciding

@@ -1,0 +1,83 @@
+// Group: runs the consensus in the space `dunlin.decisions`. It carries the rounds and the calls over the links of that
+// space, and has a decider while this node holds the office.
+//
+// Events only take notes. All work is done in step(), which is posted, and also runs every 100 ms.
+// Threads  Used only on the executor of the node.
+#pragma once
+#include "../../net/gossip/rounds.hpp"
+#include "caller.hpp"
+#include "decider.hpp"
+
+namespace dunlin::deciding {
+
+/// Why this node gets no decisions.
+struct obstacles {
+    bool has_two_foundings = false;
+    node_set missing;    // needed, but not linked or not answering
+    node_set recovering; // have restarted, and wait for the missing ones
+};
+
+class group final : public space_observer, private shared_values, public std::enable_shared_from_this<group> {
+public:
+    /// `record_changed` gets the key of a record whose copy on this node has changed; an empty key if any may have.
+    /// It is called in the middle of the space's work.
+    group(std::shared_ptr<space_body> space, ref<group_entry> entry, electorate const& roster, caller& calls,
+          std::function<void(std::string_view key)> record_changed);
+
+    /// Makes step() run soon. Call it after the roster has changed, or a request was added.
+    void wake();
+    /// Returns false if the space cannot be changed now.
+    bool force();
+    void retire();
+
+    space_values const& values() const { return values_; }
+    consensus const& votes() const { return votes_; }
+    obstacles trouble() const;
+
+    void object_changed(object& o, object_change const& change) override;
+    void delta_arrived(object_type& type, std::string_view key, bytes_view delta, entry const& e) override;
+    void rows_replaced() override;
+    void entries_saved() override { wake(); }
+    void peer_down(peer_number p) override;
+    bool receive(peer_number from, space_message& content) override;
+
+private:
+    static constexpr peer_number here = 0; // stands for this node; links are numbered from 1
+    std::shared_ptr<space_body> space_;
+    space_values values_;
+    caller& calls_;
+    std::function<void(std::string_view)> record_changed_;
+    bool const has_vote_;
+    rounds rounds_;
+    consensus votes_;
+    std::optional<decider> decider_;
+    std::unique_ptr<timer> tick_;
+    std::uint64_t tickets_;
+    instant round_began_{}, asked_at_{}, offered_at_{};
+    std::optional<caller::route> route_;
+    bool is_posted_ = false;
+
+    term const& greatest_term() const override { return values_.greatest_term(); }
+    proposal const& latest() const override { return values_.latest(); }
+    bool knows_later_run(writer_id const& than) const override { return values_.knows_later_run(than); }
+    void announce_run() override { values_.announce_run(); }
+    void write(term const& t) override { values_.write(t); }
+    void write(proposal const& p) override { values_.write(p); }
+    void begin_round() override;
+
+    instant now() const { return space_->context().now(); }
+    node_id const& self() const { return space_->context().setup.node; }
+    std::optional<peer_number> peer_of(node_id const& n) const;
+    void send(peer_number to, space_message content) const { space_->context().setup.send(to, std::move(content)); }
+    void tick();
+    void step();
+    void step_consensus();
+    void step_decider();
+    void send_calls();
+    bool ask();
+    void offer_entries();
+    void on(peer_number from, node_id const& node, word::ask& question);
+    void on(peer_number from, node_id const& node, word::answer& answer);
+};
+
+} // namespace dunlin::deciding

@@ -1,0 +1,38 @@
+// Number blocks: hands out the numbers of sequences. It takes them from the decider in blocks. A block that is used up
+// within a second is followed by one of twice the size, so a busy node seldom waits, and a quiet one leaves small gaps.
+// Threads  Used only on the executor of the node.
+#pragma once
+#include "caller.hpp"
+#include <deque>
+
+namespace dunlin::deciding {
+
+class decisions_body;
+
+class number_blocks {
+public:
+    using number_handler = boost::asio::any_completion_handler<void(boost::system::error_code, std::uint64_t)>;
+
+    explicit number_blocks(decisions_body& body) : body_(body) {}
+    /// The handler is posted.
+    void next(std::string const& key, instant deadline, number_handler handler);
+
+private:
+    static constexpr std::uint64_t least_block = 10, largest_block = 100'000;
+    struct waiting {
+        instant deadline;
+        number_handler handler;
+    };
+    struct block {
+        std::uint64_t next = 0, left = 0, size = least_block;
+        std::optional<instant> taken_at, asked_until;
+        std::deque<waiting> callers;
+    };
+    decisions_body& body_;
+    std::map<std::string, block> blocks_;
+
+    void take(std::string const& key, block& b);
+    void serve(std::string const& key, block& b, boost::system::error_code failed);
+};
+
+} // namespace dunlin::deciding

@@ -1,0 +1,77 @@
+// Request: what a node asks of the decider, and the result. A message has many of them (notation:
+// crdt/bytes/codec.hpp):
+//
+//   call  := term, u attempt, {u id, u8 operation, bytes key, bytes mark, bytes value, u amount, u lease}, up to the end
+//   reply := u attempt, {u id, u8 outcome, u number, bytes value}, up to the end
+//
+// Each request can be repeated without harm.
+#pragma once
+#include "proposal.hpp"
+#include <vector>
+
+namespace dunlin::deciding {
+
+constexpr std::size_t key_bytes_max = 512, value_bytes_most = 64 << 10;
+constexpr std::uint64_t amount_max = std::uint64_t(1) << 62;
+
+/// batch.hpp says what each one does.
+enum class operation : std::uint8_t {
+    read,
+    claim,
+    release,
+    take_numbers,
+    add_stock,
+    take_stock,
+    give_back,
+    count_stock,
+    begin_lease,
+    renew_lease,
+    end_lease,
+    own,
+    disown,
+    store,
+    find_owner
+};
+
+struct request {
+    deciding::operation operation = operation::read;
+    std::string key{};        // the record that it is about; empty for leases
+    std::string mark{};       // for stock: the record of the order or the delivery
+    std::string value{};      // a holder, a node id, or the value of an owner
+    std::uint64_t amount = 0; // of numbers or of stock; or the token of an owner
+    std::uint64_t lease = 0;
+
+    bool operator==(request const&) const = default;
+    std::size_t bytes() const { return key.size() + mark.size() + value.size() + 32; }
+};
+
+enum class outcome : std::uint8_t { no, yes, invalid };
+
+struct result {
+    deciding::outcome outcome = outcome::no;
+    std::uint64_t number = 0;
+    std::string value{};
+
+    bool operator==(result const&) const = default;
+    bool is_yes() const { return outcome == outcome::yes; }
+};
+
+/// Only the decider of `term` answers. `attempt` grows each time that the caller sends its waiting requests again.
+struct call_message {
+    deciding::term term;
+    std::uint64_t attempt = 0;
+    std::vector<std::pair<std::uint64_t, request>> requests; // with their ids
+
+    std::string bytes() const;
+    static std::optional<call_message> read(bytes_view bytes);
+};
+
+struct reply_message {
+    std::uint64_t attempt = 0;
+    std::vector<std::pair<std::uint64_t, result>> results;
+
+    std::string bytes() const;
+    static std::optional<reply_message> read(bytes_view bytes);
+};
+
+} // namespace dunlin::deciding

@@ -1,0 +1,118 @@
+// Jobs: work that must happen at least once, on any one node. docs/jobs.md explains it.
+//
+//   auto mails = node.queue("mails");
+//   node.atomic([&] { order->paid = true; mails.push(order.key()); });
+//   mails.work([&](dunlin::queued_job job) -> awaitable<void> { co_await send(job.payload, job.id); });
+//
+// A job is an ordinary object of the space `main`. So only running it needs a majority of the voters.
+// Threads  Use a queue on the executor of the node.
+#pragma once
+#include "space.hpp"
+
+namespace dunlin {
+
+struct queued_job {
+    std::string id; // the same in each attempt; pass it on, so that the receiver can recognise a repeat
+    std::string payload;
+    std::chrono::system_clock::time_point due; // tells the runs of a periodic reminder apart
+    std::uint64_t attempt = 1;                 // 1 plus the number of failures; in failed(): the number of failures
+    std::string error;                         // of the last failure
+};
+
+class job_options {
+public:
+    job_options() {}
+
+    /// So many jobs of the queue run at once. From 1 to 10,000. Default 64.
+    job_options& concurrency(std::size_t jobs) {
+        concurrency_ = jobs;
+        return *this;
+    }
+    /// After so many failures, a job is set aside for failed() and retry(). 0: never. Default 20.
+    job_options& attempts(std::size_t most) {
+        attempts_ = most;
+        return *this;
+    }
+    /// The pause after a failure doubles from `first` to `longest`. At most a year. Default 1 s and 10 min.
+    job_options& pauses(time_span<std::chrono::milliseconds> first, time_span<std::chrono::milliseconds> longest) {
+        first_pause_ = first;
+        longest_pause_ = longest;
+        return *this;
+    }
+    /// A job that runs longer is cancelled, and has failed. Default 10 min.
+    job_options& time_limit(time_span<std::chrono::nanoseconds> longest) {
+        time_limit_ = longest;
+        return *this;
+    }
+
+    ///@{
+    /// Each getter returns the value that was set, or the default.
+    std::size_t concurrency() const { return concurrency_; }
+    std::size_t attempts() const { return attempts_; }
+    std::chrono::milliseconds first_pause() const { return first_pause_; }
+    std::chrono::milliseconds longest_pause() const { return longest_pause_; }
+    std::chrono::nanoseconds time_limit() const { return time_limit_; }
+    ///@}
+
+private:
+    std::size_t concurrency_ = 64, attempts_ = 20;
+    std::chrono::milliseconds first_pause_ = std::chrono::seconds(1), longest_pause_ = std::chrono::minutes(10);
+    std::chrono::nanoseconds time_limit_ = std::chrono::minutes(10);
+};
+
+class job_queue {
+public:
+    using handler = std::function<awaitable<void>(queued_job)>;
+    using time_point = std::chrono::system_clock::time_point;
+    using duration = time_span<std::chrono::milliseconds>;
+
+    /// node::queue() calls this.
+    job_queue(dunlin::space main, std::weak_ptr<node_body> node, std::string name);
+    std::string const& name() const { return name_; }
+
+    /// Adds a job that is due after `delay`, and returns its id. It never waits, and may be part of an atomic. The
+    /// payload has at most 512 KiB. Throws bad_call before the node has started.
+    std::string push(std::string payload, duration delay = std::chrono::milliseconds(0)) const;
+    ///@{
+    /// Sets a reminder: a job with an id of your choice. It replaces the job with that id. With a `period`, it is due
+    /// again and again until it is cancelled, and missed periods become one run. Returns the receipt of the change.
+    template <class Token = default_token> auto remind(std::string id, time_point due, std::string payload,
+                                                       duration period = std::chrono::milliseconds(0),
+                                                       Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code, receipt)>(
+            std::forward<Token>(token), reminding(std::move(id), due, std::move(payload), period));
+    }
+    ///@}
+    /// Removes the job. A run that has begun goes on. The receipt converts to false if this node has no such job.
+    template <class Token = default_token> auto cancel(std::string id, Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code, receipt)>(std::forward<Token>(token),
+                                                                  cancelling(std::move(id)));
+    }
+
+    /// Offers this node for running the jobs, from its start until it stops. Of all nodes that do, one runs the queue.
+    /// A job is done when `run` returns, and has failed if it throws. Throws bad_call if it is called twice.
+    void work(handler run, job_options const& o = job_options()) const;
+
+    /// Up to `limit` jobs that were set aside. It reads all jobs of the node.
+    template <class Token = default_token> auto failed(std::size_t limit = 1000, Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code, std::vector<queued_job>)>(std::forward<Token>(token),
+                                                                                  listing_failed(limit));
+    }
+    /// Makes a job that has failed due at once, with new attempts. The receipt converts to false if there is none.
+    template <class Token = default_token> auto retry(std::string id, Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code, receipt)>(std::forward<Token>(token), retrying(std::move(id)));
+    }
+
+private:
+    dunlin::space main_;
+    std::weak_ptr<node_body> node_;
+    std::string name_;
+
+    call_start<receipt> reminding(std::string id, time_point due, std::string payload,
+                                  std::chrono::milliseconds period) const;
+    call_start<receipt> cancelling(std::string id) const;
+    call_start<receipt> retrying(std::string id) const;
+    call_start<std::vector<queued_job>> listing_failed(std::size_t limit) const;
+};
+
+} // namespace dunlin

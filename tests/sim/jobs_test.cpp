@@ -1,0 +1,344 @@
+// Jobs, reminders and periodic work (docs/jobs.md).
+#include "decision_fixture.hpp"
+
+namespace decided {
+namespace {
+
+using dunlin::queued_job;
+
+struct run_of_job {
+    std::size_t node;
+    queued_job job;
+    nanoseconds at;
+};
+
+/// Each node works on the queue "mails".
+struct mailers : cluster {
+    std::vector<run_of_job> runs;
+    int running = 0, most_running = 0;
+    nanoseconds takes = 0s;
+    bool fails = false;
+
+    mailers(std::size_t nodes, std::uint64_t of_seed, dunlin::job_options const& o = {}, adjuster const& adjust = {})
+        : cluster(nodes, of_seed, adjust, false) {
+        before_start([this, o](std::size_t i, dunlin::node& n) {
+            n.queue("mails").work([this, i](queued_job job) { return send(i, std::move(job)); }, o);
+        });
+        restart_all();
+        advance(5s);
+    }
+    mailers(mailers const&) = delete;
+    mailers& operator=(mailers const&) = delete;
+    ~mailers() { crash_all(); }
+    void restart_all() {
+        for (std::size_t i = 0; i < size(); ++i) restart(i);
+    }
+    void crash_all() {
+        for (std::size_t i = 0; i < size(); ++i)
+            if (cluster::running(i)) crash(i);
+    }
+    awaitable<void> send(std::size_t i, queued_job job) {
+        runs.push_back({i, std::move(job), time().now()});
+        most_running = std::max(most_running, ++running);
+        std::shared_ptr<void> const leave(nullptr, [this](void*) { --running; });
+        if (takes > 0s) co_await time().sleep(takes);
+        if (fails) throw std::runtime_error("no answer");
+    }
+    dunlin::job_queue mails(std::size_t i) { return node(i).queue("mails"); }
+    std::size_t worker() {
+        std::size_t i = 0;
+        while (i < size() && !(cluster::running(i) && figures(*this, i).queues.at(0).runs_here)) ++i;
+        return i;
+    }
+    std::chrono::system_clock::time_point in(nanoseconds wait) {
+        return std::chrono::system_clock::time_point(clock(0).wall_now() + wait);
+    }
+    void remind(std::size_t i, std::string const& id, nanoseconds wait, std::string const& payload,
+                std::chrono::milliseconds period = 0s) {
+        EXPECT_TRUE(value_of(call<dunlin::receipt>(
+            *this, i, [&](dunlin::node&, auto done) { mails(i).remind(id, in(wait), payload, period, done); })));
+    }
+    bool cancel(std::size_t i, std::string const& id) {
+        return bool(
+            value_of(call<dunlin::receipt>(*this, i, [&](dunlin::node&, auto done) { mails(i).cancel(id, done); })));
+    }
+    std::vector<queued_job> failed(std::size_t i) {
+        return value_of(
+            call<std::vector<queued_job>>(*this, i, [&](dunlin::node&, auto done) { mails(i).failed(10, done); }));
+    }
+    std::multiset<std::string> payloads() const {
+        std::multiset<std::string> all;
+        for (auto const& r : runs) all.insert(r.job.payload);
+        return all;
+    }
+};
+
+TEST(jobs, run_once_without_faults_and_leave_nothing) {
+    mailers c(3, seed(1));
+    std::multiset<std::string> pushed;
+    for (std::size_t k = 0; k < 3000; ++k) c.mails(k % 3).push(*pushed.insert(std::to_string(k)));
+    c.advance(5s);
+    EXPECT_EQ(c.payloads(), pushed);
+    c.crash_all();
+    c.restart_all();
+    c.advance(1min);
+    EXPECT_EQ(c.runs.size(), 3000U);
+    EXPECT_EQ(figures(c, c.worker()).queues.at(0).waiting, 0U);
+    EXPECT_SETTLES(c);
+}
+
+TEST(jobs, run_in_the_order_of_their_pushes_on_a_lone_node) {
+    mailers c(1, seed(2), dunlin::job_options().concurrency(1),
+              [](std::size_t, dunlin::options& o) { o.listen("").data(":memory:"); });
+    for (int k = 0; k < 50; ++k) c.mails(0).push(std::to_string(k));
+    c.advance(1s);
+    ASSERT_EQ(c.runs.size(), 50U);
+    for (std::size_t k = 0; k < 50; ++k) EXPECT_EQ(c.runs[k].job.payload, std::to_string(k));
+}
+
+TEST(jobs, are_undone_with_their_atomic) {
+    mailers c(3, seed(3));
+    auto const mails = c.mails(1);
+    for (bool const commits : {false, true})
+        c.node(1).atomic([&] {
+            mails.push(commits ? "kept" : "undone");
+            return commits;
+        });
+    c.advance(5s);
+    EXPECT_EQ(c.payloads(), std::multiset<std::string>{"kept"});
+}
+
+TEST(jobs, can_be_pushed_during_a_partition) {
+    mailers c(3, seed(4));
+    auto const i = c.worker();
+    c.partition({i}, {});
+    c.advance(10s);
+    c.mails(i).push("late");
+    c.advance(10s);
+    EXPECT_TRUE(c.runs.empty());
+    c.heal();
+    c.advance(1min);
+    EXPECT_EQ(c.runs.size(), 1U);
+}
+
+TEST(jobs, run_only_after_they_are_saved) {
+    mailers c(1, seed(5), {}, make_lone);
+    c.disk(0).timing.sync = 300ms;
+    c.mails(0).push("mail");
+    c.takes = 1h;
+    ASSERT_TRUE(c.time().run_until([&] { return !c.runs.empty(); }, 1min));
+    EXPECT_TRUE(c.node(0).space("main").body()->log().all_saved());
+    c.crash(0);
+    c.restart(0);
+    c.advance(20s);
+    ASSERT_EQ(c.runs.size(), 2U);
+    EXPECT_EQ(c.runs[0].job.id, c.runs[1].job.id);
+}
+
+TEST(jobs, are_cancelled_before_another_node_runs_them) {
+    mailers c(3, seed(6));
+    c.takes = 30s;
+    c.mails(0).push("slow");
+    c.advance(1s);
+    auto const first = c.worker();
+    c.partition({first}, {});
+    c.advance(1min);
+    ASSERT_EQ(c.runs.size(), 2U);
+    EXPECT_NE(c.runs[1].node, first);
+    EXPECT_EQ(c.runs[1].job.attempt, 1U) << "the cancellation is no failure";
+    EXPECT_EQ(c.most_running, 1);
+}
+
+TEST(jobs, may_end_when_their_node_stops) {
+    mailers c(3, seed(7));
+    c.takes = 700ms;
+    c.mails(0).push("mail");
+    c.advance(100ms);
+    c.stop(c.worker());
+    c.advance(500ms);
+    EXPECT_LT(c.worker(), 3U);
+    c.advance(10s);
+    EXPECT_EQ(c.runs.size(), 1U);
+}
+
+TEST(jobs, keep_their_concurrency_and_time_limit) {
+    mailers c(1, seed(8), dunlin::job_options().concurrency(4).time_limit(2s).attempts(1), make_lone);
+    c.takes = 1h;
+    for (int k = 0; k < 10; ++k) c.mails(0).push("stuck");
+    c.advance(10s);
+    EXPECT_EQ(c.most_running, 4);
+    auto const failed = c.failed(0);
+    ASSERT_EQ(failed.size(), 10U);
+    EXPECT_NE(failed[0].error.find("time limit"), std::string::npos);
+}
+
+TEST(jobs, that_keep_failing_are_listed_and_can_be_started_again) {
+    mailers c(3, seed(9), dunlin::job_options().attempts(5).pauses(1s, 5s));
+    c.fails = true;
+    auto const id = c.mails(0).push("mail");
+    c.advance(5min);
+    ASSERT_EQ(c.runs.size(), 5U);
+    std::vector<long> pauses;
+    for (std::size_t k = 1; k < 5; ++k)
+        pauses.push_back(std::chrono::round<std::chrono::seconds>(c.runs[k].at - c.runs[k - 1].at).count());
+    EXPECT_EQ(pauses, (std::vector<long>{1, 2, 4, 5}));
+    EXPECT_EQ(c.runs[4].job.attempt, 5U);
+    EXPECT_TRUE(has_alarm(c, c.worker(), "set aside after 5 failures"));
+    c.stop(c.worker());
+    c.advance(1min);
+    auto const worker = c.worker();
+    EXPECT_EQ(figures(c, worker).queues.at(0).set_aside, 1U);
+    auto const other = c.cluster::running((worker + 1) % 3) ? (worker + 1) % 3 : (worker + 2) % 3;
+    auto const failed = c.failed(other);
+    ASSERT_EQ(failed.size(), 1U);
+    EXPECT_EQ(failed[0].id + " " + failed[0].payload + " " + failed[0].error, id + " mail no answer");
+    c.fails = false;
+    EXPECT_TRUE(
+        value_of(call<dunlin::receipt>(c, other, [&](dunlin::node&, auto done) { c.mails(other).retry(id, done); })));
+    c.advance(1s);
+    EXPECT_EQ(c.runs.size(), 6U);
+    EXPECT_TRUE(c.failed(other).empty());
+}
+
+TEST(jobs, run_at_once_even_if_the_clock_of_their_node_is_ahead) {
+    mailers c(3, seed(10));
+    auto const i = (c.worker() + 1) % 3;
+    c.clock(i).jump(1h);
+    c.mails(i).push("now");
+    c.advance(1s);
+    EXPECT_EQ(c.runs.size(), 1U);
+}
+
+TEST(jobs, arrive_with_a_whole_state) {
+    mailers c(3, seed(11), {}, [](std::size_t, dunlin::options& o) { o.log_budget(32 << 10); });
+    auto const i = (c.worker() + 1) % 3;
+    c.partition({i}, {});
+    c.mails(i).push("old");
+    cut_log(c, i);
+    c.heal();
+    c.advance(2min);
+    EXPECT_EQ(c.payloads(), std::multiset<std::string>{"old"});
+}
+
+TEST(jobs, refuse_wrong_calls) {
+    mailers c(2, seed(12));
+    using boost::system::system_error;
+    auto const idle = [](queued_job) -> awaitable<void> { co_return; };
+    EXPECT_THROW(c.node(0).queue("a/b"), system_error);
+    EXPECT_THROW(c.node(0).queue(""), system_error);
+    EXPECT_THROW(c.mails(0).push(std::string(600'000, 'x')), system_error);
+    EXPECT_THROW(c.mails(0).push("x", -1s), system_error);
+    EXPECT_THROW(c.mails(0).push("x", std::chrono::hours::max()), system_error);
+    EXPECT_THROW(c.mails(0).work(idle), system_error);
+    EXPECT_THROW(c.node(0).queue("b").work(idle, dunlin::job_options().concurrency(0)), system_error);
+    EXPECT_THROW(c.node(0).every("b", 0s, []() -> awaitable<void> { co_return; }), system_error);
+    c.advance(5s);
+    EXPECT_TRUE(c.runs.empty());
+}
+
+TEST(reminders, come_at_their_time_after_a_restart_of_all_nodes) {
+    mailers c(3, seed(13));
+    auto const began = c.time().now();
+    c.remind(0, "invoice 9", 1min, "replaced");
+    c.remind(0, "invoice 9", 2min, "pay");
+    c.remind(1, "invoice 10", 1min, "cancelled");
+    c.mails(2).push("delayed", 3min);
+    c.advance(1s);
+    EXPECT_TRUE(c.cancel(2, "invoice 10"));
+    EXPECT_FALSE(c.cancel(2, "invoice 10"));
+    c.advance(1s);
+    c.crash_all();
+    c.restart_all();
+    c.advance(5min);
+    ASSERT_EQ(c.payloads(), (std::multiset<std::string>{"pay", "delayed"}));
+    EXPECT_EQ(c.runs[0].job.id, "invoice 9");
+    EXPECT_EQ((c.runs[0].at - began) / 1s, 120);
+    EXPECT_EQ((c.runs[1].at - began) / 1s, 180);
+}
+
+TEST(reminders, with_a_period_make_one_run_of_missed_periods) {
+    mailers c(3, seed(14));
+    c.remind(0, "report", 10s, "", 10s);
+    c.advance(35s);
+    EXPECT_EQ(c.runs.size(), 3U);
+    c.crash_all();
+    c.advance(1h);
+    c.restart_all();
+    ASSERT_TRUE(c.time().run_until([&] { return c.runs.size() == 5; }, 1min));
+    EXPECT_EQ(c.runs[3].job.due - c.runs[2].job.due, 10s);
+    EXPECT_GT(c.runs[4].job.due - c.runs[3].job.due, 59min);
+    EXPECT_EQ((c.runs[4].job.due - c.runs[3].job.due) % 10s, 0s);
+}
+
+TEST(reminders, stay_cancelled_although_the_worker_has_noted_a_run) {
+    mailers c(3, seed(15));
+    auto const i = (c.worker() + 1) % 3;
+    c.remind(i, "report", 10s, "", 10s);
+    c.advance(1s);
+    c.partition({i}, {});
+    EXPECT_TRUE(c.cancel(i, "report"));
+    c.advance(15s);
+    c.heal();
+    c.advance(1min);
+    auto const runs = c.runs.size();
+    EXPECT_GT(runs, 0U);
+    c.advance(1min);
+    EXPECT_EQ(c.runs.size(), runs);
+}
+
+TEST(reminders, that_are_set_again_during_their_run_come_again) {
+    mailers c(3, seed(16));
+    c.takes = 5s;
+    c.remind(0, "a", 0s, "first");
+    c.advance(1s);
+    c.remind(1, "a", 1min, "second");
+    c.advance(2min);
+    EXPECT_EQ(c.payloads(), (std::multiset<std::string>{"first", "second"}));
+}
+
+struct tickers : cluster {
+    std::vector<std::pair<std::size_t, nanoseconds>> runs;
+    bool fails = false;
+
+    explicit tickers(std::uint64_t of_seed) : cluster(3, of_seed, {}, false) {
+        before_start([this](std::size_t i, dunlin::node& n) { n.every("tidy", 1min, [this, i] { return tidy(i); }); });
+        for (std::size_t i = 0; i < 3; ++i) restart(i);
+    }
+    awaitable<void> tidy(std::size_t i) {
+        runs.emplace_back(i, time().now());
+        if (fails) throw std::runtime_error("no answer");
+        co_return;
+    }
+};
+
+TEST(periodic_work, runs_on_one_node_and_keeps_its_rhythm_when_that_node_dies) {
+    tickers c(seed(17));
+    c.advance(150s);
+    ASSERT_EQ(c.runs.size(), 3U);
+    c.kill(c.runs.back().first);
+    c.advance(2min);
+    ASSERT_EQ(c.runs.size(), 5U);
+    for (std::size_t k = 1; k < 5; ++k)
+        EXPECT_LT(std::chrono::abs(c.runs[k].second - c.runs[k - 1].second - 1min), 50ms);
+}
+
+TEST(periodic_work, makes_one_run_of_missed_periods) {
+    tickers c(seed(18));
+    c.advance(10s);
+    for (std::size_t i = 0; i < 3; ++i) c.crash(i);
+    c.advance(1h);
+    for (std::size_t i = 0; i < 3; ++i) c.restart(i);
+    c.advance(30s);
+    EXPECT_EQ(c.runs.size(), 2U);
+}
+
+TEST(periodic_work, is_tried_again_with_an_alarm) {
+    tickers c(seed(19));
+    c.fails = true;
+    c.advance(10s);
+    EXPECT_EQ(c.runs.size(), 4U) << "after 0, 1, 3 and 7 s";
+    EXPECT_TRUE(has_alarm(c, c.runs.at(0).first, "'tidy' has failed"));
+}
+
+} // namespace
+} // namespace decided
