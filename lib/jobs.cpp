@@ -93,7 +93,9 @@ std::string job_queue::push(std::string payload, duration delay) const {
 call_start<receipt> job_queue::reminding(std::string id, time_point due, std::string payload,
                                          std::chrono::milliseconds period) const {
     auto const refused = check_job(payload, period);
-    auto const due_ms = std::chrono::floor<std::chrono::milliseconds>(due.time_since_epoch()).count();
+    auto const due_ms = std::chrono::ceil<std::chrono::milliseconds>(
+                            std::min(due, time_point::max() - std::chrono::seconds(1)).time_since_epoch())
+                            .count();
     auto* const random = main_.body()->context().setup.chance;
     return changing_job(main_, name_, id, refused, [=, payload = std::move(payload)](ref<job_entry> const& job) {
         job->order = job_order{random->next() | 2, payload, due_ms, period.count(), true};

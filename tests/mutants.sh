@@ -272,6 +272,28 @@ scale     rights_move_before_the_holders_are_heard  sim_tests  holders.*
 scale     copies_wait_for_the_save_delay         sim_tests   save_delay.*
 scale     push_waits_too_long                    sim_tests   gathered_pushes.*
 scale     cluster_has_no_limit                   sim_tests   large_cluster.*
+decide    round_counts_before_catching_up        net_tests   rounds.*
+decide    round_counts_old_answers               net_tests   rounds.*
+decide    round_is_answered_from_memory          sim_tests   claims.*
+decide    vote_of_an_earlier_run_counts          sim_tests   consensus_model.*
+decide    decider_ignores_a_greater_term         sim_tests   consensus_model.*
+decide    inherited_proposal_keeps_its_term      sim_tests   consensus_model.*
+decide    inherited_proposal_is_not_confirmed    sim_tests   consensus_model.*
+decide    read_needs_no_round                    sim_tests   claims.*
+decide    start_needs_no_recovery                sim_tests   voters.*
+decide    recovery_counts_the_node_itself        sim_tests   voters.*
+decide    recovery_is_not_saved                  sim_tests   consensus_model.*
+decide    single_voter_trusts_its_file           sim_tests   consensus_model.*
+decide    change_of_voters_ignores_the_old       sim_tests   consensus_model.*
+decide    change_of_voters_ignores_the_new       sim_tests   consensus_model.*
+decide    founding_needs_only_most_members       sim_tests   consensus_model.*
+decide    contested_record_is_erased             sim_tests   claims.*
+decide    reply_to_an_old_attempt_counts         lib_tests   calling.*
+decide    new_decider_waits_for_no_lease         sim_tests   owners.*
+decide    lease_counts_from_the_reply            sim_tests   owners.*
+decide    lease_outlasts_a_sleep                 sim_tests   owners.*
+decide    job_runs_before_it_is_saved            sim_tests   jobs.*
+decide    job_goes_on_without_ownership          sim_tests   jobs.*
 LIST
 }
 

@@ -9,11 +9,11 @@ void caller::add(request r, instant deadline, result_handler done, instant now) 
 }
 
 std::optional<call_message> caller::next_message(route const& to, instant now) {
-    constexpr std::chrono::seconds patience{3};
     constexpr std::size_t sent_bytes_max = 512 << 10; // a link drops messages when it has 4 MiB to send
-    if (to != route_ || (sent_bytes_ && now >= std::max(sent_at_, heard_at_) + patience)) {
+    if (to != route_ || (sent_bytes_ && now >= std::max(sent_at_, heard_at_) + patience_)) {
+        patience_ = to == route_ ? std::min(2 * patience_, longest_patience) : first_patience;
         route_ = to;
-        ++attempt_;
+        attempt_ += 2;
         last_sent_ = sent_bytes_ = 0;
     }
     if (!sent_bytes_) sent_at_ = now;
@@ -36,8 +36,10 @@ result_handler caller::take(std::uint64_t id) {
 void caller::receive(reply_message&& reply, instant now) {
     if (reply.attempt != attempt_) return;
     // If the decider has dropped an older request, replies to later ones must not put off the next attempt.
-    if (!reply.results.empty() && (calls_.empty() || reply.results.front().first <= calls_.begin()->first))
+    if (!reply.results.empty() && (calls_.empty() || reply.results.front().first <= calls_.begin()->first)) {
         heard_at_ = now;
+        patience_ = first_patience;
+    }
     for (auto& [id, r] : std::move(reply).results)
         if (calls_.contains(id)) take(id)(boost::system::error_code(), std::move(r));
 }

@@ -31,6 +31,12 @@ void consensus::step(instant now) {
         decider_heard_ = greatest.run.node == own_.node ? std::nullopt : std::optional(now);
         if (leads()) follow();
     }
+    // After a clock has gone back, an earlier run may have a greater number. Only a new entry shows which one lives.
+    if (!announced_at_ || (now >= *announced_at_ + heartbeat && values_.knows_later_run(own_))) {
+        values_.announce_run();
+        announced_at_ = now;
+        if (role_ == role::recovering) round_began_.reset();
+    }
     if (role_ == role::recovering) recover(now);
     if (role_ == role::saving && votes_.contains(own_.node)) follow();
     if (role_ == role::following) stand_if_needed(now);
@@ -71,7 +77,9 @@ template <class Counts> bool consensus::has_quorum(Counts counts) const {
 
 /// The file of a single voter may be from before the voters grew. Any other candidate may know that.
 node_set consensus::witnesses() const {
-    if (values_.latest().voters.empty()) return without(roster_.members, own_.node);
+    // Members that do not listen have no links to each other.
+    if (values_.latest().voters.empty())
+        return roster_.candidates.contains(own_.node) ? without(roster_.members, own_.node) : roster_.candidates;
     return roster_.voters == 1 ? node_set() : without(roster_.candidates, own_.node);
 }
 
@@ -119,9 +127,8 @@ bool consensus::awaits(node_id const& n) const {
 // ---- recovering and standing
 
 void consensus::recover(instant now) {
-    if (!has_announced_) values_.announce_run();
-    has_announced_ = true;
     if (!has_round()) begin_round(now);
+    if (values_.knows_later_run(own_)) return;
     if (!has_recovered()) return;
     role_ = role::saving;
     begin_round(now);
@@ -214,7 +221,6 @@ void consensus::force() {
     p = {term_, p.index + jump, true, founding_ + term_.number, p.epoch + 1, {own_.node}, {}, std::move(p.writes)};
     values_.write(term_);
     values_.write(p);
-    has_announced_ = true;
     follow();
     decider_heard_.reset();
 }

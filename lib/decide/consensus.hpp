@@ -118,9 +118,9 @@ private:
     writer_id const own_;
     std::uint64_t const founding_;
     role role_ = role::recovering;
-    bool has_announced_ = false, is_retired_ = false;
+    bool is_retired_ = false;
     term term_; // the greatest that step() has seen
-    std::optional<instant> round_began_, decider_heard_, missing_since_;
+    std::optional<instant> announced_at_, round_began_, decider_heard_, missing_since_;
     instant last_round_{}, elected_at_{};
     std::map<node_id, vote> votes_;
     std::map<node_id, instant> ready_at_; // the last answer of each node that was ready

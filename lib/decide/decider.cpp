@@ -7,14 +7,16 @@ decider::decider(std::shared_ptr<space_body> space, space_values& values, consen
     : space_(std::move(space)), values_(values), votes_(votes), reply_(std::move(reply)),
       wake_(std::make_shared<std::function<void()>>(std::move(wake))), term_(values.greatest_term()) {}
 
-void decider::receive(peer_number from, call_message&& call) {
+void decider::receive(peer_number from, call_message call) {
     constexpr std::size_t waiting_bytes_max = 16 << 20;
     if (call.term != term_) return;
-    for (auto& [id, r] : std::move(call).requests) {
-        if (waiting_bytes_ > waiting_bytes_max) return;
+    attempts_[{from, call.attempt % 2}] = call.attempt;
+    for (auto& [id, r] : call.requests) {
+        bool const is_urgent = r.is_urgent();
+        if (waiting_bytes_ > waiting_bytes_max * (is_urgent ? 2 : 1)) return;
         waiting_bytes_ += r.bytes();
-        auto const& added =
-            waiting_.emplace_back(task{from, call.attempt, id, std::move(r), std::make_shared<loaded_records>()});
+        task t{from, call.attempt, id, std::move(r), std::make_shared<loaded_records>()};
+        auto const& added = is_urgent ? waiting_.emplace_front(std::move(t)) : waiting_.emplace_back(std::move(t));
         for (auto const* key : {&added.request.key, &added.request.mark})
             if (!key->empty()) load(added.records, *key);
     }
@@ -45,7 +47,8 @@ bool decider::has_first_records(instant now) {
 
 void decider::step(instant now) {
     if (!has_first_records(now) || !votes_.is_idle()) return;
-    values_.apply();
+    if (applied_ != values_.latest().index) values_.apply();
+    applied_ = values_.latest().index;
     if (!values_.is_sound()) return; // the disk is behind
     send_replies();
     batch next([this](std::string const& key) { return values_.record(key); }, values_.latest().epoch);
@@ -72,7 +75,7 @@ void decider::end_silent_leases(batch& next, instant now) {
         if (now >= at + lease_time) next.end_lease(lease);
 }
 
-/// Keeps the order of the requests. So a request that has timed out cannot undo a later one of the same node.
+/// Keeps the order of the usual requests. So a request that has timed out cannot undo a later one of the same node.
 std::vector<decider::task> decider::fill(batch& next, instant now) {
     std::vector<task> decided;
     auto const bytes_max = space_->context().setup.thresholds.decision_bytes;
@@ -80,7 +83,7 @@ std::vector<decider::task> decider::fill(batch& next, instant now) {
         auto t = std::move(waiting_.front());
         waiting_.pop_front();
         waiting_bytes_ -= t.request.bytes();
-        if (t.records->has_failed) continue;
+        if (t.records->has_failed || t.attempt != attempts_[{t.from, t.attempt % 2}]) continue;
         t.result = next.decide(t.request);
         if (t.result.is_yes() && t.request.operation == operation::begin_lease) renewed_[t.result.number] = now;
         if (t.result.is_yes() && t.request.operation == operation::renew_lease) renewed_[t.request.lease] = now;

@@ -26,7 +26,7 @@ public:
             std::function<void()> wake);
 
     term const& of_term() const { return term_; }
-    void receive(peer_number from, call_message&& call);
+    void receive(peer_number from, call_message call);
     /// Call it only while the values are sound.
     void step(instant now);
 
@@ -54,6 +54,8 @@ private:
     instant loaded_at_{};
     std::deque<task> waiting_;
     std::size_t waiting_bytes_ = 0;
+    std::map<std::pair<peer_number, std::uint64_t>, std::uint64_t> attempts_; // the latest of each caller
+    std::optional<std::uint64_t> applied_; // the index of a proposal; its records may have left memory
     std::vector<task> proposed_;
     std::map<std::uint64_t, instant> renewed_; // by lease
 

@@ -40,7 +40,7 @@ void decisions_body::open_group() {
 
 void decisions_body::refuse_waiting(error_code why) {
     owned_.close(why);
-    calls_.fail(instant::max(), why);
+    for (auto* const lane : calls_.both()) lane->fail(instant::max(), why);
 }
 
 void decisions_body::refuse(error_code why) {
@@ -104,8 +104,9 @@ instant decisions_body::deadline_after(std::chrono::nanoseconds wait) const {
 void decisions_body::ask(request r, instant deadline, result_handler done) {
     constexpr std::size_t calls_max = 100'000;
     thread_check::scope const inside(context().threads());
+    auto& lane = calls_.of(r);
     auto why = refusal();
-    if (!why && calls_.size() >= calls_max)
+    if (!why && lane.size() >= calls_max)
         why = reworded(node_errc::overloaded, "100,000 calls wait for decisions on this node; try again later");
     auto counted = while_alive(weak_from_this(), [this, done = std::move(done)](error_code ec, result answer) mutable {
         ++(ec ? failed_ : answered_);
@@ -117,7 +118,7 @@ void decisions_body::ask(request r, instant deadline, result_handler done) {
         };
         return post_answer(context().setup.executor, std::move(keep), why);
     }
-    calls_.add(std::move(r), deadline, std::move(counted), context().now());
+    lane.add(std::move(r), deadline, std::move(counted), context().now());
     plan(deadline);
     if (group_) group_->wake();
     if (!has_begun()) start_node_();
@@ -128,7 +129,8 @@ void decisions_body::ask_until_answered(request r, std::function<void(result&&)>
     auto done = [then = std::move(then)](error_code ec, result answer) {
         if (!ec) then(std::move(answer));
     };
-    calls_.add(std::move(r), instant::max(), std::move(done), context().now());
+    auto& lane = calls_.of(r);
+    lane.add(std::move(r), instant::max(), std::move(done), context().now());
     if (group_) group_->wake();
 }
 
@@ -160,13 +162,14 @@ void decisions_body::add(std::shared_ptr<duty> const& d) {
 
 void decisions_body::force(done_handler handler) {
     auto const probe = [this](std::chrono::seconds wait, result_handler then) {
-        ask({operation::read, token_key}, deadline_after(wait), std::move(then));
+        // It names no lease and changes nothing, but it does not wait behind other requests.
+        ask({operation::renew_lease}, deadline_after(wait), std::move(then));
     };
     auto const answer = [to = context().setup.executor, h = std::make_shared<done_handler>(std::move(handler))](
                             error_code ec) { post_answer(to, std::move(*h), ec); };
     probe(5s, [this, probe, answer](error_code failed, result const&) {
         if (!failed) return answer(reworded(node_errc::bad_call, "the voters can decide, so nothing was forced"));
-        if (refusal()) return answer(refusal());
+        if (failed != node_errc::timed_out && failed != node_errc::no_majority) return answer(failed);
         if (!group_ || !facts_.electorate.members.contains(context().setup.node) || !group_->force())
             return answer(reworded(node_errc::bad_call,
                                    "this node cannot vote, because it has no data file that works; "
@@ -189,7 +192,8 @@ void decisions_body::look() {
     auto const now = context().now();
     timer_at_ = instant::max();
     if (auto const why = refusal()) return refuse(why);
-    if (calls_.first_deadline() <= now) calls_.fail(now, why_undecided());
+    for (auto* const lane : calls_.both())
+        if (lane->first_deadline() <= now) lane->fail(now, why_undecided());
     auto const since = calls_.waits_since();
     bool const is_split = group_ && group_->values().has_two_foundings();
     if ((is_split || (since && now >= *since + 10s)) && now >= next_alarm_) {
@@ -199,7 +203,7 @@ void decisions_body::look() {
                                "nothing can be decided: " + (text.empty() ? "no decider answers" : text),
                                severity::error});
     }
-    plan(std::min(calls_.first_deadline(), now + 1s));
+    plan(std::min({calls_.usual.first_deadline(), calls_.urgent.first_deadline(), now + 1s}));
 }
 
 decisions_body::error_code decisions_body::why_undecided() const {
@@ -253,7 +257,7 @@ decision_stats decisions_body::stats() const {
     decision_stats out;
     out.answered = answered_;
     out.failed = failed_;
-    out.waiting = calls_.size();
+    out.waiting = calls_.usual.size();
     owned_.each([&](tenure const& t) {
         if (++out.owned <= listed_max) out.owned_names.emplace_back(t.key, t.token);
     });

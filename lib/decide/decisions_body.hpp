@@ -70,7 +70,7 @@ private:
     std::shared_ptr<space_body> main_, space_;
     std::function<void()> start_node_;
     cluster_facts facts_;
-    caller calls_;
+    callers calls_;
     owned_names owned_{*this};
     number_blocks numbers_{*this};
     std::vector<std::shared_ptr<duty>> duties_;

@@ -14,7 +14,7 @@ std::uint64_t flags_of(vote const& v) { return (v.is_ready ? ready_flag : 0) | (
 } // namespace
 
 /// A node without a file votes only if it is alone.
-group::group(std::shared_ptr<space_body> space, ref<group_entry> entry, electorate const& roster, caller& calls,
+group::group(std::shared_ptr<space_body> space, ref<group_entry> entry, electorate const& roster, callers& calls,
              std::function<void(std::string_view key)> record_changed)
     : space_(std::move(space)), values_(space_, std::move(entry)), calls_(calls),
       record_changed_(std::move(record_changed)), has_vote_(space_->file().exists() || roster.members.contains(self())),
@@ -62,7 +62,7 @@ bool group::receive(peer_number from, space_message& content) {
         if (auto m = call_message::read(call->bytes); m && decider_) decider_->receive(from, std::move(*m));
     } else if (auto const* const reply = std::get_if<word::reply>(&content)) {
         auto m = reply_message::read(reply->bytes);
-        if (m && route_ && route_->peer == from) calls_.receive(std::move(*m), now());
+        if (m && route_ && route_->peer == from) take_reply(std::move(*m));
     } else {
         return false;
     }
@@ -128,7 +128,7 @@ void group::step_decider() {
     if (!decides) return;
     if (!decider_) {
         auto reply = [this](peer_number to, reply_message&& m) {
-            to == here ? calls_.receive(std::move(m), now()) : send(to, word::reply{m.bytes()});
+            to == here ? take_reply(std::move(m)) : send(to, word::reply{m.bytes()});
         };
         decider_.emplace(space_, values_, votes_, std::move(reply), [this] { wake(); });
         wake();
@@ -143,8 +143,14 @@ void group::send_calls() {
     auto const peer = is_here ? here : peer_of(t.run.node);
     if (!peer || latest().term != t) return;
     route_ = {t, *peer};
-    if (auto m = calls_.next_message(*route_, now()))
-        is_here ? decider_->receive(here, std::move(*m)) : send(*peer, word::call{m->bytes()});
+    for (auto* const lane : calls_.both())
+        if (auto m = lane->next_message(*route_, now()))
+            is_here ? decider_->receive(here, std::move(*m)) : send(*peer, word::call{m->bytes()});
+}
+
+void group::take_reply(reply_message&& m) {
+    auto& lane = m.attempt % 2 ? calls_.urgent : calls_.usual;
+    lane.receive(std::move(m), now());
 }
 
 // ---- rounds

@@ -21,7 +21,7 @@ class group final : public space_observer, private shared_values, public std::en
 public:
     /// `record_changed` gets the key of a record whose copy on this node has changed; an empty key if any may have.
     /// It is called in the middle of the space's work.
-    group(std::shared_ptr<space_body> space, ref<group_entry> entry, electorate const& roster, caller& calls,
+    group(std::shared_ptr<space_body> space, ref<group_entry> entry, electorate const& roster, callers& calls,
           std::function<void(std::string_view key)> record_changed);
 
     /// Makes step() run soon. Call it after the roster has changed, or a request was added.
@@ -45,7 +45,7 @@ private:
     static constexpr peer_number here = 0; // stands for this node; links are numbered from 1
     std::shared_ptr<space_body> space_;
     space_values values_;
-    caller& calls_;
+    callers& calls_;
     std::function<void(std::string_view)> record_changed_;
     bool const has_vote_;
     rounds rounds_;
@@ -74,6 +74,7 @@ private:
     void step_consensus();
     void step_decider();
     void send_calls();
+    void take_reply(reply_message&& m);
     bool ask();
     void offer_entries();
     void on(peer_number from, node_id const& node, word::ask& question);

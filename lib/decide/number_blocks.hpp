@@ -3,7 +3,7 @@
 // Threads  Used only on the executor of the node.
 #pragma once
 #include "caller.hpp"
-#include <deque>
+#include <list>
 
 namespace dunlin::deciding {
 
@@ -19,20 +19,24 @@ public:
 
 private:
     static constexpr std::uint64_t least_block = 10, largest_block = 100'000;
+    static constexpr std::size_t blocks_kept = 10'000;
     struct waiting {
-        instant deadline;
         number_handler handler;
+        std::unique_ptr<timer> deadline;
     };
     struct block {
         std::uint64_t next = 0, left = 0, size = least_block;
-        std::optional<instant> taken_at, asked_until;
-        std::deque<waiting> callers;
+        std::optional<instant> taken_at;
+        bool is_asked = false;
+        std::list<waiting> callers;
     };
     decisions_body& body_;
     std::map<std::string, block> blocks_;
+    std::size_t forget_at_ = blocks_kept;
 
     void take(std::string const& key, block& b);
     void serve(std::string const& key, block& b, boost::system::error_code failed);
+    void answer(number_handler handler, boost::system::error_code ec, std::uint64_t number = 0) const;
 };
 
 } // namespace dunlin::deciding

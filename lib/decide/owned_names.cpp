@@ -23,23 +23,20 @@ void tenure::release() {
 }
 
 void tenure::when_ended(done_handler handler) {
+    if (has_ended) return post_answer(executor, std::move(handler), {});
     auto slot = boost::asio::get_associated_cancellation_slot(handler);
-    auto const it = on_end.insert(on_end.end(), std::move(handler));
-    if (has_ended) return end();
+    auto const it = on_end.insert(on_end.end(), std::make_shared<done_handler>(std::move(handler)));
     if (!slot.is_connected()) return;
-    slot.assign([weak = weak_from_this(), it](boost::asio::cancellation_type type) {
-        auto const self = weak.lock();
-        if (!self || self->has_ended || type == boost::asio::cancellation_type::none || !*it) return;
-        post_answer(self->executor, std::exchange(*it, {}), boost::asio::error::operation_aborted);
-        // The slot may fire again until the handler has run.
-        boost::asio::post(self->executor, [self, it] { self->has_ended ? void() : void(self->on_end.erase(it)); });
+    slot.assign([this, it, waiting = std::weak_ptr(*it)](boost::asio::cancellation_type type) {
+        if (waiting.expired() || type == boost::asio::cancellation_type::none) return;
+        post_answer(executor, std::move(**it), boost::asio::error::operation_aborted);
+        on_end.erase(it);
     });
 }
 
 void tenure::end() {
     has_ended = true;
-    for (auto& handler : std::exchange(on_end, {}))
-        if (handler) post_answer(executor, std::move(handler), {});
+    for (auto const& handler : std::exchange(on_end, {})) post_answer(executor, std::move(*handler), {});
 }
 
 // ---- the lease
@@ -89,8 +86,8 @@ void owned_names::check_lease() {
     if (at.steady >= asked_.steady + trusted_for || at.wall >= asked_.wall + trusted_for) give_up_lease();
 }
 
+/// The decider ends the lease by itself, a second later. Meanwhile the owners can stop their work.
 void owned_names::give_up_lease() {
-    body_.ask_until_answered({.operation = operation::end_lease, .lease = lease_}, [](result const&) {});
     ++generation_;
     lease_ = 0;
     is_asking_ = false;
@@ -117,12 +114,13 @@ std::uint64_t owned_names::close(error_code why) {
 
 void owned_names::own(std::string const& key, std::chrono::nanoseconds deadline, tenure_handler handler) {
     constexpr std::size_t names_max = 1'000'000;
-    auto const who = std::make_shared<applicant>(applicant{std::move(handler), nullptr});
+    auto const who = std::make_shared<applicant>(applicant{std::move(handler), nullptr, {}});
     ++applicants_;
     if (std::max(names_.size(), applicants_) >= names_max)
         return answer(*who, reworded(node_errc::overloaded, "this node owns or awaits a million names; release some"),
                       {});
-    names_[key].applicants.push_back(who);
+    auto& queue = names_[key].applicants;
+    who->place = queue.insert(queue.end(), who);
     if (auto slot = boost::asio::get_associated_cancellation_slot(who->handler); slot.is_connected())
         slot.assign([this, key, weak = std::weak_ptr(who)](boost::asio::cancellation_type type) {
             if (!weak.expired() && type != boost::asio::cancellation_type::none)
@@ -200,7 +198,7 @@ void owned_names::dismiss(std::string const& key, std::weak_ptr<applicant> const
         why =
             reworded(node_errc::timed_out, "the name has another owner; wait longer, or call own() without a deadline");
     answer(*one, why ? why : body_.why_undecided(), nullptr);
-    n.applicants.remove(one);
+    n.applicants.erase(one->place);
     advance(key);
 }
 

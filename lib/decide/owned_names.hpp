@@ -16,13 +16,13 @@ namespace dunlin::deciding {
 class decisions_body;
 
 /// One time for which this node owns a name. Destroying it releases the name.
-struct tenure : std::enable_shared_from_this<tenure> {
+struct tenure {
     std::weak_ptr<decisions_body> body;
     any_io_executor executor;
     std::string key, value;
     std::uint64_t token = 0;
     bool has_ended = false;
-    std::list<done_handler> on_end;
+    std::list<std::shared_ptr<done_handler>> on_end;
 
     tenure(std::weak_ptr<decisions_body> of, any_io_executor on, std::string name, result&& grant);
     tenure(tenure const&) = delete;
@@ -64,6 +64,7 @@ private:
     struct applicant {
         tenure_handler handler;
         std::unique_ptr<timer> deadline;
+        std::list<std::shared_ptr<applicant>>::iterator place;
     };
     struct name {
         stage at = stage::idle;

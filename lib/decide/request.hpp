@@ -42,6 +42,7 @@ struct request {
     std::uint64_t lease = 0;
 
     bool operator==(request const&) const = default;
+    bool is_urgent() const { return operation == operation::begin_lease || operation == operation::renew_lease; }
     std::size_t bytes() const { return key.size() + mark.size() + value.size() + 32; }
 };
 
@@ -56,7 +57,7 @@ struct result {
     bool is_yes() const { return outcome == outcome::yes; }
 };
 
-/// Only the decider of `term` answers. `attempt` grows each time that the caller sends its waiting requests again.
+/// Only the decider of `term` answers. `attempt` grows by 2 each time that the caller sends its requests again.
 struct call_message {
     deciding::term term;
     std::uint64_t attempt = 0;

@@ -38,8 +38,11 @@ void space_values::read() const {
 bool space_values::knows_later_run(writer_id const& than) const {
     auto const& known = space_->known();
     bool is_later = known.closed().contains(than);
-    known.table().each_run(than.node, [&](std::uint32_t slot) {
-        is_later = is_later || (known[slot].number && known.table().id(slot).run > than.run);
+    auto const own = known.table().find(than);
+    // An entry that depends on another run of its node is a better proof than the numbers of the runs.
+    known.table().each_run(than.node, [&](std::uint32_t other) {
+        if (other == own || !known[other].number || known[own].dependencies[other]) return;
+        is_later = is_later || known[other].dependencies[own] || known.table().id(other).run > than.run;
     });
     return is_later;
 }

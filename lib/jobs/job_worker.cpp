@@ -68,7 +68,9 @@ void job_worker::read_jobs() {
     };
     auto read = [this](boost::system::error_code failed, std::map<std::string, std::int64_t> const& times) {
         is_reading_ = false;
-        if (failed) read_again_->expires_after(job_retry, [this] { rows_replaced(); });
+        // A damaged job comes back with the state of a peer, and rows_replaced() follows.
+        if (failed && failed != node_errc::object_unknown)
+            read_again_->expires_after(job_retry, [this] { rows_replaced(); });
         if (!is_working_) return;
         // A job that is gone is struck when its turn comes.
         for (auto const& key : std::exchange(set_aside_, {})) notice(key);

@@ -5,6 +5,7 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <cstdlib>
 #include <deque>
+#include <dunlin/dunlin.hpp>
 #include <map>
 #include <regex>
 #include <set>
@@ -179,6 +180,48 @@ protected:
         }
     }
 };
+
+TEST_P(upgrade, decisions_and_jobs_wait_for_the_last_old_node) {
+    using namespace std::chrono_literals;
+    for (auto const* name : {"a", "b"}) add(name, old_);
+    change_all("0");
+    boost::asio::io_context io;
+    dunlin::node node{io.get_executor(), dunlin::options()
+                                             .data(folder_.file("c.db"))
+                                             .listen("127.0.0.1:0")
+                                             .join(members_[0].port.address())
+                                             .key_file(folder_.file("key"))};
+    auto const wait = [&](auto start) {
+        std::optional<boost::system::error_code> ended;
+        start([&](boost::system::error_code ec, auto const&...) { ended = ec; });
+        while (!ended) io.run_one();
+        return *ended;
+    };
+    auto const claim = [&](std::chrono::seconds most) {
+        return wait([&](auto done) { node.claim("email", "ada", "1", most, done); });
+    };
+    bool has_run = false;
+    auto const mails = node.queue("mails");
+    mails.work([&](dunlin::queued_job) -> dunlin::awaitable<void> {
+        has_run = true;
+        co_return;
+    });
+    ASSERT_FALSE(wait([&](auto done) { node.start(done); }));
+    mails.push("welcome");
+    EXPECT_FALSE(wait([&](auto done) { node.seal().copies(3, 1min, done); })) << "old nodes keep a job";
+    for (auto& m : members_) {
+        std::string why;
+        for (int k = 0; k < 60 && why.find("too old") == std::string::npos; ++k) why = claim(1s).message();
+        EXPECT_NE(why.find("'" + m.name + "'"), std::string::npos) << why;
+        EXPECT_FALSE(has_run);
+        m.runs->quit(), m.runs.reset();
+        start(m, today_);
+    }
+    EXPECT_FALSE(claim(120s));
+    for (auto const until = crash::now() + 1min; !has_run && crash::now() < until;) io.run_one();
+    EXPECT_TRUE(has_run);
+    EXPECT_FALSE(wait([&](auto done) { node.stop(done); }));
+}
 
 TEST_P(upgrade, node_after_node_with_its_file) {
     for (auto name : {"a", "b", "c"}) add(name, old_);

@@ -1,5 +1,6 @@
 // The real consensus, in a model of the space and of its rounds. A message carries all that its sender had, which is the
-// causal order of a space. The group keeps one counter, and each proposal adds 1 to it.
+// causal order of a space. The group keeps one counter, and each proposal adds 1 to it. The low digits of
+// the counter are random, so that the values of two deciders differ.
 #include <dunlin/lib/decide/consensus.hpp>
 #include <dunlin/lib/sim/random.hpp>
 #include <dunlin/lib/sim/world.hpp>
@@ -14,6 +15,7 @@ using dunlin::node_id;
 using dunlin::writer_id;
 using role = consensus::role;
 constexpr std::size_t nodes_max = 6;
+constexpr std::uint64_t one = 1'000'000;
 
 node_id id_of(std::size_t i) { return {std::uint8_t(i)}; }
 
@@ -82,8 +84,9 @@ struct model {
     instant now = 1h;
     std::uint64_t tickets = 0, told = 0, decisions = 0;
     std::uint32_t runs = 0;
-    std::optional<std::size_t> forgetful; // has an old or empty file, and has not recovered yet
-    std::set<std::uint64_t> foundings;
+    std::optional<std::size_t> forgetful;           // has an old or empty file, and has not recovered yet
+    std::map<std::uint64_t, std::uint64_t> applied; // by count
+    std::set<std::uint64_t> numbers, foundings;
     std::set<node_set> voter_sets;
     std::string broken;
 
@@ -131,6 +134,8 @@ struct model {
         if (auto const p = std::exchange(x.pending, std::nullopt); p && p->of_term == x.memory.greatest) tell(*p);
         auto const& last = x.memory.latest;
         if (!last.writes.empty()) x.memory.counter = std::max(x.memory.counter, {last.index, std::stoull(last.writes)});
+        auto const value = x.memory.counter.second;
+        if (applied.try_emplace(value / one, value).first->second != value) broken = "two values were confirmed";
         if (!last.voters.empty()) foundings.insert(last.founding), voter_sets.insert(last.voters);
         if (foundings.size() > 1) broken = "two foundings";
     }
@@ -140,12 +145,12 @@ struct model {
         told = std::max(told, a.value);
         ++decisions;
     }
-    std::set<std::uint64_t> numbers;
     void decide(std::size_t i, bool is_new) {
         auto& x = *at[i];
         step(i);
         if (!x.votes->is_idle()) return;
-        auto const value = x.memory.counter.second + (is_new ? 1 : 0);
+        auto const present = x.memory.counter.second;
+        auto const value = is_new ? (present / one + 1) * one + chance.below(one) : present;
         x.votes->propose(is_new ? std::to_string(value) : "", true, now);
         x.pending = {x.memory.greatest, is_new, value, told};
     }
@@ -229,8 +234,8 @@ void cut_network(model& m) {
     if (m.chance.happens(0.5)) m.net.clear();
 }
 
-void change_roster(model& m, theme t) {
-    auto const i = m.any(), other = m.any();
+void change_roster(model& m, theme t, std::size_t i) {
+    auto const other = m.any();
     auto& roster = m.at[i]->roster;
     if (t == theme::growing_cluster) return m.learn(i, other);
     // One voter has no other disk to recover from.
@@ -250,7 +255,7 @@ void act(model& m, theme t, std::uint64_t action) {
     if (action == 3) m.at[i]->backup = m.at[i]->disk;
     if (action == 4 && t == theme::old_files && m.forgetful.value_or(i) == i)
         m.restore(i, m.chance.happens(0.25) ? copy() : m.at[i]->backup);
-    if (action == 5) change_roster(m, t);
+    if (action == 5) change_roster(m, t, leader);
     if (action == 6) m.send({message::kind::entries, leader, m.any(), m.at[leader]->memory});
     if (action == 7) m.at[i]->ask();
     if (action == 8) m.run_for(400ms, m.chance.happens(0.5));
@@ -301,7 +306,114 @@ void walk_seeds(std::uint64_t count) {
 TEST(consensus_model, gives_no_number_twice_and_decides_again_after_faults) { walk_seeds(1000); }
 TEST(heavy_consensus_model, gives_no_number_twice_and_decides_again_after_faults) { walk_seeds(30'000); }
 
-// Random walks seldom meet the following order.
+// Random walks seldom meet the following orders.
+
+TEST(consensus_model, does_not_trust_a_file_from_the_time_of_a_single_voter) {
+    model m(3, 1, 1);
+    m.run_for(5s);
+    auto const d = m.decider();
+    auto const old_file = m.at[d]->disk;
+    for (auto const& x : m.at) x->roster.voters = 3;
+    m.run_for(5s);
+    m.restore(d, old_file);
+    m.connect(1U << d);
+    m.run_for(10s);
+    EXPECT_EQ(m.broken, "");
+}
+
+/// Five nodes, of which so many vote.
+struct settled_model : model {
+    std::size_t d; // the decider
+
+    explicit settled_model(std::size_t voters) : model(5, voters, 1) {
+        run_for(10s);
+        run_for(200ms, false);
+        d = decider();
+    }
+};
+
+/// Lets node i win an election with the help of one other. With `confirms`, its first proposal reaches that node.
+void elect(model& m, std::size_t i, std::size_t helper, bool confirms) {
+    auto const& votes = *m.at[i]->votes;
+    m.connect(1U << i | 1U << helper);
+    m.net.clear();
+    m.now += 3s;
+    m.step(i);
+    auto const is_done = [&] { return confirms ? votes.is_idle() : votes.is() == role::deciding; };
+    for (int k = 0; k < 100 && !is_done(); ++k, m.now += 100ms) {
+        m.at[i]->ask();
+        m.save(i);
+        do std::erase_if(m.net, [&](message const& x) { return x.is == message::kind::ask && x.from != i; });
+        while (!is_done() && m.deliver());
+    }
+    ASSERT_TRUE(is_done());
+    m.net.clear();
+    m.connect(0);
+    m.save(i);
+}
+
+TEST(consensus_model, confirms_an_inherited_proposal_under_the_new_term) {
+    for (bool const confirms : {false, true}) {
+        model m(3, 3, 1);
+        m.run_for(5s);
+        m.run_for(200ms, false);
+        auto const a = m.decider(), b = (a + 1) % 3, c = (a + 2) % 3;
+        m.connect(0);
+        m.decide(a, true);
+        elect(m, c, b, confirms);
+        m.decide(c, true);
+        elect(m, a, b, confirms);
+        elect(m, c, b, true);
+        m.connect(1U << b | 1U << c);
+        m.run_for(1s);
+        EXPECT_EQ(m.broken, "") << confirms;
+    }
+}
+
+TEST(consensus_model, changes_voters_only_with_most_of_the_old_ones) {
+    settled_model m(5);
+    m.connect(1U << m.d);
+    m.at[m.d]->roster.voters = 1;
+    auto const before = m.decisions;
+    m.run_for(1s);
+    EXPECT_EQ(m.decisions, before);
+}
+
+TEST(consensus_model, changes_voters_only_with_most_of_the_new_ones) {
+    settled_model m(1);
+    m.at[m.d]->roster.voters = 5;
+    m.decide(m.d, false);
+    while (m.deliver()) {}
+    m.save(m.d);
+    m.connect(1U << m.d);
+    auto const before = m.decisions;
+    m.run_for(1s);
+    ASSERT_EQ(m.at[m.d]->votes->needed().size(), 5U);
+    EXPECT_EQ(m.decisions, before);
+}
+
+TEST(consensus_model, is_founded_only_by_all_members) {
+    model m(5, 3, 1);
+    for (std::size_t i = 0; i < 5; ++i) m.at[i]->roster.candidates.clear(); // all recover, but nobody stands
+    m.run_for(2s);
+    for (std::size_t i = 0; i < 5; ++i) m.learn(i, i);
+    m.connect(0b01111);
+    m.run_for(10s);
+    EXPECT_EQ(m.decisions, 0U);
+}
+
+TEST(consensus_model, is_ready_only_when_what_it_has_learned_is_on_its_disk) {
+    model m(3, 3, 1);
+    m.run_for(5s);
+    m.restore(0, {});
+    m.step(0);
+    while (m.deliver()) {}
+    ASSERT_FALSE(m.at[0]->memory.latest.voters.empty());
+    EXPECT_FALSE(m.at[0]->is_ready());
+    m.save(0);
+    EXPECT_TRUE(m.at[0]->is_ready());
+}
+
 TEST(consensus_model, ignores_the_answer_of_a_run_that_has_lost_its_disk_since) {
     model m(5, 5, 1);
     m.run_for(10s, false);

@@ -96,8 +96,37 @@ TEST(claims, leave_no_object_when_they_are_released) {
     EXPECT_EQ(objects(), before);
 }
 
+TEST(claims, stay_released_when_a_late_write_of_the_old_decider_arrives) {
+    voting_cluster c(3, seed(30));
+    auto const old = decider(c), other = (old + 1) % 3;
+    // The answers of the voters reach the decider, but its next entry reaches nobody.
+    bool has_won = false;
+    c.node(old).claim("email", "ada", "1", 10s, [&](error_code, bool won) { has_won = won; });
+    auto const syncs = c.disk(other).counts.syncs;
+    ASSERT_TRUE(c.time().run_until([&] { return c.disk(other).counts.syncs > syncs; }, 1s));
+    for (std::size_t const k : {1, 2}) c.wire().clog(c.name(old), c.name((old + k) % 3), 10s);
+    c.advance(1s);
+    ASSERT_TRUE(has_won);
+    release(c, other, "ada", "1");
+    c.advance(1min);
+    EXPECT_EQ(holder(c, other, "ada"), std::nullopt);
+}
+
+TEST(claims, are_not_read_from_a_decider_that_was_replaced) {
+    voting_cluster c(3, seed(31));
+    auto const old = decider(c);
+    c.sleep(old);
+    c.cut_off(old);
+    EXPECT_TRUE(claim(c, (old + 1) % 3, "ada", "1"));
+    c.wake(old);
+    auto const read = [](dunlin::node& n, auto done) { n.holder_of("email", "ada", 5s, done); };
+    EXPECT_EQ(call<std::optional<std::string>>(c, old, read).first, node_errc::no_majority);
+}
+
 TEST(claims, survive_a_power_cut_of_all_nodes) {
     voting_cluster c(3, seed(5));
+    for (std::size_t i = 0; i < 3; ++i) c.disk(i).timing.sync = 100ms;
+    change(c, 0, "p", [](player& p) { p.score += 1; });
     EXPECT_TRUE(claim(c, 1, "ada", "1"));
     for (std::size_t i = 0; i < 3; ++i) c.crash(i);
     for (std::size_t i = 0; i < 3; ++i) c.restart(i);
@@ -137,6 +166,20 @@ TEST(sequences, keep_the_deadline_of_each_caller) {
         });
     c.advance(10s);
     EXPECT_EQ(failed_after, (std::vector<int>{1, 5, 9}));
+}
+
+TEST(sequences, serve_a_steady_stream_again_after_an_outage) {
+    voting_cluster c(3, seed(32));
+    int served = 0;
+    auto const call_for = [&](nanoseconds time) {
+        for (auto k = time / 200us; k > 0; --k, c.advance(200us))
+            c.node(1).sequence("orders").next(200ms, [&](error_code ec, std::uint64_t) { served += ec ? 0 : 1; });
+    };
+    for (std::size_t const i : {0, 2}) c.hold(i);
+    call_for(500ms);
+    for (std::size_t const i : {0, 2}) c.release(i);
+    call_for(500ms);
+    EXPECT_GT(served, 2000);
 }
 
 TEST(stock, sells_all_while_any_one_node_is_down) {
@@ -271,6 +314,30 @@ TEST(voters, serve_nodes_without_a_file) {
     EXPECT_FALSE(claim(c, 3, "first", "guest"));
     EXPECT_TRUE(own(c, 3, "match").valid());
     EXPECT_EQ(std::ranges::count(figures(c, 3).voters, c.node(3).id()), 0);
+}
+
+TEST(voters, serve_members_that_do_not_listen) {
+    voting_cluster c(3, seed(33), [](std::size_t i, dunlin::options& o) {
+        if (i > 0) o.listen("").join("n0:1");
+    });
+    EXPECT_FALSE(claim(c, 2, "first", "other"));
+    EXPECT_EQ(figures(c, 1).voters, std::vector{c.node(0).id()});
+}
+
+TEST(voters, count_a_node_whose_clock_has_gone_back_with_its_file) {
+    voting_cluster c(3, seed(34));
+    c.stop(1);
+    auto const old = c.disk(1).contents();
+    c.clock(1).jump(50s);
+    c.restart(1);
+    c.advance(5s);
+    c.kill(1);
+    c.clock(1).jump(-50s);
+    c.disk(1).load(old);
+    c.restart(1);
+    c.advance(5s);
+    c.kill(2);
+    EXPECT_TRUE(claim(c, 0, "ada", "1"));
 }
 
 TEST(voters, need_a_file) {

@@ -149,6 +149,19 @@ TEST(jobs, are_cancelled_before_another_node_runs_them) {
     EXPECT_EQ(c.most_running, 1);
 }
 
+TEST(jobs, wait_a_second_for_the_old_owner_after_its_clock_has_jumped) {
+    mailers c(3, seed(20));
+    c.takes = 1h;
+    c.mails(0).push("slow");
+    c.advance(1s);
+    c.clock(c.worker()).jump(10s);
+    ASSERT_TRUE(c.time().run_until([&] { return c.running == 0; }, 1min));
+    c.advance(1s);
+    EXPECT_EQ(c.runs.size(), 1U);
+    c.advance(10s);
+    EXPECT_EQ(c.runs.size(), 2U);
+}
+
 TEST(jobs, may_end_when_their_node_stops) {
     mailers c(3, seed(7));
     c.takes = 700ms;

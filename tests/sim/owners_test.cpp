@@ -79,6 +79,17 @@ TEST(owners, learn_of_the_end_before_another_node_begins) {
         }
 }
 
+TEST(owners, count_their_lease_from_the_request) {
+    voting_cluster c(3, seed(7));
+    auto const d = decider(c), i = (d + 1) % 3;
+    auto const first = own(c, i, "match");
+    c.wire().clog(c.name(d), c.name(i), 3500ms); // the reply to the next renewal comes late
+    c.advance(1500ms);
+    c.wire().block(c.name(i), c.name(d));
+    auto const second = own(c, d, "match");
+    EXPECT_FALSE(first.valid());
+}
+
 TEST(owners, keep_their_names_when_only_the_decider_fails) {
     for (int phase = 0; phase < 10; ++phase) {
         voting_cluster c(3, seed(4));
@@ -89,6 +100,35 @@ TEST(owners, keep_their_names_when_only_the_decider_fails) {
         c.advance(20s);
         EXPECT_TRUE(match.valid()) << phase;
     }
+}
+
+TEST(owners, keep_their_names_behind_a_long_queue_of_calls) {
+    cluster c(3, seed(8), {}, false);
+    dunlin::thresholds small;
+    small.decision_bytes = 1;
+    c.set_thresholds(small);
+    for (std::size_t i = 0; i < 3; ++i) {
+        c.restart(i);
+        c.disk(i).timing.sync = 20ms;
+    }
+    auto const match = own(c, 1, "match");
+    std::size_t won = 0;
+    for (std::size_t k = 0; k < 900; ++k)
+        c.node(k / 300).claim("email", std::to_string(k), "1", 1min, [&](error_code, bool is) { won += is ? 1 : 0; });
+    c.advance(1min);
+    EXPECT_EQ(won, 900U);
+    EXPECT_TRUE(match.valid());
+}
+
+TEST(owners, can_stop_waiting_for_the_end) {
+    cluster c(1, seed(9), make_lone);
+    auto const match = own(c, 0, "match");
+    boost::asio::cancellation_signal stop;
+    error_code answer;
+    match.ended(boost::asio::bind_cancellation_slot(stop.slot(), [&](error_code ec) { answer = ec; }));
+    for (int k = 0; k < 2; ++k, c.advance(1s)) stop.emit(boost::asio::cancellation_type::terminal);
+    EXPECT_EQ(answer, boost::asio::error::operation_aborted);
+    EXPECT_TRUE(match.valid());
 }
 
 TEST(owners, cost_no_writes_while_they_are_idle) {

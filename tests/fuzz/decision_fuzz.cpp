@@ -1,0 +1,54 @@
+// Fuzzes what the nodes send and store for decisions. What is accepted must be read back as it was written, and a batch
+// must make a valid proposal of any requests and any records.
+//
+//   input := mode u8 | ...     mode mod 3
+//     0  piece record | call     every record has these bytes
+//     1  reply
+//     2  proposal
+#include "driver.hpp"
+#include <dunlin/lib/decide/batch.hpp>
+
+namespace {
+using namespace dunlin::deciding;
+
+int decide_call(std::string_view record, std::string_view bytes) {
+    auto const call = call_message::read(bytes);
+    if (!call) return -1;
+    fuzz::must(call->bytes() == bytes, "a call has two encodings");
+    batch next([&](std::string const&) { return record; }, call->attempt % 3);
+    for (auto const& [id, r] : call->requests) next.decide(r);
+    bool has_empty_key = false;
+    bool const is_whole = each_write(next.writes(), [&](auto key, auto) { has_empty_key |= key.empty(); });
+    fuzz::must(is_whole && !has_empty_key, "the writes of a batch cannot be applied");
+    return 0;
+}
+
+template <class Content> int read_back(std::string_view bytes) {
+    auto const content = Content::read(bytes);
+    if (!content) return -1;
+    auto const again = Content::read(content->bytes());
+    fuzz::must(again && again->bytes() == content->bytes(), "what was written is not read back");
+    return 0;
+}
+} // namespace
+
+int fuzz_one(std::uint8_t const* data, std::size_t size) {
+    fuzz::input in(data, size);
+    auto const mode = in.u8() % 3;
+    if (mode == 1) return read_back<reply_message>(in.rest());
+    if (mode == 2) return read_back<proposal>(in.rest());
+    auto const record = in.piece();
+    return decide_call(record, in.rest());
+}
+
+std::vector<std::string> fuzz_samples() {
+    term const t{3, {{7}, 1'767'225'600, 9}};
+    call_message call{t, 1, {}};
+    for (std::uint8_t k = 0; k <= std::uint8_t(operation::find_owner); ++k)
+        call.requests.emplace_back(k,
+                                   request{operation(k), std::to_string(k / 4), "order", std::string(16, 'n'), 2, 1});
+    reply_message const reply{1, {{5, {outcome::yes, 300, "value"}}}};
+    proposal const p{t, 8, true, 77, 1, {{1}, {2}}, {{3}}, "\3key\5value"};
+    return {'\0' + fuzz::piece("") + call.bytes(), '\0' + fuzz::piece(std::string(17, '\1')) + call.bytes(),
+            '\1' + reply.bytes(), '\2' + p.bytes()};
+}
