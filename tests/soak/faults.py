@@ -8,6 +8,7 @@ from collections.abc import Callable
 from pathlib import Path
 from signal import SIGKILL, SIGTERM
 
+from contenders import Contenders
 from history import Barrier, DiskLoss, History
 from processes import Cluster, Failure, Node
 from relays import Rule
@@ -15,17 +16,21 @@ from workload import Workload, operation
 
 RECOVERY = 60  # seconds that a healed cluster may take; a node waits for up to 30 s before it dials again
 ENDED_RUNS = 64  # so many make the nodes close runs (docs/operating.md)
+VOTERS = 3
 DAY = 25 * 3600
 
 
 class Faults:
-    def __init__(self, cluster: Cluster, workload: Workload, history: History, chance: random.Random) -> None:
+    def __init__(
+        self, cluster: Cluster, workload: Workload, contenders: Contenders, history: History, chance: random.Random
+    ) -> None:
         self.cluster, self.workload, self.history, self.chance = cluster, workload, history, chance
-        self.nodes = cluster.nodes
+        self.nodes, self.contenders = cluster.nodes, contenders
         self.counts: Counter[str] = Counter()
         self.closings = 0
         self.stalls: list[str] = []  # times when only new links made the cluster recover
         self._backups: dict[Node, list[Path]] = defaultdict(list)
+        self._waited = 0.0  # seconds spent on waiting for the voters; they do not count as time with faults
 
     def run(self, seconds: float) -> None:
         """Deals the faults like a pack of cards, so that even a short run has most of them."""
@@ -33,10 +38,10 @@ class Faults:
         pack += [self.pause, self.kill_all, self.replace]
         self._cause(self.back_up_all)
         self._cause(self.close_runs)  # many paths are reached only after the first closing
-        end = time.monotonic() + seconds
+        end = time.monotonic() - self._waited + seconds
         while True:
             for fault in self.chance.sample(pack, len(pack)):
-                if time.monotonic() > end:
+                if time.monotonic() - self._waited > end:
                     return
                 self._cause(fault)
 
@@ -88,8 +93,32 @@ class Faults:
             else:
                 left.append(left.pop(0))  # another node may be the cause
                 time.sleep(0.05)
+        follows_loss = not self.history.barriers or self._recent_losses()
         self.history.barriers.append(Barrier(begin, time.monotonic()))
         self.note("barrier")
+        if follows_loss:  # the guarantees do not cover two voters with old or empty files at once
+            self.wait_for_voters()
+
+    def wait_for_voters(self) -> None:
+        """Waits until each node of a healed cluster gets a decision, and knows three voters that are all ready."""
+        begin = time.monotonic()
+        while problem := self._trouble_of_voters():
+            if time.monotonic() > begin + 2 * RECOVERY:  # a lost voter may be replaced only after a minute
+                raise Failure(f"the voters do not recover within {2 * RECOVERY} s: {problem}")
+            time.sleep(0.2)
+        self._waited += time.monotonic() - begin
+        self.note("the voters are ready")
+
+    def _trouble_of_voters(self) -> str:
+        for node in self.nodes:
+            node.check_alive()
+            if not self.contenders.can_decide(node):
+                return f"{node.name} gets no decision, and shows {node.read('/status').get('decisions')}"
+        shown = {status["node"]: status["decisions"] for status in (node.read("/status") for node in self.nodes)}
+        for one in shown.values():
+            if len(one["voters"]) != VOTERS or not all(v in shown and shown[v]["ready"] for v in one["voters"]):
+                return f"the nodes show {shown}"
+        return ""
 
     def _reset_links(self) -> None:
         self.note("all links are reset")

@@ -24,6 +24,24 @@ class Request:
 
 
 @dataclass
+class Call:
+    """A call that the voters decide. Calls that were certainly not sent are not recorded."""
+
+    kind: Literal["claim", "release", "read", "own", "disown"]
+    name: str
+    holder: str  # new for each claim and each own; empty in a read
+    node: int
+    begin: float
+    end: float = math.inf  # infinite after a timeout or a lost connection: it may take effect at any later time
+    answer: str = ""  # claim: won or lost. read: the holder, if any. own: the token. disown: valid or ended
+    error: str = ""  # only for a person who reads the history
+
+    @property
+    def has_returned(self) -> bool:
+        return self.end < math.inf
+
+
+@dataclass
 class DiskLoss:
     """A node got an old copy of its file back, or it was removed and its disk destroyed."""
 
@@ -54,6 +72,7 @@ class Reading:
 @dataclass
 class History:
     requests: list[Request] = field(default_factory=list)
+    calls: list[Call] = field(default_factory=list)
     losses: list[DiskLoss] = field(default_factory=list)  # at most one between two barriers
     barriers: list[Barrier] = field(default_factory=list)
     readings: list[Reading] = field(default_factory=list)

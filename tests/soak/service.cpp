@@ -9,11 +9,13 @@
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/signal_set.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <dlfcn.h>
 #include <dunlin/dunlin.hpp>
 #include <dunlin/lib/gateway/gateway.hpp>
 #include <iostream>
+#include <map>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 
@@ -94,12 +96,69 @@ awaitable<void> drain(dunlin::node& node, request const& q, answer& a) {
     co_await confirm(spent, q);
 }
 
+/// About as long as an election, so that some calls last through one, and others fail.
+constexpr std::chrono::milliseconds decision_deadline{1500};
+
+awaitable<void> claim(dunlin::node& node, request const& q, answer& a) {
+    bool const won = co_await node.claim("soak", q.query_value("name"), q.query_value("holder"), decision_deadline);
+    a.body = won ? "won" : "lost";
+}
+
+awaitable<void> release_claim(dunlin::node& node, request const& q) {
+    co_await node.release_claim("soak", q.query_value("name"), q.query_value("holder"), decision_deadline);
+}
+
+awaitable<void> read_claim(dunlin::node& node, request const& q, answer& a) {
+    auto const holder = co_await node.holder_of("soak", q.query_value("name"), decision_deadline);
+    a.body = holder.value_or("");
+}
+
+/// The ownerships that clients have, by holder. Each has a time limit, because its client may never get the answer.
+class owners {
+    struct kept {
+        dunlin::ownership name;
+        boost::asio::steady_timer limit;
+    };
+    using by_holder = std::map<std::string, kept>;
+    std::shared_ptr<by_holder> kept_ = std::make_shared<by_holder>();
+
+    void keep(dunlin::node& node, std::string const& holder, dunlin::ownership name, std::chrono::milliseconds limit) {
+        kept one{std::move(name), boost::asio::steady_timer(node.executor(), limit)};
+        one.limit.async_wait([weak = std::weak_ptr(kept_), holder](boost::system::error_code) {
+            if (auto const all = weak.lock()) all->erase(holder);
+        });
+        kept_->emplace(holder, std::move(one));
+    }
+
+public:
+    awaitable<void> own(dunlin::node& node, request const& q, answer& a) {
+        std::chrono::milliseconds const limit(std::stol(q.query_value("limit")));
+        dunlin::ownership name = co_await node.own(q.query_value("name"), decision_deadline);
+        a.body = std::to_string(name.token());
+        keep(node, q.query_value("holder"), std::move(name), limit);
+    }
+
+    /// Says whether the ownership has lasted until now. If the release fails, the ownership ends all the same.
+    awaitable<void> release(request const& q, answer& a) {
+        auto const one = kept_->extract(q.query_value("holder"));
+        a.body = one && one.mapped().name.valid() ? "valid" : "ended";
+        if (!one) co_return;
+        co_await one.mapped().name.release(decision_deadline);
+    }
+};
+
 awaitable<void> serve(dunlin::node& node, dunlin::gateway& web) {
     boost::asio::signal_set stop(node.executor(), SIGTERM);
+    owners owned;
     co_await node.start();
     web.declare<doc, purse, session, blob>();
     web.page("/erase", [&](request const& q, answer& a) { return erase_id(node, q, a); });
     web.page("/drain", [&](request const& q, answer& a) { return drain(node, q, a); });
+    web.page("/claim", [&](request const& q, answer& a) { return claim(node, q, a); });
+    web.page("/release", [&](request const& q, answer&) { return release_claim(node, q); });
+    web.page("/read", [&](request const& q, answer& a) { return read_claim(node, q, a); });
+    web.page("/own", [&](request const& q, answer& a) { return owned.own(node, q, a); });
+    web.page("/disown", [&](request const& q, answer& a) { return owned.release(q, a); });
     web.page("/status", [&](answer& a) { a.body = node.status(); });
     web.start();
     co_await stop.async_wait(boost::asio::use_awaitable);

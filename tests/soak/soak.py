@@ -19,6 +19,8 @@ from contextlib import closing
 from pathlib import Path
 
 from checker import Finding, check
+from contenders import Contenders
+from decision_checker import check_calls, check_enough, successes
 from faults import Faults
 from history import History, Reading, State
 from processes import Cluster, Failure, Node
@@ -70,13 +72,14 @@ def verify(cluster: Cluster) -> list[Finding]:
 def soak(cluster: Cluster, history: History, seconds: float, seed: int) -> list[Finding]:
     """Fills the history. Returns what was found on the way: crashes, a cluster that is stuck, `dunlin verify`."""
     chance = random.Random(seed)
-    workload = Workload(cluster, history)
-    faults = Faults(cluster, workload, history, chance)
+    workload, contenders = Workload(cluster, history), Contenders(cluster, history)
+    faults = Faults(cluster, workload, contenders, history, chance)
     found = []
     try:
         faults.barrier()
-        with workload.running(seed):
+        with workload.running(seed), contenders.running(seed):
             faults.run(seconds)
+            found += check_enough(list(history.calls), seconds)  # later calls would succeed too easily
             faults.barrier()
         time.sleep(SHORT_LIFE_MS / 1000)
         faults.barrier()
@@ -87,6 +90,8 @@ def soak(cluster: Cluster, history: History, seconds: float, seed: int) -> list[
         history.readings += read_cluster(cluster, "after a restart")
         found += verify(cluster)
         workload.drain(chance)
+        faults.wait_for_voters()
+        contenders.ask_for_all(chance)
         for node in cluster.nodes:
             node.end(signal.SIGTERM)
     except Failure as failure:
@@ -98,6 +103,8 @@ def soak(cluster: Cluster, history: History, seconds: float, seed: int) -> list[
 def report(history: History, found: list[Finding], folder: Path) -> None:
     confirmed = Counter(request.kind for request in history.requests if request.result == "confirmed")
     print(f"requests: {dict(Counter(request.result for request in history.requests))}; confirmed: {dict(confirmed)}")
+    unknown = Counter(call.kind for call in history.calls if not call.has_returned)
+    print(f"decisions: {dict(successes(history.calls))}; unknown: {dict(unknown)}")
     shown: Counter[str] = Counter()
     for finding in found:
         shown[finding.kind] += 1
@@ -153,7 +160,7 @@ def main() -> int:
         if failed:
             raise RuntimeError(f"dunlin key new has failed: {text}")
         found = soak(cluster, history, arguments.seconds, arguments.seed)
-    found += check(history)
+    found += check(history) + check_calls(history.calls)
     if not any(request.kind == "add" and request.result == "confirmed" for request in history.requests):
         found.append(Finding("failure", "no addition was confirmed, so the run shows nothing"))
     report(history, found, folder)
