@@ -1,10 +1,11 @@
-# The programs of `./run bench stack` and `./run bench cluster`, and a short run of each as a test. The tests ignore the timings.
+# The programs of `./run bench stack`, `cluster` and `decisions`, and a short run of each as a test. The tests ignore the timings.
 # All sides must start, give the right answers and exit. A test is skipped if the servers that it compares with are not installed.
 set(ahead dunlin_ahead) # these programs are built alone, so they do not use the precompiled headers of the tests
 dunlin_program(stack_service benchmarks/stack/service.cpp)
 target_link_libraries(stack_service PRIVATE dunlin_gateway)
 dunlin_program(spaces_node benchmarks/cluster/spaces_node.cpp)
-add_dependencies(long stack_service spaces_node)
+dunlin_program(decisions_node benchmarks/cluster/decisions_node.cpp)
+add_dependencies(long stack_service spaces_node decisions_node)
 
 # Only this competitor needs hiredis. Without it, the test compares the other two sides.
 find_path(hiredis_INCLUDE_DIR hiredis/async.h)
@@ -18,6 +19,17 @@ if(hiredis_INCLUDE_DIR AND hiredis_LIBRARY)
   add_dependencies(long stack_redis_service)
   set(redis_side --redis-service $<TARGET_FILE:stack_redis_service>)
 endif()
+
+# Only the client of etcd needs nghttp2.
+find_path(nghttp2_INCLUDE_DIR nghttp2/nghttp2.h)
+find_library(nghttp2_LIBRARY NAMES nghttp2)
+mark_as_advanced(nghttp2_INCLUDE_DIR nghttp2_LIBRARY)
+if(nghttp2_INCLUDE_DIR AND nghttp2_LIBRARY)
+  dunlin_program(etcd_client benchmarks/cluster/etcd_client.cpp)
+  target_include_directories(etcd_client SYSTEM PRIVATE ${nghttp2_INCLUDE_DIR})
+  target_link_libraries(etcd_client PRIVATE ${nghttp2_LIBRARY})
+  add_dependencies(long etcd_client)
+endif()
 set(ahead tests_ahead)
 
 dunlin_test(long bench_stack /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmarks/stack/bench.py
@@ -25,4 +37,8 @@ dunlin_test(long bench_stack /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmark
 dunlin_test(long bench_cluster /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmarks/cluster/cluster.py writes idle spaces
   --service $<TARGET_FILE:stack_service> --spaces-node $<TARGET_FILE:spaces_node> --folder ${PROJECT_BINARY_DIR}
   --rows 3:200,3:max --seconds 1 --rounds 1 --nodes 5 --spaces 20 --wait 1 --window 1)
-set_tests_properties(bench_stack bench_cluster PROPERTIES RUN_SERIAL ON SKIP_RETURN_CODE 2)
+set(short_decisions /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmarks/cluster/decisions.py --folder ${PROJECT_BINARY_DIR}
+  --programs $<TARGET_FILE_DIR:decisions_node> --rounds 1 --callers 10 --names 30 --window 1 --jobs 30)
+dunlin_test(long bench_claims ${short_decisions} claims)
+dunlin_test(long bench_owners_and_jobs ${short_decisions} takeover idle jobs)
+set_tests_properties(bench_stack bench_cluster bench_claims bench_owners_and_jobs PROPERTIES RUN_SERIAL ON SKIP_RETURN_CODE 2)

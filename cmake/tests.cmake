@@ -16,7 +16,7 @@
 #   tests/gateway/                               gateway_tests: see cmake/gateway.cmake
 #   tests/web/, js/test/                         js_service, and tests in Node.js: see cmake/web.cmake
 #   tests/soak/                                  soak_service: see cmake/soak.cmake
-#   benchmarks/stack/, benchmarks/cluster/       stack_service, stack_redis_service, spaces_node: see cmake/stack.cmake
+#   benchmarks/stack/, benchmarks/cluster/       stack_service, decisions_node and others: see cmake/stack.cmake
 #   benchmarks/peers/                            nothing: `./run bench peers` starts it with Node.js
 #
 # Any other source file in these folders is linked into each program of its folder.

@@ -28,7 +28,7 @@ lint_cpp() {
     files=$(new_files '\.[ch]pp$')
     [ -n "$files" ] || return 0
     ensure_packages
-    if command -v apt-get >/dev/null; then install_missing absent clang-format-14 clang-tidy-19 libhiredis-dev; fi
+    if command -v apt-get >/dev/null; then install_missing absent clang-format-14 clang-tidy-19 libhiredis-dev libnghttp2-dev; fi
     check clang-format clang-format-14 --dry-run --Werror $files
     # These do not compile by themselves: they are templates for the manual's blocks, wrong on purpose, or instrumented.
     whole=$(grep -vE '^tests/(snippets|crdt/compile_errors|points|gateway/points)/' <<<"$files") || return 0

@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import usage
-from clusters import PATIENCE, TOP, Cluster, Dunlin, Redis, servers
+from clusters import PATIENCE, TOP, Cluster, Dunlin, Redis, cpu_of, servers, settle
 
 NODES_WITH_SPACES = 3
 TOOLS = {"writes": {"wrk": "wrk", "redis-benchmark": "redis-tools"}, "idle": {"ss": "iproute2"},
@@ -55,11 +55,11 @@ def new_side(stack: ExitStack, name: str, folder: str) -> servers.Side:
 
 
 def cost_of_a_round(cluster: Cluster, rate: int | None, seconds: int) -> Cost:
-    before, begun = cluster.cpu(), time.monotonic()
+    before, begun = cpu_of(cluster.side), time.monotonic()
     count = cluster.load(rate, seconds)
     passed = time.monotonic() - begun
-    cluster.settle()
-    return Cost((cluster.cpu() - before) / count * 1e6, count / passed)
+    settle(cluster.side)
+    return Cost((cpu_of(cluster.side) - before) / count * 1e6, count / passed)
 
 
 def measure_row(row: Row, wanted: argparse.Namespace, folder: str) -> list[Cost]:

@@ -34,6 +34,21 @@ def send(stream: BufferedRWPair, text: str) -> None:
     stream.flush()
 
 
+def cpu_of(side: servers.Side) -> float:
+    side.check_running()
+    return sum(usage.cpu_seconds(server.process.pid) for server in side.servers)
+
+
+def settle(side: servers.Side) -> None:
+    """Waits until the nodes have done the work that the load left. Asking them would add to their CPU time."""
+    def is_quiet() -> bool:
+        before = cpu_of(side)
+        time.sleep(0.2)
+        return (cpu_of(side) - before) / 0.2 < 0.05 + 0.01 * len(side.servers)  # cores; idle nodes use much less
+    time.sleep(0.3)
+    side.wait_until(is_quiet, PATIENCE, "the nodes stay busy after the load")
+
+
 class Cluster(ABC):
     """It counts the increments that it has sent, so that check() can look for them."""
 
@@ -74,19 +89,6 @@ class Cluster(ABC):
             raise servers.Failed(f"{self.side.name} confirmed no increment. The logs are in {self.side.folder}.")
         self.confirmed += count
         return count
-
-    def cpu(self) -> float:
-        self.side.check_running()
-        return sum(usage.cpu_seconds(server.process.pid) for server in self.side.servers)
-
-    def settle(self) -> None:
-        """Waits until the nodes have done the work that the load left. Asking them would add to their CPU time."""
-        def is_quiet() -> bool:
-            before = self.cpu()
-            time.sleep(0.2)
-            return (self.cpu() - before) / 0.2 < 0.05 + 0.01 * len(self.ports)  # cores; idle nodes use much less
-        time.sleep(0.3)
-        self.side.wait_until(is_quiet, PATIENCE, "the nodes stay busy after the load")
 
     def check(self, count: int = COUNTERS) -> None:
         """All nodes must have the same counters, with each confirmed increment exactly once."""

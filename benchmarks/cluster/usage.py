@@ -17,6 +17,11 @@ def resident_bytes(pid: int) -> int:
     return int(Path(f"/proc/{pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
 
 
+def written_bytes(pid: int) -> int:
+    """What the process has written to files on a disk, in whole pages."""
+    return int(Path(f"/proc/{pid}/io").read_text().split("\nwrite_bytes:")[1].split()[0])
+
+
 def sent_bytes(pids: list[int]) -> dict[tuple[int, str], int]:
     """What each open TCP connection has sent, without TCP's and IP's headers. The key is a process id and addresses.
 

@@ -22,8 +22,9 @@ TOP = Path(__file__).resolve().parents[2]
 OUTPUT = TOP / "build" / "page"
 DATA = OUTPUT / "data"  # the files of nodes and servers
 IDLE_CORES = 0.15  # a machine on which more cores work is not idle
-WHOLE_SECONDS = 760
-PART_SECONDS = {"stack": 180, "cluster": 180, "peers": 270, "dunlin": WHOLE_SECONDS}  # in order; the last gets the rest
+WHOLE_SECONDS = 880
+# In order; the last part gets the rest.
+PART_SECONDS = {"stack": 180, "cluster": 180, "decisions": 180, "peers": 270, "dunlin": WHOLE_SECONDS}
 QUICK_SECONDS = 45  # for one run of a benchmark that is not long
 STACK_PACKAGES = {"python3-fastapi": "FastAPI", "python3-uvicorn": "uvicorn", "postgresql": "PostgreSQL",
                   "redis-tools": "Redis", "libhiredis-dev": "hiredis", "wrk": "wrk"}
@@ -101,6 +102,15 @@ class Run:
                                       f"--rounds={rounds}", f"--folder={DATA}"], deadline)
         return (f"{printed.strip()}\n\n"
                 f"Rounds: {rounds}, of {seconds} s each. Versions: {machine.package_versions(CLUSTER_PACKAGES)}.")
+
+    def decisions(self, deadline: float) -> str:
+        rounds, etcd = 1 if self.is_short else 3, TOP / "build/tools/etcd"
+        sizes = ["--callers=10", "--names=30", "--window=1", "--jobs=30"] if self.is_short else []
+        printed = execute("decisions", [sys.executable, "-B", TOP / "benchmarks/cluster/decisions.py", *sizes,
+                                        f"--programs={self.programs}", f"--etcd={etcd}", f"--rounds={rounds}",
+                                        f"--folder={DATA}"], deadline)
+        version = machine.first_line(etcd, "--version").split()[-1]
+        return f"{printed.strip()}\n\nRounds: {rounds}. Version: etcd {version}."
 
     def peers(self, deadline: float) -> str:
         table = OUTPUT / "peers.md"

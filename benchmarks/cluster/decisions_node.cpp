@@ -1,0 +1,152 @@
+// A node of `./run bench decisions`. It prints its address. Then it reads commands, and answers each with one line.
+//
+//   status                          the node's status
+//   claim NAME HOLDER               "won" or "lost"
+//   claims PREFIX CALLERS SECONDS   see timed_claims.hpp
+//   own PREFIX COUNT                waits until it owns so many names, and keeps them; the steady clock in seconds
+//   work                            offers the node for jobs that do nothing
+//   push COUNT                      pushes so many jobs
+//   done                            how many jobs this node has run
+//   stop                            stops the node, and ends the program
+#include "timed_claims.hpp"
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/posix/stream_descriptor.hpp>
+#include <boost/asio/post.hpp>
+#include <boost/asio/read_until.hpp>
+#include <boost/asio/redirect_error.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/use_awaitable.hpp>
+#include <dunlin/dunlin.hpp>
+#include <functional>
+#include <iostream>
+#include <sstream>
+#include <unistd.h>
+
+namespace decisions_node {
+
+namespace asio = boost::asio;
+using asio::awaitable;
+using bench::timed_claims;
+
+void rethrow(std::exception_ptr const& failed) {
+    if (failed) std::rethrow_exception(failed);
+}
+
+class commands {
+    dunlin::node& node_;
+    std::vector<dunlin::ownership> owned_;
+    std::uint64_t jobs_done_ = 0;
+
+    /// Runs task(0) to task(count - 1) at once, and waits for all. A failure ends the program.
+    awaitable<void> run_all(int count, std::function<awaitable<void>(int)> const& task) {
+        asio::steady_timer all_done(node_.executor(), asio::steady_timer::time_point::max());
+        int left = count;
+        for (int i = 0; i < count; ++i)
+            asio::co_spawn(node_.executor(), task(i), [&](std::exception_ptr const& failed) {
+                rethrow(failed);
+                if (--left == 0) all_done.cancel();
+            });
+        boost::system::error_code cancelled;
+        if (left > 0) co_await all_done.async_wait(asio::redirect_error(asio::use_awaitable, cancelled));
+    }
+
+    awaitable<void> keep_claiming(timed_claims& round) {
+        do {
+            auto const name = round.new_name();
+            auto const asked = timed_claims::clock::now();
+            bool const won = co_await node_.claim("bench", name, timed_claims::holder);
+            round.answered(asked, won);
+        } while (round.goes_on());
+    }
+
+    awaitable<void> own_one(std::string name) {
+        dunlin::ownership one = co_await node_.own(name);
+        owned_.push_back(std::move(one));
+    }
+
+    awaitable<void> count_job() {
+        ++jobs_done_;
+        co_return;
+    }
+
+    awaitable<std::string> claim(std::istream& words) {
+        std::string name, holder;
+        words >> name >> holder;
+        bool const won = co_await node_.claim("bench", name, holder);
+        co_return won ? "won" : "lost";
+    }
+
+    awaitable<std::string> claims(std::istream& words) {
+        timed_claims round(words);
+        std::function<awaitable<void>(int)> const caller = [&](int) { return keep_claiming(round); };
+        co_await run_all(round.callers(), caller);
+        co_return round.result();
+    }
+
+    awaitable<std::string> own(std::istream& words) {
+        std::string prefix;
+        int count = 0;
+        words >> prefix >> count;
+        std::function<awaitable<void>(int)> const one = [&](int i) { return own_one(prefix + std::to_string(i)); };
+        co_await run_all(count, one);
+        std::chrono::duration<double> const now = timed_claims::clock::now().time_since_epoch();
+        co_return std::to_string(now.count());
+    }
+
+    awaitable<std::string> push(std::istream& words) {
+        constexpr int in_a_turn = 100;
+        int count = 0;
+        words >> count;
+        auto const queue = node_.queue("bench");
+        for (int i = 1; i <= count; ++i) {
+            queue.push("nothing");
+            if (i % in_a_turn == 0) co_await asio::post(node_.executor(), asio::use_awaitable);
+        }
+        co_return "pushed";
+    }
+
+public:
+    explicit commands(dunlin::node& node) : node_(node) {}
+
+    awaitable<std::string> answer(std::istream& words) {
+        std::string command;
+        words >> command;
+        if (command == "claim") co_return co_await claim(words);
+        if (command == "claims") co_return co_await claims(words);
+        if (command == "own") co_return co_await own(words);
+        if (command == "push") co_return co_await push(words);
+        if (command == "status") co_return node_.status();
+        if (command == "done") co_return std::to_string(jobs_done_);
+        if (command != "work") throw std::invalid_argument("there is no command " + command);
+        node_.queue("bench").work([this](dunlin::queued_job const&) { return count_job(); });
+        co_return "working";
+    }
+};
+
+awaitable<void> serve(dunlin::node& node) {
+    commands known(node);
+    asio::posix::stream_descriptor input(node.executor(), STDIN_FILENO);
+    co_await node.start();
+    std::cout << node.address() << std::endl;
+    for (std::string unread;;) {
+        auto const size =
+            co_await asio::async_read_until(input, asio::dynamic_buffer(unread), '\n', asio::use_awaitable);
+        std::istringstream words(unread.substr(0, size));
+        unread.erase(0, size);
+        if (words.str() == "stop\n") break;
+        auto const answer = co_await known.answer(words);
+        std::cout << answer << std::endl;
+    }
+    co_await node.stop();
+}
+
+} // namespace decisions_node
+
+int main() {
+    boost::asio::io_context io{1};
+    dunlin::node node{io.get_executor(), dunlin::options::from_env()};
+    boost::asio::co_spawn(io, decisions_node::serve(node), decisions_node::rethrow);
+    io.run();
+    return 0;
+}
