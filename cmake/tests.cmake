@@ -11,6 +11,7 @@
 #   benchmarks/{crdt,net,lib}/*_bench.cpp        crdt_bench, net_bench, lib_bench
 #   examples/demo*.cpp                           demo
 #   examples/*_test.cpp, examples/NAME.cpp       examples_tests, NAME
+#   examples/shop/, tests/shop/                  shop: see cmake/shop.cmake
 #   README.md, docs/*.md                         snippets/NAME
 #   tests/released/                              released_tests, upgrade_tests: see cmake/released.cmake
 #   tests/gateway/                               gateway_tests: see cmake/gateway.cmake
@@ -311,6 +312,7 @@ include(cmake/gateway.cmake)
 include(cmake/web.cmake)
 include(cmake/stack.cmake)
 include(cmake/soak.cmake)
+include(cmake/shop.cmake)
 include(cmake/recipes.cmake)
 include(cmake/compile_errors.cmake)
 include(cmake/clang_tidy.cmake)

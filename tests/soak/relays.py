@@ -2,7 +2,7 @@
 
 import asyncio
 import threading
-from collections.abc import Coroutine
+from collections.abc import Callable, Coroutine
 from typing import Any, Literal, TypeVar
 
 T = TypeVar("T")
@@ -16,11 +16,17 @@ def source_address(node: int) -> str:
     return f"127.0.0.{FIRST_SOURCE + node}"
 
 
+def by_source_address(host: str, _port: int) -> int:
+    """The node that dials from this address."""
+    return int(host.split(".")[3]) - FIRST_SOURCE
+
+
 class Relays:
     """All relays run on one thread of their own. Relay i listens on `ports[i]` and forwards to `targets[i]`."""
 
-    def __init__(self, targets: list[int]) -> None:
+    def __init__(self, targets: list[int], dialler: Callable[[str, int], int] = by_source_address) -> None:
         self._targets = targets
+        self._dialler = dialler
         self._rules: dict[Way, Rule] = {}
         self._connections: dict[asyncio.StreamWriter, Way] = {}
         self._servers: list[asyncio.Server] = []
@@ -71,7 +77,7 @@ class Relays:
             peer = writer.get_extra_info("peername")
             if not peer:  # the connection has been reset already
                 return
-            way = (int(peer[0].split(".")[3]) - FIRST_SOURCE, node)
+            way = (self._dialler(peer[0], peer[1]), node)
             if self._rules.get(way) == "cut":
                 return
             self._connections[writer] = way
