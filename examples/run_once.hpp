@@ -1,9 +1,23 @@
-// Run once: a job that at most one node runs, and a request that counts once although it is sent again.
+// Run once: periodic work on one node, a job that at most one node runs, and a request that counts once.
 #pragma once
 #include <boost/asio/as_tuple.hpp>
 #include <dunlin/dunlin.hpp>
+#include <functional>
 
 namespace run_once {
+
+/// Call this once on every node. One of them writes the report, and another takes over if that one fails.
+inline void report_daily(dunlin::node& node, std::function<void()> write_report) {
+    node.every("daily report", std::chrono::hours(24), [write_report]() -> dunlin::awaitable<void> {
+        write_report();
+        co_return;
+    });
+}
+
+/// Returns true for one worker at most, in the whole cluster. Each worker needs a name of its own.
+inline dunlin::awaitable<bool> is_first(dunlin::node& node, std::string job, std::string worker) {
+    co_return co_await node.claim("job", job, worker);
+}
 
 struct job {
     dunlin::bounded_counter ticket; // the node that spends the ticket runs the job

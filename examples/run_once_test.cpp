@@ -51,7 +51,39 @@ std::pair<std::int64_t, std::int64_t> points(cluster& c, std::size_t i) {
     });
 }
 
+bool is_first(cluster& c, std::size_t i) {
+    return c.run(i, [i](dunlin::node& n) { return run_once::is_first(n, "pay invoice 9", std::to_string(i)); });
+}
+
 } // namespace
+
+TEST(run_once, one_node_writes_the_daily_report_and_no_other_repeats_it_after_a_crash) {
+    std::vector<std::size_t> writers;
+    cluster c(3, dunlin::sim::world::seed_from_env(1));
+    for (std::size_t i = 0; i < 3; ++i)
+        c.run(i, [&writers, i](dunlin::node& n) -> awaitable<void> {
+            run_once::report_daily(n, [&writers, i] { writers.push_back(i); });
+            co_return;
+        });
+    c.advance(1min);
+    ASSERT_EQ(writers.size(), 1u);
+    c.crash(writers[0]);
+    c.advance(2min);
+    EXPECT_EQ(writers.size(), 1u);
+}
+
+TEST(run_once, a_claim_gives_a_job_to_one_caller_although_a_node_is_cut_off) {
+    cluster c(3, dunlin::sim::world::seed_from_env(1));
+    ASSERT_TRUE(c.settle(1min)) << c.describe();
+    c.run(0, [](dunlin::node& n) { return run_once::is_first(n, "the first call chooses the voters", "0"); });
+    c.advance(10s);
+    c.partition({0}, {1, 2});
+    EXPECT_THROW(is_first(c, 0), boost::system::system_error);
+    EXPECT_TRUE(is_first(c, 1));
+    c.heal();
+    c.advance(1min);
+    for (std::size_t i = 0; i < 3; ++i) EXPECT_EQ(is_first(c, i), i == 1);
+}
 
 TEST(run_once, nobody_runs_a_job_while_all_are_cut_off_and_one_node_does_later) {
     for (std::uint64_t seed = 1; seed <= 3; ++seed) {
