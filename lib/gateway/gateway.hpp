@@ -63,8 +63,8 @@ public:
     using answer_function = std::function<awaitable<void>(gateway_request const&, gateway_page&)>;
     void page(std::string path, answer_function answer, bool for_all = false) const;
 
-    /// Lets the program decide each read, list, change, erase and watch. If `decides` returns false or throws, the
-    /// client gets the status 403. An open watch is checked again twice a minute. The function runs on the node's
+    /// Lets the program decide each read, list, change, erase, watch and call. If `decides` returns false or throws,
+    /// the client gets the status 403. An open watch is checked again twice a minute. The function runs on the node's
     /// executor, and may wait. Call authorize() before start().
     using authorize_function = std::function<awaitable<bool>(gateway_request const&, access)>;
     void authorize(authorize_function decides) const;
@@ -73,7 +73,7 @@ public:
     template <class... T> void declare() const { (add_type(struct_of<T>()), ...); }
     /// Lets clients order the objects of a type by this field: GET /v1/SPACE/player?order=score. The node keeps an
     /// index from the first such request on.
-    template <class T, class F> void order_by(indexed<F> T::* member) const {
+    template <class T, class F> void order_by(indexed<F> T::*member) const {
         alignas(T) static char place[sizeof(T)];
         auto at = std::size_t(reinterpret_cast<char*>(&(reinterpret_cast<T*>(place)->*member)) - place);
         auto put = [](void const* field, encoder& out) {

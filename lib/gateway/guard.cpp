@@ -3,6 +3,7 @@
 #include "../../net/system/address.hpp"
 #include "../../net/system/crypto.hpp"
 #include "../error.hpp"
+#include "calls.hpp"
 #include "target.hpp"
 #include <algorithm>
 #include <boost/beast/core/string.hpp>
@@ -119,7 +120,7 @@ refusal guard::check_token(request const& q, bool is_local) const {
     auto secret = secret_in(q);
     if (secret.empty()) return {401, "Send a token: Authorization: Bearer TOKEN."};
     bool may_write = any_is_same(options_.tokens(), secret), may_read = any_is_same(options_.read_tokens(), secret);
-    if (may_write || (may_read && !is_write(q))) return {};
+    if (may_write || (may_read && (!is_write(q) || is_reading_call(q)))) return {};
     if (may_read) return {403, "This token can only read."};
     return {401, "The token is not known."};
 }

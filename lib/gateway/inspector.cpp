@@ -2,6 +2,7 @@
 #include "../../crdt/bytes/value.hpp"
 #include "../../crdt/json/json_text.hpp"
 #include "../../net/explain.hpp"
+#include "../node/decision_report.hpp"
 #include "../node/node_body.hpp"
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -91,6 +92,7 @@ void write_node(node_body& node, response& a) {
                      {"log_budget_bytes", stats.log_budget_bytes},
                      {"memory_limit_bytes", stats.memory_limit_bytes},
                      {"save_queue_bytes", stats.save_queue_bytes}};
+    out["decisions"] = decisions_json(stats.decisions);
     auto& spaces = out["spaces"].emplace_array();
     for (auto& s : stats.spaces) spaces.push_back(space_json(s));
     auto& peers = out["peers"].emplace_array();

@@ -58,7 +58,7 @@ awaitable<reply_keeper> reply_keeper::open(space in, request const& q, std::stri
     auto found = co_await asio::async_initiate<asio::use_awaitable_t<> const, opened>(begin, asio::use_awaitable);
     reply_keeper out;
     out.kept_ = ref<kept_reply>(body, found);
-    auto method = q.method == verb::patch ? "PATCH" : "DELETE";
+    auto method = q.method == verb::patch ? "PATCH" : q.method == verb::post ? "POST" : "DELETE";
     out.request_ = hash_of({method, q.target, q.body});
     out.change_ = hash_of({method, without_waiting(q.target), q.body});
     co_return out;
@@ -81,6 +81,12 @@ receipt reply_keeper::repeat(space const& in, response& a) const {
     a.type = kept_->type.value();
     a.body = kept_->body.value();
     return in.atomic([&] { kept_->repeats += 1; });
+}
+
+void reply_keeper::refuse_more(response& a) {
+    a.add_header("Retry-After", "3600");
+    a.problem(503, "This node has kept too many answers for one day. Send the request without an Idempotency-Key, or "
+                   "ask another node.");
 }
 
 void reply_keeper::keep(response& a) const {

@@ -57,6 +57,8 @@ public:
     /// Stores the answer `a`. If its body exceeds body_max, first changes `a` to status 204 without a body. Call it in
     /// the atomic that makes the change.
     void keep(response& a) const;
+    /// Writes the answer for a new key, when gateway_options::kept_max() is reached.
+    static void refuse_more(response& a);
     /// About how many bytes a kept answer takes.
     static std::size_t size_of(response const& a) { return 200 + a.body.size(); }
 };

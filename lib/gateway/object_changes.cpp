@@ -179,9 +179,7 @@ public:
         if (c_.q.is_conditional && !check_conditions(c_.q, object_.exists(), entity_tag(object_.json()), a)) return {};
         auto now = space_.body()->context().setup.clock->wall_now();
         if (keeps_ && c_.s.kept.sum(now) > kept_max) {
-            a.add_header("Retry-After", "3600");
-            a.problem(503, "This node has kept too many answers for one day. Send the request without an "
-                           "Idempotency-Key, or ask another node.");
+            reply_keeper::refuse_more(a);
             return {};
         }
         receipt made;

@@ -35,6 +35,11 @@ public:
     std::unique_ptr<feed> watch(target& t, std::string_view tokens, std::shared_ptr<applicant const> const& who,
                                 response& a);
     void add(served_index index) { indexes_.push_back(std::move(index)); }
+    /// The bytes of the answers that are kept in the space `main`. Null if the node has ended.
+    std::shared_ptr<daily_total> kept_in_main() {
+        auto const main = find("main");
+        return main ? std::shared_ptr<daily_total>(main, &main->kept) : nullptr;
+    }
 
 private:
     struct served_space {

@@ -41,6 +41,16 @@ public:
         anonymous_ = yes;
         return *this;
     }
+    /// Lets clients use claims, sequences and stock, and ask for owners. Tokens and gateway::authorize() still apply.
+    gateway_options& decisions(bool yes = true) {
+        decisions_ = yes;
+        return *this;
+    }
+    /// Lets clients push, retry and cancel jobs, and list the failed ones. Tokens and gateway::authorize() still apply.
+    gateway_options& jobs(bool yes = true) {
+        jobs_ = yes;
+        return *this;
+    }
     /// Enables TLS. Both files are in PEM format: the certificate with its chain, and its private key. When you replace
     /// the files, new connections use the new ones. If the new files cannot be used, the node raises an alarm, and the
     /// old certificate stays in use.
@@ -111,6 +121,8 @@ public:
     std::vector<std::string> const& tokens() const { return tokens_; }
     std::vector<std::string> const& read_tokens() const { return read_tokens_; }
     bool is_anonymous() const { return anonymous_; }
+    bool serves_decisions() const { return decisions_; }
+    bool serves_jobs() const { return jobs_; }
     bool has_tls() const { return has_tls_; }
     std::string const& tls_certificate() const { return tls_certificate_; }
     std::string const& tls_key() const { return tls_key_; }
@@ -129,7 +141,7 @@ private:
     std::string listen_ = "127.0.0.1:8080";
     std::vector<std::string> tokens_, read_tokens_, hosts_, origins_;
     std::string tls_certificate_, tls_key_;
-    bool has_tls_ = false, behind_tls_proxy_ = false, anonymous_ = false;
+    bool has_tls_ = false, behind_tls_proxy_ = false, anonymous_ = false, decisions_ = false, jobs_ = false;
     std::size_t body_max_ = std::size_t(1) << 20, connections_max_ = 4096, requests_max_ = 100'000;
     std::size_t unsent_max_ = std::size_t(256) << 20, kept_max_ = std::size_t(1) << 30;
     std::chrono::seconds patience_{30};

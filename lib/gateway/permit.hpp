@@ -15,6 +15,7 @@ struct authority {
     std::function<awaitable<bool>(gateway_request const&, access)> decides;
     any_io_executor executor;
     clock& time;
+    bool serves_decisions = false, serves_jobs = false; // as in the options
 };
 
 /// Who asks. All watches of a WebSocket share it.

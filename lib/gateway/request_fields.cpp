@@ -58,7 +58,7 @@ refusal unsupported_type(std::string_view type) {
 }
 
 refusal unsupported_field(request const& q, std::string_view name, std::string_view value) {
-    bool has_body = q.method == verb::patch;
+    bool has_body = q.method == verb::patch || q.method == verb::post;
     // ASCII means the same in the charsets that clients name by default.
     auto is_ascii = [&] { return std::all_of(q.body.begin(), q.body.end(), [](char c) { return c && !(c & 0x80); }); };
     if (iequals(name, "Content-Type") && has_body && (value.find("merge-patch") != value.npos || !is_ascii()))

@@ -1,5 +1,6 @@
 #include "router.hpp"
 #include "../node/node_body.hpp"
+#include "calls.hpp"
 #include "conditions.hpp"
 #include "program_pages.hpp"
 
@@ -34,7 +35,8 @@ void router::declare(struct_ops const& type) { node_->space_named("main", node_-
 
 void router::authorize(decltype(authority::decides) decides) {
     if (!decides) throw_bad_call("authorize() got an empty function; pass one that decides");
-    authority_ = std::make_shared<authority>(authority{std::move(decides), node_->executor(), node_->seams().clock});
+    authority_ = std::make_shared<authority>(authority{std::move(decides), node_->executor(), node_->seams().clock,
+                                                       options_.serves_decisions(), options_.serves_jobs()});
 }
 
 std::shared_ptr<applicant const> router::applicant_of(request const& q) const {
@@ -88,13 +90,14 @@ outcome router::route(request const& q, bool is_local, response& a) {
         return outcome::answered;
     }
     if (q.method == verb::options) {
-        answer_options(q, page, a);
+        answer_options(q, t, page, a);
         return outcome::answered;
     }
     if (t.why()) {
         a.problem(t.why());
         return outcome::answered;
     }
+    if (is_call(t)) return outcome::waits;
     if (is_object) return objects_.begin(q, t, !is_authorized, a);
     if (!page) {
         a.problem(404,
@@ -116,9 +119,10 @@ outcome router::route(request const& q, bool is_local, response& a) {
 
 /// Answers an OPTIONS request. A page from an allowed origin may use any method and any header field: the request
 /// itself is checked when it comes.
-void router::answer_options(request const& q, page const* at, response& a) const {
+void router::answer_options(request const& q, target const& t, page const* at, response& a) const {
     a.status = 204;
-    a.add_header("Allow", !at          ? methods
+    a.add_header("Allow", is_call(t)   ? methods_of_call(t)
+                          : !at        ? methods
                           : at->answer ? "GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS"
                                        : "GET, HEAD, OPTIONS");
     if (q.asked_method.empty() || !guard_.is_known_page(q)) return;
@@ -141,6 +145,10 @@ awaitable<void> router::inspect_page(request const& q, page const& at, response&
 awaitable<void> router::finish(request const& sent, response& a) {
     request const q = with_path_as_target(sent);
     target t(q.target);
+    if (is_call(t)) {
+        call_setting const in{node_, options_, objects_.kept_in_main()};
+        co_return co_await answer_call(in, q, t, applicant_of(q), a);
+    }
     if (t[0] == "v1") co_return co_await objects_.finish(q, t, applicant_of(q), a);
     auto& at = *page_at(t.path());
     try {

@@ -49,12 +49,12 @@ private:
     gateway_options const& options_;
     guard guard_;
     objects objects_;
-    std::deque<page> pages_; // a deque, so that pages do not move when the program adds one
+    std::deque<page> pages_;                     // a deque, so that pages do not move when the program adds one
     std::shared_ptr<authority const> authority_; // null if the program does not authorize requests
 
     page const* page_at(std::string_view path) const;
     outcome route(request const& q, bool is_local, response& a);
-    void answer_options(request const& q, page const* at, response& a) const;
+    void answer_options(request const& q, target const& t, page const* at, response& a) const;
     awaitable<void> inspect_page(request const& q, page const& at, response& a) const;
 };
 

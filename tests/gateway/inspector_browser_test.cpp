@@ -43,6 +43,25 @@ awaitable<void> know_many(dunlin::node& n, int count) {
     co_return;
 }
 
+awaitable<void> fail_job(dunlin::queued_job) {
+    throw std::runtime_error("no");
+    co_return;
+}
+
+awaitable<void> own_and_work(dunlin::node& n, std::string name, dunlin::ownership& owned) {
+    n.on_alarm([](std::string const&) {});
+    owned = co_await n.own(name);
+    auto const queue = n.queue(name);
+    queue.work(fail_job, dunlin::job_options().attempts(1));
+    queue.push("now");
+    queue.push("later", std::chrono::hours(1));
+}
+
+awaitable<void> give_up(dunlin::ownership& owned) {
+    owned = {};
+    co_return;
+}
+
 class heavy_inspector : public testing::Test {
 protected:
     void SetUp() override {
@@ -106,6 +125,27 @@ TEST_F(heavy_inspector, shows_a_hundred_nodes_also_on_narrow_and_dark_screens) {
     b.press("Tab");
     b.press("Enter", "\r"); // follows the second link of the page, "Objects"
     b.until("document.querySelector('h1').textContent === 'Objects'");
+}
+
+TEST_F(heavy_inspector, shows_voters_owners_and_queues_once_there_are_decisions) {
+    gateway_test::running s(dunlin::gateway_options(), dunlin::options().name("<i>node1"));
+    browser b;
+    b.resize(1280, 900);
+    b.open("http://" + s.address() + "/inspector");
+    b.until("document.querySelector('h1').textContent === '<i>node1' && document.querySelector('.decisions').hidden");
+    dunlin::ownership owned;
+    s.run(own_and_work(s.node(), "<img src=x>", owned));
+    auto const has_row = [](std::string const& cells) {
+        return "[...document.querySelectorAll('.decisions tr')].some(r => r.innerText === '" + cells + "')";
+    };
+    b.until("document.querySelector('.decisions').innerText.includes('Voters: <i>node1. Decider: <i>node1.')");
+    b.until(has_row(R"(<img src=x>\tyes\t1\t0\t1\t0\t1)"));
+    b.until(has_row(R"(<img src=x>\tname\t)" + std::to_string(owned.token())));
+    b.until("!document.querySelector('img, i')");
+    b.picture("decisions");
+    b.resize(360, 800, true);
+    b.until("document.documentElement.scrollWidth <= 360");
+    s.run(give_up(owned));
 }
 
 TEST_F(heavy_inspector, asks_for_the_token) {

@@ -1,5 +1,5 @@
-// Node: shows the status of this node, its alarms, its peers and its spaces. The view polls the gateway every second
-// while the page is visible.
+// Node: shows the status of this node, its alarms, its peers, its decisions and its spaces. The view polls the gateway
+// every second while the page is visible.
 import {bytesText, el, numberText, setText, showAll, spanText, table, timeText} from "./dom.js"
 import {drawing} from "./drawing.js"
 import {TokenNeeded} from "./gateway.js"
@@ -91,9 +91,55 @@ function summaryOf(peers) {
     return parts.join(" ")
 }
 
+/// The node writes what it owns as KIND/NAME.
+const ownedKinds = {owner: "name", queue: "queue", every: "periodic work"}
+
+const ownedTable = () => table("Owned by this node", [
+    {title: "Owned by this node", text: ([key]) => key.slice(key.indexOf("/") + 1)},
+    {title: "Kind", text: ([key]) => ownedKinds[key.split("/")[0]] ?? ""},
+    {title: "Token", text: ([, token]) => token, number: true},
+], ([key]) => key)
+
+/// Only the node that runs a queue counts its jobs.
+const jobsText = (queue, count) => (queue.runs_here ? numberText(count) : "–")
+
+const queueTable = () => table("Queues", [
+    {title: "Queue", text: (q) => q.name},
+    {title: "Runs here", text: (q) => (q.runs_here ? "yes" : "no")},
+    {title: "Waiting", text: (q) => jobsText(q, q.waiting), number: true},
+    {title: "Running", text: (q) => jobsText(q, q.running), number: true},
+    {title: "Set aside", text: (q) => jobsText(q, q.set_aside), mark: (q) => (q.set_aside ? "away" : ""), number: true},
+    {title: "Done here", text: (q) => numberText(q.done), number: true},
+    {title: "Failures here", text: (q) => numberText(q.failures), number: true},
+], (q) => q.name)
+
+/// Returns a section that is hidden while no node of the cluster uses decisions.
+function decisionSection() {
+    const voters = el("p"), trouble = el("p", {class: "error", role: "status"}), more = el("p")
+    const owned = ownedTable(), queues = queueTable()
+    const all = el("section", {class: "decisions"}, el("h2", {}, "Decisions"), voters, trouble, queues, owned, more)
+    all.show = (node) => {
+        const d = node.decisions
+        all.hidden = !d
+        if (!d) return
+        const named = (id) => nameOf([node, ...node.peers].find((n) => n.node === id) ?? {node: id})
+        const names = d.voters.map(named).sort((a, b) => a.localeCompare(b, undefined, {numeric: true}))
+        const tokens = Object.entries(d.tokens)
+        setText(voters, `Voters: ${names.join(", ") || "none yet"}. Decider: ${d.decider ? named(d.decider) : "none yet"}.`)
+        setText(trouble, d.trouble && `Trouble: ${d.trouble}`)
+        queues.show(d.queues)
+        queues.hidden = !d.queues.length
+        owned.show(tokens)
+        owned.hidden = !tokens.length
+        setText(more, d.owned > tokens.length ? `And ${numberText(d.owned - tokens.length)} more.` : "")
+    }
+    return all
+}
+
 export async function nodeView({gateway, content, ended, fail}) {
     const title = el("h1", {tabindex: -1}, "Node"), state = el("p"), summary = el("p", {role: "status"})
     const list = figures(), peers = peerTable(), spaces = spaceTable(), links = drawing()
+    const decisions = decisionSection()
     const alarms = el("ul", {class: "alarms"}), noAlarms = el("p", {}, "None since the node has started.")
     const section = (name, ...inside) => el("section", {}, el("h2", {}, name), inside)
     const scrolls = el("div", {class: "scrolls", tabindex: 0}, peers)
@@ -110,13 +156,14 @@ export async function nodeView({gateway, content, ended, fail}) {
         links.show(node, others)
         peers.show([...others.filter((p) => !p.linked), ...others.filter((p) => p.linked)])
         nodes.hidden = !others.length
+        decisions.show(node)
         spaces.show(node.spaces)
         showAll(alarms, node.alarms, (a) => a.kind + a.first + a.text, alarmItem)
         noAlarms.hidden = node.alarms.length > 0
     }
 
     const all = el("div", {hidden: true}, state, summary, el("dl", {class: "figures"}, list),
-        nodes, section("Alarms", noAlarms, alarms), section("Spaces", spaces))
+        nodes, section("Alarms", noAlarms, alarms), decisions, section("Spaces", spaces))
     content.append(title, all)
     for (; !ended.aborted; await new Promise((done) => setTimeout(done, 1000))) {
         if (document.hidden) continue
