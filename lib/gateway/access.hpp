@@ -19,7 +19,7 @@ struct access {
         erase,   // an object
         watch,   // an object, or the objects of a type
         inspect, // the figures of the node in the inspector, or the objects in which it keeps jobs and decisions
-        call // a claim, sequence, stock, owner or queue: `type` is for example "dunlin.stock", and `key` is its name
+        call     // a claim, sequence, stock, owner or queue: `type` is like "dunlin.stock", and `key` is its name
     };
 
     /// A name is empty if the request does not go that deep. For a list or a watch of a type, the program is asked

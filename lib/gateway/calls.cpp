@@ -183,16 +183,21 @@ awaitable<void> call_failed(checked_call& c) {
     c.show("failed", std::move(all));
 }
 
-awaitable<void> call_retry(checked_call& c) {
-    auto const made = co_await c.queue().retry(c.text("id"), asio::use_awaitable);
-    c.confirm(bool(made), 404, "On this node, the queue has no job with this id that has failed.");
+/// `missing` is the problem if the change has found no job.
+awaitable<void> change_job(checked_call& c, awaitable<receipt> change, char const* missing) {
+    auto const made = co_await std::move(change);
+    c.confirm(bool(made), 404, missing);
     co_await until_job_is_saved(c, made);
 }
 
+awaitable<void> call_retry(checked_call& c) {
+    return change_job(c, c.queue().retry(c.text("id"), asio::use_awaitable),
+                      "On this node, the queue has no job with this id that has failed.");
+}
+
 awaitable<void> call_cancel(checked_call& c) {
-    auto const made = co_await c.queue().cancel(c.text("id"), asio::use_awaitable);
-    c.confirm(bool(made), 404, "On this node, the queue has no job with this id.");
-    co_await until_job_is_saved(c, made);
+    return change_job(c, c.queue().cancel(c.text("id"), asio::use_awaitable),
+                      "On this node, the queue has no job with this id.");
 }
 
 // ---- what a request must look like

@@ -64,7 +64,7 @@ void scene::strike() {
 }
 
 void scene::open_gateway() {
-    web_.emplace(*node_, dunlin::gateway_options().listen("127.0.0.1:0"));
+    web_.emplace(*node_, dunlin::gateway_options().listen("127.0.0.1:0").decisions().jobs());
     web_->order_by(&thing::n);
     web_->page("/rest", [this](auto&, auto&) { return rest(1s); });
     web_->page("/parts", [](auto&, dunlin::gateway_page& a) { return a.body = "part", a.flush(); });
@@ -115,6 +115,10 @@ void scene::begin_visits() {
     start("opens a WebSocket", &scene::opens_websocket);
     start("passes a request on", &scene::passes_on);
     if (authorizes_) start("is refused later", &scene::is_refused_later);
+    // Decisions begin a timer that makes the scene slower, so only the scenes that need calls make them.
+    auto const& line = points.target_line;
+    if (line.empty() || line.starts_with("lib/gateway/calls.cpp") || line.starts_with("lib/gateway/router.cpp"))
+        start("makes calls", &scene::makes_calls);
 }
 
 void scene::begin_few_visits() {

@@ -104,6 +104,7 @@ private:
     void start(char const* name, awaitable<bool> (scene::*how)(tcp::socket&));
     awaitable<void> follow(visit& v, awaitable<bool> work);
     awaitable<bool> asks(tcp::socket& s);
+    awaitable<bool> makes_calls(tcp::socket& s);
     awaitable<bool> edits_a_text(tcp::socket& s);
     awaitable<bool> reads_slowly(tcp::socket& s);
     awaitable<bool> watches(tcp::socket& s, std::string target, std::size_t states = 1);

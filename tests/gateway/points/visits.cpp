@@ -99,6 +99,29 @@ awaitable<bool> scene::asks(tcp::socket& s) {
     co_return answered;
 }
 
+/// Makes each call once. The last one is served only if the order was given back.
+awaitable<bool> scene::makes_calls(tcp::socket& s) {
+    co_await connect(s);
+    std::string const claim = R"({"name":"a","holder":"b"})", job = R"({"id":"1"})";
+    std::string const id = "1";
+    auto const queue = node_->queue("q");
+    co_await queue.remind(id, std::chrono::system_clock::time_point(), id);
+    std::string const more = "Idempotency-Key: push\r\nDunlin-Token: " + node_->seal().token() + "\r\n";
+    auto const all = request("POST", "/v1/dunlin.claims/k/claim", claim) +
+                     request("POST", "/v1/dunlin.claims/k/holder", R"({"name":"a"})") +
+                     request("POST", "/v1/dunlin.claims/k/release", claim) +
+                     request("POST", "/v1/dunlin.sequences/n/next") + request("GET", "/v1/dunlin.owners/n/owner") +
+                     request("POST", "/v1/dunlin.queues/q/push", R"({"payload":""})", more) +
+                     request("GET", "/v1/dunlin.queues/q/failed") + request("POST", "/v1/dunlin.queues/q/retry", job) +
+                     request("POST", "/v1/dunlin.queues/q/cancel", job) +
+                     request("POST", "/v1/dunlin.stock/n/add", R"({"amount":3,"delivery":"d"})") +
+                     request("POST", "/v1/dunlin.stock/n/take", R"({"amount":1,"order":"o"})") +
+                     request("POST", "/v1/dunlin.stock/n/give_back", R"({"order":"o"})") +
+                     request("GET", "/v1/dunlin.stock/n/left", {}, "Connection: close\r\n");
+    co_await send(s, all);
+    co_return co_await read(s, R"({"left":3})", 1);
+}
+
 awaitable<bool> scene::edits_a_text(tcp::socket& s) {
     co_await connect(s);
     co_await send(s, request("GET", small + "?text=note"));
