@@ -1,5 +1,4 @@
 #include "decisions.hpp"
-#include "../crdt/bytes/digits.hpp"
 #include "call/refusal.hpp"
 #include "decide/decisions_body.hpp"
 #include "decide/names.hpp"
@@ -10,18 +9,11 @@ namespace dunlin {
 namespace {
 using boost::system::error_code;
 using deciding::check_name;
+using deciding::claim_request;
 using decision = deciding::operation;
 using deciding::post_answer;
 using decision_result = deciding::result;
 using shared_decisions = std::shared_ptr<deciding::decisions_body>;
-
-/// Hides `id`, which may be personal data.
-std::string hashed_key(std::string const& prefix, std::string_view scope, std::string_view id) {
-    encoder both;
-    both.bytes(scope);
-    both.raw(id);
-    return prefix + to_hex(view_of(hash128(both.view())));
-}
 
 error_code first_of(std::initializer_list<error_code> errors) {
     auto const* const found = std::ranges::find_if(errors, [](error_code ec) { return ec.failed(); });
@@ -52,10 +44,6 @@ nothing any_outcome(decision_result const&, error_code&) { return {}; }
 
 // ---- claims
 
-deciding::request claim_request(decision what, std::string_view kind, std::string_view name, std::string_view holder) {
-    return {what, hashed_key("claim/" + std::string(kind) + "/", kind, name), {}, std::string(holder)};
-}
-
 error_code check_claim(std::string_view kind, std::string_view name, std::optional<std::string_view> holder) {
     constexpr std::size_t holder_bytes_max = 1024;
     bool const is_bad = holder && (holder->empty() || holder->size() > holder_bytes_max);
@@ -79,7 +67,7 @@ error_code check_stock(std::string_view name, std::string_view id, std::int64_t 
 deciding::request stock_request(decision what, std::string const& name, std::string_view id, std::int64_t n) {
     return {what,
             "stock/" + name,
-            hashed_key(what == decision::add_stock ? "delivery/" : "order/", name, id),
+            deciding::hashed_key(what == decision::add_stock ? "delivery/" : "order/", name, id),
             {},
             std::uint64_t(n)};
 }
@@ -169,14 +157,14 @@ call_start<std::shared_ptr<deciding::tenure>> node::owning(std::string name, std
         auto handler = handler_of(std::move(who));
         if (auto const why = check_name("the name", name))
             return refuse_call(b->context().setup.executor, std::move(handler), why);
-        b->own("owner/" + name, deadline, std::move(handler));
+        b->own(deciding::owner_key(name), deadline, std::move(handler));
     };
 }
 
 call_start<std::optional<node_id>> node::finding_owner(std::string const& name,
                                                        std::chrono::nanoseconds deadline) const {
     return asking<std::optional<node_id>>(body()->decisions(), check_name("the name", name),
-                                          {decision::find_owner, "owner/" + name}, deadline,
+                                          {decision::find_owner, deciding::owner_key(name)}, deadline,
                                           [](decision_result const& r, error_code&) {
                                               decoder in(r.value);
                                               return r.is_yes() ? std::optional(deciding::read_node(in)) : std::nullopt;

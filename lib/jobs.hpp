@@ -14,9 +14,9 @@ namespace dunlin {
 struct queued_job {
     std::string id; // the same in each attempt; pass it on, so that the receiver can recognise a repeat
     std::string payload;
-    std::chrono::system_clock::time_point due; // tells the runs of a periodic reminder apart
-    std::uint64_t attempt = 1;                 // 1 plus the number of failures; in failed(): the number of failures
-    std::string error;                         // of the last failure
+    std::chrono::sys_time<std::chrono::nanoseconds> due; // tells the runs of a periodic reminder apart
+    std::uint64_t attempt = 1; // 1 plus the number of failures; in failed(): the number of failures
+    std::string error;         // of the last failure
 };
 
 class job_options {
@@ -63,7 +63,7 @@ private:
 class job_queue {
 public:
     using handler = std::function<awaitable<void>(queued_job)>;
-    using time_point = std::chrono::system_clock::time_point;
+    using time_point = std::chrono::sys_time<std::chrono::nanoseconds>;
     using duration = time_span<std::chrono::milliseconds>;
 
     /// node::queue() calls this.

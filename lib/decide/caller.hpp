@@ -1,8 +1,8 @@
 // Caller: keeps the requests of this node until the decider has answered them, or their deadlines have passed.
 //
 // It sends them in order. It sends all again, as a new attempt, when the decider or the link to it changes, and when no
-// reply has come for a time, which doubles from three seconds. Replies to earlier attempts are ignored. So when a request is answered, no copy of
-// it is still on its way.
+// reply has come for a time, which doubles from three seconds. Replies to earlier attempts are ignored. So when a
+// request is answered, no copy of it is still on its way.
 // Threads  It uses no clock, and needs no executor.
 #pragma once
 #include "../../net/mesh/mesh.hpp"

@@ -1,13 +1,13 @@
 // Consensus: elects one decider, and lets it get one proposal after the other confirmed by most voters. It has no I/O.
 //
 // The nodes share two values, of which the greatest wins: a term and a proposal. They travel as ordinary changes of a
-// space. The only exchange is the round (net/gossip/rounds.hpp). A round succeeds when more than half of the voters have
-// answered as ready, and this node knows no greater term than its own. This is Paxos, with one instance at a time.
+// space. The only exchange is the round (net/gossip/rounds.hpp). A round succeeds when more than half of the voters
+// have answered as ready, and this node knows no greater term than its own. This is Paxos, with one instance at a time.
 //
 //   recovering ─▶ saving ─▶ following ◀─▶ standing ─▶ deciding ─▶ following
 //
-//   recovering  A node cannot tell that its file is old, so each run assumes it. It makes an entry, and learns what most
-//               of the *other* voters have. Answers of its earlier runs count no more where that entry is known.
+//   recovering  A node cannot tell that its file is old, so each run assumes it. It makes an entry, and learns what
+//               most *other* voters have. Answers of its earlier runs count no more where that entry is known.
 //   saving      It waits until that is on its disk. From then on it is ready.
 //   following   A voter that misses the decider asks the others. It stands only if most of them miss it too.
 //   standing    It writes a greater term, and holds a round. Then it has every proposal that was ever confirmed.

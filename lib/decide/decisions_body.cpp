@@ -209,7 +209,7 @@ void decisions_body::look() {
 decisions_body::error_code decisions_body::why_undecided() const {
     constexpr char const* advice = ". The call may still take effect, and is safe to repeat";
     auto const text = trouble();
-    if (text.empty())
+    if (text.empty() || !group_->trouble().blocks())
         return reworded(node_errc::timed_out, std::string("no decision came before the deadline") + advice);
     return reworded(node_errc::no_majority, text + advice, explained_by_others);
 }
@@ -233,7 +233,7 @@ std::string decisions_body::trouble() const {
         return "two parts of this cluster have each chosen voters of their own, so a claim or a token may have been "
                "given twice. Check your data, and then run `dunlin decisions force` at one node";
     auto const& voters = group_->values().latest().voters;
-    if (voters.size() <= 1 && facts_.awaits_member)
+    if (voters.size() <= 1 && facts_.awaits_member && group_->votes().is() != consensus::role::deciding)
         return "this node has join addresses, and has not reached another member with a data file";
     if (voters.empty() && facts_.electorate.members.empty()) return "no node has a data file, so none can vote";
     node_set older;
@@ -243,10 +243,12 @@ std::string decisions_body::trouble() const {
     auto const add = [&](std::string const& sentence) { text += (text.empty() ? "" : ". ") + sentence; };
     if (!older.empty()) add("these members are too old to vote, so update them: " + names_of(older));
     if (!found.missing.empty())
-        add(voters.empty() ? "all members must agree on the first voters, and these do not answer: " +
-                                 names_of(found.missing) + ". Start them, or `dunlin remove` them"
-                           : "these voters do not answer: " + names_of(found.missing) +
-                                 ". Start them. If most voters are gone for good, run `dunlin decisions force`");
+        add(voters.empty()
+                ? "all members must agree on the first voters, and these do not answer: " + names_of(found.missing) +
+                      ". Start them, or `dunlin remove` them"
+                : "these voters do not answer: " + names_of(found.missing) +
+                      (found.lacks_majority ? ". Start them. If they are gone for good, run `dunlin decisions force`"
+                                            : ""));
     if (!text.empty() && !voters.empty() && !found.recovering.empty())
         add("These voters have restarted, and need the others: " + names_of(found.recovering));
     return text;

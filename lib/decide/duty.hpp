@@ -1,5 +1,5 @@
-// Duty: work that one node of the cluster does at a time. Each node that can do it waits to own its name. The owner runs
-// coroutines of the program, and cancels them when the ownership ends.
+// Duty: work that one node of the cluster does at a time. Each node that can do it waits to own its name. The owner
+// runs coroutines of the program, and cancels them when the ownership ends.
 // Threads  Used only on the executor of the node.
 #pragma once
 #include "../../net/system/stop_signal.hpp"

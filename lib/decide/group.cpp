@@ -22,7 +22,7 @@ group::group(std::shared_ptr<space_body> space, ref<group_entry> entry, electora
               space_->context().writer()),
       votes_(*this, roster, space_->context().writer(), space_->context().setup.chance->next()),
       tick_(space_->context().make_timer()), tickets_(space_->context().setup.chance->next()) {
-    tick_->expires_after(tick_every, [this] { tick(); });
+    tick_->expires_after(tick_every, [this] { keep_ticking(); });
 }
 
 // ---- events
@@ -89,8 +89,8 @@ void group::wake() {
     space_->context().post(while_alive(weak_from_this(), [this] { step(); }));
 }
 
-void group::tick() {
-    tick_->expires_after(tick_every, [this] { tick(); });
+void group::keep_ticking() {
+    tick_->expires_after(tick_every, [this] { keep_ticking(); });
     wake();
 }
 
@@ -215,6 +215,10 @@ obstacles group::trouble() const {
             found.recovering.insert(n);
         if (n != self() && (!peer_of(n) || (could_answer && !has_answered))) found.missing.insert(n);
     }
+    auto unable = found.missing;
+    unable.insert(found.recovering.begin(), found.recovering.end());
+    found.lacks_majority = latest().voters.empty() || 2 * unable.size() >= votes_.needed().size();
+    found.lacks_decider = found.missing.contains(greatest_term().run.node);
     return found;
 }
 

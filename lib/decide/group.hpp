@@ -15,6 +15,9 @@ struct obstacles {
     bool has_two_foundings = false;
     node_set missing;    // needed, but not linked or not answering
     node_set recovering; // have restarted, and wait for the missing ones
+    bool lacks_majority = false, lacks_decider = false;
+
+    bool blocks() const { return has_two_foundings || lacks_majority || lacks_decider; }
 };
 
 class group final : public space_observer, private shared_values, public std::enable_shared_from_this<group> {
@@ -69,7 +72,7 @@ private:
     node_id const& self() const { return space_->context().setup.node; }
     std::optional<peer_number> peer_of(node_id const& n) const;
     void send(peer_number to, space_message content) const { space_->context().setup.send(to, std::move(content)); }
-    void tick();
+    void keep_ticking();
     void step();
     void step_consensus();
     void step_decider();

@@ -1,8 +1,11 @@
-// Names: checks the names that a program gives to what is decided, and to its jobs.
+// Names: checks the names that a program gives to what is decided, and makes the keys of their records.
 #pragma once
+#include "../../crdt/bytes/digits.hpp"
 #include "../../crdt/bytes/value.hpp"
 #include "../../net/explain.hpp"
+#include "../../net/system/crypto.hpp"
 #include "../error.hpp"
+#include "request.hpp"
 
 namespace dunlin::deciding {
 
@@ -18,5 +21,19 @@ inline boost::system::error_code check_name(char const* what, std::string_view n
 inline void require_name(char const* what, std::string_view name) {
     if (auto const why = check_name(what, name)) throw boost::system::system_error(why);
 }
+
+/// Hides `id`, which may be personal data.
+inline std::string hashed_key(std::string const& prefix, std::string_view scope, std::string_view id) {
+    encoder both;
+    both.bytes(scope);
+    both.raw(id);
+    return prefix + to_hex(view_of(hash128(both.view())));
+}
+
+inline request claim_request(operation what, std::string_view kind, std::string_view name, std::string_view holder) {
+    return {what, hashed_key("claim/" + std::string(kind) + "/", kind, name), {}, std::string(holder)};
+}
+
+inline std::string owner_key(std::string const& name) { return "owner/" + name; }
 
 } // namespace dunlin::deciding

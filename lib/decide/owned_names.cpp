@@ -9,8 +9,8 @@ using boost::system::error_code;
 
 // ---- tenure
 
-tenure::tenure(std::weak_ptr<decisions_body> of, any_io_executor on, std::string name, result&& grant)
-    : body(std::move(of)), executor(std::move(on)), key(std::move(name)), value(std::move(grant).value),
+tenure::tenure(std::weak_ptr<decisions_body> of, any_io_executor on, std::string name, result grant)
+    : body(std::move(of)), executor(std::move(on)), key(std::move(name)), value(std::move(grant.value)),
       token(grant.number) {}
 
 bool tenure::is_valid() {

@@ -24,7 +24,7 @@ struct tenure {
     bool has_ended = false;
     std::list<std::shared_ptr<done_handler>> on_end;
 
-    tenure(std::weak_ptr<decisions_body> of, any_io_executor on, std::string name, result&& grant);
+    tenure(std::weak_ptr<decisions_body> of, any_io_executor on, std::string name, result grant);
     tenure(tenure const&) = delete;
     tenure& operator=(tenure const&) = delete;
     ~tenure() { release(); }

@@ -1,8 +1,8 @@
 // Request: what a node asks of the decider, and the result. A message has many of them (notation:
 // crdt/bytes/codec.hpp):
 //
-//   call  := term, u attempt, {u id, u8 operation, bytes key, bytes mark, bytes value, u amount, u lease}, up to the end
-//   reply := u attempt, {u id, u8 outcome, u number, bytes value}, up to the end
+//   call  := term, u attempt, {u id, u8 operation, bytes key, bytes mark, bytes value, u amount, u lease}*
+//   reply := u attempt, {u id, u8 outcome, u number, bytes value}*
 //
 // Each request can be repeated without harm.
 #pragma once

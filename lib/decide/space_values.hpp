@@ -4,8 +4,9 @@
 // A record holds only confirmed values, with the index of their proposal. The greatest index wins:
 //   record := u index, u8 contested, value
 //
-// Two deciders may apply the same proposal, if the second one has inherited it. The write of the first may arrive at any
-// later time, and would bring an erased record back. So such a record is *contested*: it is emptied, but never erased.
+// Two deciders may apply the same proposal, if the second one has inherited it. The write of the first may arrive at
+// any later time, and would bring an erased record back. So such a record is *contested*: it is emptied, but never
+// erased.
 // Threads  Used only on the executor of the node.
 #pragma once
 #include "../../crdt/latest.hpp"

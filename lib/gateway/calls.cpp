@@ -66,13 +66,9 @@ awaitable<deciding::result> ask_decider(checked_call const& c, deciding::request
     return wait_for<void(boost::system::error_code, deciding::result)>(asio::use_awaitable, std::move(start));
 }
 
-/// The key must be the one that node::claim() makes.
 awaitable<deciding::result> ask_about_claim(checked_call const& c, deciding::operation what) {
-    encoder both;
-    both.bytes(c.name);
-    both.raw(c.text("name"));
-    auto key = "claim/" + c.name + "/" + to_hex(view_of(hash128(both.view())));
-    return ask_decider(c, {what, std::move(key), {}, c.body.contains("holder") ? c.text("holder") : ""});
+    auto const holder = c.body.contains("holder") ? c.text("holder") : "";
+    return ask_decider(c, deciding::claim_request(what, c.name, c.text("name"), holder));
 }
 
 awaitable<void> call_claim(checked_call& c) {
@@ -91,7 +87,7 @@ awaitable<void> call_release(checked_call& c) {
 }
 
 awaitable<void> call_owner(checked_call& c) {
-    deciding::request const asked{deciding::operation::find_owner, "owner/" + c.name};
+    deciding::request const asked{deciding::operation::find_owner, deciding::owner_key(c.name)};
     auto const found = co_await ask_decider(c, asked);
     decoder in(found.value);
     c.show("node", found.is_yes() ? json::value(hex_of(deciding::read_node(in))) : json::value());

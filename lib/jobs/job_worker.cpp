@@ -207,8 +207,9 @@ void job_worker::record(ref<job_entry> const& job, ending const& how) {
     p.is_set_aside = options_.attempts() && p.failures >= options_.attempts();
     if (p.is_set_aside) {
         node_alarm a{alarm_kind::job,
-                     "the job '" + printable(job.key()) + "' was set aside after " + std::to_string(p.failures) +
-                         " failures; `dunlin jobs retry` starts it again. The last error was: " + printable(p.error)};
+                     "the job '" + printable(job.key()) + "' was set aside after attempt " +
+                         std::to_string(p.failures) +
+                         "; `dunlin jobs retry` starts it again. The last error was: " + printable(p.error)};
         a.cause = key();
         context().setup.alarm(std::move(a));
     }

@@ -43,6 +43,7 @@ public:
     enum class step { none, know, tell, end };
 
     void read(node_id const& n, record r) { all_[n] = std::move(r); }
+    bool empty() const { return all_.empty(); }
     bool contains(node_id const& n) const { return all_.contains(n); }
     std::size_t size() const { return all_.size(); }
     std::vector<node_id> all() const;

@@ -10,13 +10,21 @@ namespace dunlin {
 namespace {
 using tool_replier = std::function<void(tool_reply)>;
 
+/// At most 1,000 bytes. It does not end inside a character of UTF-8.
+std::string_view beginning_of(std::string_view text) {
+    constexpr std::size_t bytes_max = 1000, character_bytes_max = 4;
+    auto size = std::min(text.size(), bytes_max);
+    while (size < text.size() && size > bytes_max - character_bytes_max && (text[size] & 0xC0) == 0x80) --size;
+    return text.substr(0, size);
+}
+
 void list_failed_jobs(job_queue const& queue, any_io_executor const& on, tool_replier const& reply) {
-    constexpr std::size_t jobs_max = 1000, payload_bytes_shown = 1000;
+    constexpr std::size_t jobs_max = 1000;
     auto listed = [reply](boost::system::error_code ec, std::vector<queued_job> const& jobs) {
         boost::json::array all;
         for (auto const& job : jobs)
             all.push_back(boost::json::object{{"id", json_name(job.id)},
-                                              {"payload", json_name(job.payload.substr(0, payload_bytes_shown))},
+                                              {"payload", json_name(beginning_of(job.payload))},
                                               {"failures", job.attempt},
                                               {"error", json_name(job.error)}});
         reply({ec.failed(), ec ? ec.message() : json_text(boost::json::object{{"failed", std::move(all)}})});

@@ -8,8 +8,7 @@
 // State    At most four questions and one answer of each peer.
 // Threads  It uses no clock, and needs no executor.
 #pragma once
-#include "../mesh/mesh.hpp"
-#include "heads.hpp"
+#include "replication.hpp"
 
 namespace dunlin {
 

@@ -1,6 +1,6 @@
-// The real consensus, in a model of the space and of its rounds. A message carries all that its sender had, which is the
-// causal order of a space. The group keeps one counter, and each proposal adds 1 to it. The low digits of
-// the counter are random, so that the values of two deciders differ.
+// The real consensus, in a model of the space and of its rounds. A message carries all that its sender had, which is
+// the causal order of a space. The group keeps one counter, and each proposal adds 1 to it. The low digits of the
+// counter are random, so that the values of two deciders differ.
 #include <dunlin/lib/decide/consensus.hpp>
 #include <dunlin/lib/sim/random.hpp>
 #include <dunlin/lib/sim/world.hpp>

@@ -105,7 +105,8 @@ class decision_history {
         auto const [other, is_first] = seen_.running_at.try_emplace(id, i);
         EXPECT_TRUE(is_first || was_paused_[i] || was_paused_[other->second]) << "a job runs twice at once";
         std::shared_ptr<void> const leave(nullptr, [this, id](void*) { seen_.running_at.erase(id); });
-        co_await c_.time().sleep(some_time(chance_.happens(0.1) ? 10s : 50ms));
+        auto const takes = some_time(chance_.happens(0.1) ? 10s : 50ms);
+        co_await c_.time().sleep(takes);
         if (!is_ending_ && chance_.happens(0.2)) throw std::runtime_error("no answer");
         seen_.done_jobs.insert(id);
         ++counts_.jobs;

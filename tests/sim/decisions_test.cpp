@@ -447,6 +447,22 @@ TEST(force, makes_the_last_node_the_voter_and_lets_numbers_jump) {
     EXPECT_EQ(figures(c, 1).voters.size(), 2U);
 }
 
+TEST(force, lets_the_last_member_decide_after_a_restart) {
+    voting_cluster c(3, seed(35), join_all);
+    std::vector const lost{c.node(1).id(), c.node(2).id()};
+    c.kill(1);
+    EXPECT_EQ(figures(c, 0).trouble.find("force"), std::string::npos) << "two of three are enough";
+    c.kill(2);
+    EXPECT_SAYS(try_claim(c, 0, "ada", "1").first, "dunlin decisions force");
+    EXPECT_FALSE(force(c, 0));
+    for (auto const& id : lost) value_of(call<bool>(c, 0, [&](dunlin::node& n, auto done) { n.remove(id, done); }));
+    c.advance(1s);
+    EXPECT_EQ(figures(c, 0).trouble, "");
+    c.stop(0);
+    c.restart(0);
+    EXPECT_TRUE(claim(c, 0, "ada", "1"));
+}
+
 TEST(force, ends_the_stop_of_two_groups_that_have_met) {
     cluster c(2, seed(28), [](std::size_t i, dunlin::options& o) { o.join(i == 0 ? "" : "n0:1"); });
     c.advance(2s);

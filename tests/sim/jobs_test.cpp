@@ -50,8 +50,8 @@ struct mailers : cluster {
         while (i < size() && !(cluster::running(i) && figures(*this, i).queues.at(0).runs_here)) ++i;
         return i;
     }
-    std::chrono::system_clock::time_point in(nanoseconds wait) {
-        return std::chrono::system_clock::time_point(clock(0).wall_now() + wait);
+    dunlin::job_queue::time_point in(nanoseconds wait) {
+        return dunlin::job_queue::time_point(clock(0).wall_now() + wait);
     }
     void remind(std::size_t i, std::string const& id, nanoseconds wait, std::string const& payload,
                 std::chrono::milliseconds period = 0s) {
@@ -196,7 +196,7 @@ TEST(jobs, that_keep_failing_are_listed_and_can_be_started_again) {
         pauses.push_back(std::chrono::round<std::chrono::seconds>(c.runs[k].at - c.runs[k - 1].at).count());
     EXPECT_EQ(pauses, (std::vector<long>{1, 2, 4, 5}));
     EXPECT_EQ(c.runs[4].job.attempt, 5U);
-    EXPECT_TRUE(has_alarm(c, c.worker(), "set aside after 5 failures"));
+    EXPECT_TRUE(has_alarm(c, c.worker(), "set aside after attempt 5"));
     c.stop(c.worker());
     c.advance(1min);
     auto const worker = c.worker();
