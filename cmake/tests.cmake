@@ -11,12 +11,13 @@
 #   benchmarks/{crdt,net,lib}/*_bench.cpp        crdt_bench, net_bench, lib_bench
 #   examples/demo*.cpp                           demo
 #   examples/*_test.cpp, examples/NAME.cpp       examples_tests, NAME
+#   examples/shop/, tests/shop/                  shop: see cmake/shop.cmake
 #   README.md, docs/*.md                         snippets/NAME
 #   tests/released/                              released_tests, upgrade_tests: see cmake/released.cmake
 #   tests/gateway/                               gateway_tests: see cmake/gateway.cmake
 #   tests/web/, js/test/                         js_service, and tests in Node.js: see cmake/web.cmake
 #   tests/soak/                                  soak_service: see cmake/soak.cmake
-#   benchmarks/stack/, benchmarks/cluster/       stack_service, stack_redis_service, spaces_node: see cmake/stack.cmake
+#   benchmarks/stack/, benchmarks/cluster/       stack_service, decisions_node and others: see cmake/stack.cmake
 #   benchmarks/peers/                            nothing: `./run bench peers` starts it with Node.js
 #
 # Any other source file in these folders is linked into each program of its folder.
@@ -311,6 +312,7 @@ include(cmake/gateway.cmake)
 include(cmake/web.cmake)
 include(cmake/stack.cmake)
 include(cmake/soak.cmake)
+include(cmake/shop.cmake)
 include(cmake/recipes.cmake)
 include(cmake/compile_errors.cmake)
 include(cmake/clang_tidy.cmake)
