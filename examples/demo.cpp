@@ -60,7 +60,7 @@ public:
         make_key();
         for (int to = 1; to <= nodes; ++to)
             relays_.push_back(std::make_unique<relay>(
-                io.get_executor(), [this](unsigned short port) { return owner(port); },
+                io.get_executor(), [this](unsigned long inode) { return owner(inode); },
                 [this, to](int from) { return !from || !is_cut(from, to); }));
     }
 
@@ -151,10 +151,9 @@ private:
         if (!written) throw failure("cannot write " + key_file());
     }
 
-    /// Returns the number of the node whose process connects from this TCP port; 0 if it is none of the five nodes.
-    int owner(unsigned short port) {
-        auto inode = socket_inode(port);
-        for (int k = 1; inode && k <= nodes; ++k)
+    /// Returns the number of the node whose process holds this socket; 0 if it is none of the five nodes.
+    int owner(unsigned long inode) {
+        for (int k = 1; k <= nodes; ++k)
             if (processes_[at(k)] && holds_socket(processes_[at(k)]->pid(), inode)) return k;
         return 0;
     }

@@ -23,17 +23,18 @@ namespace asio = boost::asio;
 using asio::awaitable;
 using asio::ip::tcp;
 
-/// The inode of the TCP socket with this local port; 0 if there is none. The relay uses it to identify a caller.
-inline unsigned long socket_inode(unsigned short port) {
+/// The inode of the TCP socket that connects one port to the other; 0 if there is none. Linux gives the same local port
+/// to connections with different targets, so both ports must match.
+inline unsigned long socket_inode(unsigned short from, unsigned short to) {
     std::ifstream table("/proc/net/tcp");
     std::string line;
     std::getline(table, line);
     while (std::getline(table, line)) {
-        unsigned local = 0, local_port = 0;
+        unsigned local = 0, remote = 0;
         unsigned long inode = 0;
-        if (std::sscanf(line.c_str(), " %*d: %x:%x %*x:%*x %*x %*x:%*x %*x:%*x %*x %*u %*d %lu", &local, &local_port,
+        if (std::sscanf(line.c_str(), " %*d: %*x:%x %*x:%x %*x %*x:%*x %*x:%*x %*x %*u %*d %lu", &local, &remote,
                         &inode) == 3 &&
-            local_port == port && inode)
+            local == from && remote == to && inode)
             return inode;
     }
     return 0;
@@ -61,13 +62,13 @@ class relay {
     };
     tcp::acceptor door_;
     unsigned short target_ = 0;
-    /// Returns the number of the node that connects from this port, or 0 if the caller is not a node but a tool.
-    std::function<int(unsigned short port)> who_;
+    /// Returns the number of the node that holds this socket, or 0 if the caller is not a node but a tool.
+    std::function<int(unsigned long inode)> who_;
     std::function<bool(int from)> allowed_;
     std::set<std::shared_ptr<link>> links_;
 
 public:
-    relay(asio::any_io_executor io, std::function<int(unsigned short)> who, std::function<bool(int)> allowed)
+    relay(asio::any_io_executor io, std::function<int(unsigned long)> who, std::function<bool(int)> allowed)
         : door_(io, tcp::endpoint(asio::ip::address_v4::loopback(), 0)), who_(std::move(who)),
           allowed_(std::move(allowed)) {
         asio::co_spawn(io, accept_all(), [](std::exception_ptr) {}); // ends when door_ closes
@@ -97,7 +98,10 @@ private:
             auto caller = came.remote_endpoint(ec);
             auto l = std::make_shared<link>(std::move(came), door_.get_executor());
             if (ec || !target_) continue;
-            l->from = who_(caller.port());
+            // The table can skip a line while sockets come and go. An unknown caller must not pass for a tool.
+            auto inode = socket_inode(caller.port(), door_.local_endpoint().port());
+            if (!inode) continue;
+            l->from = who_(inode);
             if (!allowed_(l->from)) continue;
             links_.insert(l);
             asio::co_spawn(door_.get_executor(), carry(l), [this, l](std::exception_ptr) { links_.erase(l); });
