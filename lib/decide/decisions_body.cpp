@@ -234,7 +234,8 @@ std::string decisions_body::trouble() const {
                "given twice. Check your data, and then run `dunlin decisions force` at one node";
     auto const& voters = group_->values().latest().voters;
     if (voters.size() <= 1 && facts_.awaits_member && group_->votes().is() != consensus::role::deciding)
-        return "this node has join addresses, and has not reached another member with a data file";
+        return "this node has join addresses, and has not reached another member with a data file. "
+               "If it is the only one, start it without them";
     if (voters.empty() && facts_.electorate.members.empty()) return "no node has a data file, so none can vote";
     node_set older;
     for (auto const& n : facts_.older)

@@ -14,7 +14,7 @@ struct cluster_facts {
     deciding::electorate electorate;
     std::map<node_id, std::string> names; // for people
     node_set older;                       // their release cannot vote
-    bool awaits_member = false;           // the node has `join` addresses, and has never known another member
+    bool awaits_member = false;           // the node has `join` addresses, and knows no other member
 };
 
 template <class Handler, class... Values>

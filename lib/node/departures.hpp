@@ -39,7 +39,6 @@ public:
     void start(std::function<void()> then);
     void stop();
     bool is_removed(node_id const& n) const { return removals_.contains(n); }
-    bool has_removed_any() const { return !removals_.empty(); }
     void linked(node_id const& n, bool up);
     /// Returns the nodes that were silent for `most` or longer. In a cluster where no node has a file, it returns only
     /// those that this side of a network partition may remove (attendance::gone). Otherwise the smaller side would

@@ -39,8 +39,7 @@ void node_body::tell_decisions() {
     for (auto const& n : view.members)
         if (!view.older_nodes.contains(n) && !view.without_address.contains(n)) e.candidates.insert(n);
     facts.older = view.older_nodes;
-    facts.awaits_member =
-        !alone() && !links_->departures().has_removed_any() && view.members.size() == view.members.count(id_);
+    facts.awaits_member = !alone() && view.members.size() == view.members.count(id_);
     e.is_known = view.is_known && view.members.contains(id_) && !facts.awaits_member;
     for (auto const& p : links_->roster())
         facts.names[p.node] = hex_of(p.node).substr(0, 8) + (p.name.empty() ? "" : " '" + printable(p.name) + "'") +

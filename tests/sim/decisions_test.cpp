@@ -448,7 +448,10 @@ TEST(force, makes_the_last_node_the_voter_and_lets_numbers_jump) {
 }
 
 TEST(force, lets_the_last_member_decide_after_a_restart) {
-    voting_cluster c(3, seed(35), join_all);
+    bool joins = true;
+    voting_cluster c(3, seed(35), [&](std::size_t i, dunlin::options& o) {
+        if (joins) join_all(i, o);
+    });
     std::vector const lost{c.node(1).id(), c.node(2).id()};
     c.kill(1);
     EXPECT_EQ(figures(c, 0).trouble.find("force"), std::string::npos) << "two of three are enough";
@@ -458,6 +461,10 @@ TEST(force, lets_the_last_member_decide_after_a_restart) {
     for (auto const& id : lost) value_of(call<bool>(c, 0, [&](dunlin::node& n, auto done) { n.remove(id, done); }));
     c.advance(1s);
     EXPECT_EQ(figures(c, 0).trouble, "");
+    c.stop(0);
+    c.restart(0);
+    EXPECT_SAYS(try_claim(c, 0, "ada", "1").first, "start it without them") << "its file may be old";
+    joins = false;
     c.stop(0);
     c.restart(0);
     EXPECT_TRUE(claim(c, 0, "ada", "1"));
