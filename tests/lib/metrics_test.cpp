@@ -25,7 +25,7 @@ struct shelf {
 };
 DUNLIN_OBJECT_AS("metrics.shelf", shelf, books)
 
-/// The metrics text of a node with a file and a peer, after one saved change.
+/// The metrics text of a node with a file, a peer and a queue, after one saved change.
 std::string const& text_of_a_node() {
     static std::string const text = [] {
         dunlin::test::temporary_folder folder;
@@ -47,7 +47,9 @@ std::string const& text_of_a_node() {
             a.seal().saved([&](boost::system::error_code) { saved = true; });
         });
         while (!saved || a.stats().peers.empty()) io.run_one();
-        auto shown = dunlin::metrics_text(a.stats());
+        auto figures = a.stats();
+        figures.decisions.emplace().queues.emplace_back().name = "mails";
+        auto shown = dunlin::metrics_text(figures);
         stop(b);
         stop(a);
         return shown;

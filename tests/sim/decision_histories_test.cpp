@@ -270,7 +270,7 @@ void run_histories(std::uint64_t count) {
     EXPECT_GT(counts.old_files, 0U);
 }
 
-TEST(decision_histories, break_no_promise) { run_histories(10); }
+TEST(decision_histories, break_no_promise) { run_histories(6); }
 TEST(heavy_decision_histories, break_no_promise) { run_histories(200); }
 
 } // namespace

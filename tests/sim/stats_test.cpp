@@ -160,7 +160,7 @@ TEST(stats, count_alarms_by_kind) {
     cluster c(2, seed(7));
     settle_and_confirm(c);
     auto none = c.node(0).stats().alarms;
-    EXPECT_EQ(none.size(), 7u);
+    EXPECT_EQ(none.size(), 8u);
     for (auto& [kind, times] : none) EXPECT_EQ(times, 0u) << kind;
     c.kill(1);
     c.advance(1min);

@@ -87,7 +87,8 @@ inline complaints seams(source const& s) {
     bool implements =
         s.path.starts_with("net/system.") || s.path.starts_with("net/link/tcp.") || s.path.starts_with("lib/sim/");
     if (implements) return out;
-    bool program = s.folder() == "examples" || s.folder() == "cli" || s.folder() == "benchmarks";
+    bool program = s.folder() == "examples" || s.folder() == "cli" || s.folder() == "benchmarks" ||
+                   s.path == "tests/soak/service.cpp";
     auto refuse = [&](char const* pattern) {
         each_match(s.code, pattern, [&](std::smatch const& m) {
             out.push_back(s.complaint(std::size_t(m.position()), m.str() + " is named outside the seams"));

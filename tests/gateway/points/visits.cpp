@@ -105,7 +105,8 @@ awaitable<bool> scene::makes_calls(tcp::socket& s) {
     std::string const claim = R"({"name":"a","holder":"b"})", job = R"({"id":"1"})";
     std::string const id = "1";
     auto const queue = node_->queue("q");
-    co_await queue.remind(id, std::chrono::system_clock::time_point(), id);
+    std::chrono::sys_seconds const long_ago;
+    co_await queue.remind(id, long_ago, id);
     std::string const more = "Idempotency-Key: push\r\nDunlin-Token: " + node_->seal().token() + "\r\n";
     auto const all = request("POST", "/v1/dunlin.claims/k/claim", claim) +
                      request("POST", "/v1/dunlin.claims/k/holder", R"({"name":"a"})") +
