@@ -21,6 +21,7 @@ bool cold_objects::has_deltas(type_and_key const& name) const {
 
 std::shared_ptr<object> cold_objects::copy(object_type& type, std::string_view key, object_state const& row) const {
     auto o = codec_.make(type, key);
+    if (is_unknown(*o)) return nullptr;
     auto number = codec_.number_of(type);
     bool whole = (row.state.empty() || codec_.decode(*o, row.state)) && codec_.apply(*o, row.deltas) &&
                  codec_.apply(*o, replayed.look(number, key), row.upto) && codec_.apply(*o, received.look(number, key));
@@ -28,6 +29,7 @@ std::shared_ptr<object> cold_objects::copy(object_type& type, std::string_view k
 }
 
 bool cold_objects::complete(object& o, object_state const& row, std::optional<std::uint64_t>& since) {
+    if (is_unknown(o)) return false; // its deltas were dropped, so its row is old even if it can be read by now
     auto number = codec_.number_of(*o.type);
     bool whole = (row.state.empty() || codec_.decode(o, row.state)) && codec_.apply(o, row.deltas);
     auto old = replayed.take(number, o.key);

@@ -102,5 +102,15 @@ TEST_F(cold_lamps, are_unknown_until_a_state_has_all_that_they_need) {
     EXPECT_FALSE(cold.has_unknown());
 }
 
+// A row can become readable again, for example when the schema is back. But the deltas for it were dropped.
+TEST_F(cold_lamps, that_are_unknown_are_not_built_from_their_rows) {
+    auto stored = row();
+    cold.received.add(1, "a", record(2, 10), 7);
+    cold.set_unknown({&lamps, "a"}, {});
+    EXPECT_FALSE(cold.copy(lamps, "a", stored));
+    EXPECT_FALSE(cold.complete(*codec.make(lamps, "a"), stored, since));
+    EXPECT_FALSE(cold.complete(*codec.make(lamps, "a"), {}, since)) << "it is not absent either";
+}
+
 } // namespace
 } // namespace dunlin

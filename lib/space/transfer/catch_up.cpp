@@ -78,7 +78,7 @@ bool catch_up::can_continue(version_vector const& have) const {
 
 void catch_up::read_objects(std::int64_t after, std::function<void(state_page&&)> then) {
     auto listed = [this, then = std::move(then)](state_page&& page) {
-        page.whole = page.whole && !objects_.is_unknown(*types_.schema.get());
+        page.whole = page.whole && !objects_.cold().has_unknown();
         then(std::move(page));
     };
     lister_.list_states(after, context_.setup.thresholds.piece_objects, std::move(listed));

@@ -156,9 +156,7 @@ state_joiner::cold_object state_joiner::take_cold(type_and_key const& name, obje
     auto& [type, key] = name;
     auto& cold = objects_.cold();
     bool const replaces_rows = context_.state.progress.replaces_rows();
-    // The deltas for an unknown object were dropped. So its row is not complete, even if it can be read by now.
-    bool is_whole = row.is != row_presence::damaged && !cold.is_unknown(name);
-    auto o = is_whole && !replaces_rows ? cold.copy(*type, key, row) : nullptr;
+    auto o = row.is != row_presence::damaged && !replaces_rows ? cold.copy(*type, key, row) : nullptr;
     if (!o && !replaces_rows) {
         rare_path<"join: a row is damaged">();
         objects_.set_unknown(*type, key);
