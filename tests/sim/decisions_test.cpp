@@ -447,11 +447,8 @@ TEST(force, makes_the_last_node_the_voter_and_lets_numbers_jump) {
     EXPECT_EQ(figures(c, 1).voters.size(), 2U);
 }
 
-TEST(force, lets_the_last_member_decide_after_a_restart) {
-    bool joins = true;
-    voting_cluster c(3, seed(35), [&](std::size_t i, dunlin::options& o) {
-        if (joins) join_all(i, o);
-    });
+/// Nodes 1 and 2 are lost, and the operator does what the manual says. Then node 0 restarts.
+void leave_one_member(cluster& c) {
     std::vector const lost{c.node(1).id(), c.node(2).id()};
     c.kill(1);
     EXPECT_EQ(figures(c, 0).trouble.find("force"), std::string::npos) << "two of three are enough";
@@ -463,11 +460,18 @@ TEST(force, lets_the_last_member_decide_after_a_restart) {
     EXPECT_EQ(figures(c, 0).trouble, "");
     c.stop(0);
     c.restart(0);
-    EXPECT_SAYS(try_claim(c, 0, "ada", "1").first, "start it without them") << "its file may be old";
-    joins = false;
-    c.stop(0);
-    c.restart(0);
+}
+
+TEST(force, lets_the_last_member_decide_after_a_restart) {
+    voting_cluster c(3, seed(35));
+    leave_one_member(c);
     EXPECT_TRUE(claim(c, 0, "ada", "1"));
+}
+
+TEST(force, tells_a_last_member_with_join_addresses_why_it_waits) {
+    voting_cluster c(3, seed(35), join_all);
+    leave_one_member(c);
+    EXPECT_SAYS(try_claim(c, 0, "ada", "1").first, "start it without them");
 }
 
 TEST(force, ends_the_stop_of_two_groups_that_have_met) {
