@@ -130,12 +130,11 @@ list_page store_file::list_table(list_query const& query, std::vector<object_cop
                                  std::vector<std::uint32_t>& types, bool& alike) {
     list_page page;
     auto first = before_first(query), last = window_of(query.space, hash_max) | 3;
-    std::int64_t rows = 0, of_index = 0;
     {
         use q(connection_->list_all);
         q.bind(1, first).bind(2, last);
         int rc = SQLITE_ROW;
-        for (bool room = true; room && !broken_ && (rc = q.step()) == SQLITE_ROW; rows += room) {
+        for (bool room = true; room && !broken_ && (rc = q.step()) == SQLITE_ROW;) {
             auto row = object_of(q);
             room = list_row(query, row, is_whole(row, q), page, damaged);
         }
@@ -147,6 +146,9 @@ list_page store_file::list_table(list_query const& query, std::vector<object_cop
     }
     if (broken_) return {}; // the page may have no item then
     if (!page.end) last = window_of(query.space, page.items.back().hash) | 3;
+    // A row whose damaged id is outside the range does not count: only the index knows where its object belongs.
+    auto is_in_range = [&](object_copy const& row) { return first < row.h && row.h <= last; };
+    std::int64_t rows = std::ssize(page.items) + std::ranges::count_if(damaged, is_in_range), of_index = 0;
     if (!count_index(first, last, types, of_index)) return {};
     alike = rows == of_index;
     return page;

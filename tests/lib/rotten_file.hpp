@@ -23,14 +23,14 @@ struct rotten : store_folder {
     }
     /// Flips a bit in every copy of these bytes, as SQLite leaves old copies in free space. The file must be closed.
     void damage(std::string const& bytes) { damage(bytes, bytes.size() / 2); }
-    void damage(std::string const& bytes, std::size_t which) {
+    void damage(std::string const& bytes, std::size_t which, int bit = 4) {
         std::fstream f(with.path, std::ios::in | std::ios::out | std::ios::binary);
         std::string all{std::istreambuf_iterator<char>(f), {}};
         f.clear();
         int places = 0;
         for (std::size_t at = 0; (at = all.find(bytes, at)) != std::string::npos; at += bytes.size(), ++places) {
             f.seekp(std::streamoff(at + which));
-            f.put(char(all[at + which] ^ 4));
+            f.put(char(all[at + which] ^ bit));
         }
         ASSERT_GT(places, 0);
     }

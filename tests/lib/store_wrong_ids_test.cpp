@@ -1,5 +1,6 @@
 // A flipped bit in the id of an object's row, in the table or in its index: no object is hidden by it.
 #include "rotten_file.hpp"
+#include <algorithm>
 #include <dunlin/lib/store/store_format.hpp>
 
 namespace dunlin {
@@ -83,6 +84,24 @@ TEST(store_wrong_ids, hide_no_other_from_a_listing) {
     EXPECT_EQ(sound + damaged, 3000u);
     EXPECT_LE(damaged, 10u) << "and some that are searched by way of its id";
     EXPECT_EQ(load(r.file, named("k1500")).is, row_presence::damaged);
+}
+
+// The flipped bit makes the id look like one of an earlier space. A scan of the table still meets the row, so the table
+// and the index have the same number of rows.
+TEST(store_wrong_ids, of_an_earlier_space_do_not_make_their_object_absent) {
+    rotten r;
+    fill(r);
+    r.file.close();
+    auto const hash = named("k1500").hash;
+    r.damage(packed(window_of(1, hash)), 0, 2);
+    r.open();
+    list_query query;
+    query.space = 1;
+    query.count_max = 10'000;
+    auto const page = r.file.list(query);
+    auto const found = std::ranges::find(page.items, hash, &list_item::hash);
+    ASSERT_NE(found, page.items.end());
+    EXPECT_EQ(found->object.is, row_presence::damaged);
 }
 
 } // namespace
