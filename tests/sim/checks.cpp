@@ -317,6 +317,7 @@ void history::heal() {
         c.kill(menu::victim);
         move_file_aside(menu::victim);
         start(menu::victim);
+        c.settle(seconds(10)); // its peers may tell it to restart, if its clock was ahead in an earlier run
     }
     if (!one) tend();
     if (!one && !c.settle(settle_limit / 2))
@@ -404,17 +405,25 @@ void history::check_silence() {
 
 /// Checks that each member hears every other one: only a direct link reports a copy.
 void history::check_copies() {
-    for (std::size_t i = 0; i < what.nodes; ++i)
-        c.run(i, [this, i](dunlin::node& n) -> awaitable<void> {
-            dunlin::ref<books> b = co_await n.open<books>("books");
-            b->clock += 1;
-            auto r = n.seal();
-            try {
-                co_await r.copies(what.nodes, seconds(30));
-            } catch (boost::system::system_error const& e) {
-                fail(name_of(i) + " does not hear all members: " + e.what());
-            }
-        });
+    auto writes = [this](dunlin::node& n) -> awaitable<void> {
+        dunlin::ref<books> b = co_await n.open<books>("books");
+        b->clock += 1;
+        auto r = n.seal();
+        co_await r.copies(what.nodes, seconds(30));
+    };
+    for (std::size_t i = 0; i < what.nodes && promised.failure().empty();) {
+        try {
+            c.run(i, writes);
+            ++i;
+        } catch (boost::system::system_error const& e) {
+            if (e.code() == dunlin::node_errc::memory_full) throw;
+            // This write may be the first one to meet a damaged page.
+            if (!what.rot || !says(menu::victim, "dunlin.store.damaged_file"))
+                return fail(name_of(i) + " does not hear all members: " + e.what());
+            tend();
+            if (!c.settle(settle_limit)) fail("no convergence after a damaged file was replaced\n" + c.describe());
+        }
+    }
 }
 
 /// Checks that new nodes become equal to the others, and that the files hold all that the nodes have shown.
