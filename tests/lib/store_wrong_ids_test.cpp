@@ -104,5 +104,21 @@ TEST(store_wrong_ids, of_an_earlier_space_do_not_make_their_object_absent) {
     EXPECT_EQ(found->object.is, row_presence::damaged);
 }
 
+TEST(store_wrong_ids, of_a_later_page_do_not_make_their_object_absent) {
+    rotten r;
+    fill(r);
+    list_query query;
+    query.space = 1;
+    query.count_max = 200;
+    auto const hash = r.file.list(query).items.at(100).hash;
+    r.file.close();
+    r.damage(packed(window_of(1, hash)), 1, 64); // a quarter of all hashes further on
+    r.open();
+    auto const page = r.file.list(query);
+    auto const found = std::ranges::find(page.items, hash, &list_item::hash);
+    ASSERT_NE(found, page.items.end());
+    EXPECT_EQ(found->object.is, row_presence::damaged);
+}
+
 } // namespace
 } // namespace dunlin

@@ -405,18 +405,21 @@ void history::check_silence() {
 
 /// Checks that each member hears every other one: only a direct link reports a copy.
 void history::check_copies() {
-    auto writes = [this](dunlin::node& n) -> awaitable<void> {
+    bool is_sealed = false;
+    auto writes = [this, &is_sealed](dunlin::node& n) -> awaitable<void> {
         dunlin::ref<books> b = co_await n.open<books>("books");
         b->clock += 1;
         auto r = n.seal();
+        is_sealed = true;
         co_await r.copies(what.nodes, seconds(30));
     };
     for (std::size_t i = 0; i < what.nodes && promised.failure().empty();) {
         try {
+            is_sealed = false;
             c.run(i, writes);
             ++i;
         } catch (boost::system::system_error const& e) {
-            if (e.code() == dunlin::node_errc::memory_full) throw;
+            if (!is_sealed && e.code() == dunlin::node_errc::memory_full) throw;
             // This write may be the first one to meet a damaged page.
             if (!what.rot || !says(menu::victim, "dunlin.store.damaged_file"))
                 return fail(name_of(i) + " does not hear all members: " + e.what());
