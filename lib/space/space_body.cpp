@@ -134,6 +134,7 @@ void space_body::stop() {
     gossip_.stop();
     features_.stopped();
     objects_.stop();
+    recovery_.stop();
     lister_.stop();
     ending_.stopped();
 }

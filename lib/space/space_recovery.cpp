@@ -10,7 +10,11 @@ space_recovery::space_recovery(space_context& context, space_file& file, space_t
       applier_(applier), checkpoints_(checkpoints), intake_(intake),
       rereader_({.read = [this](auto from, auto handler) { read_rows(from, std::move(handler)); },
                  .replay = [this](auto row, auto& s) { replay(row, s); },
-                 .done = [this](bool is_whole) { reread(is_whole); }}) {}
+                 .done =
+                     [this](bool is_whole) {
+                         reread(is_whole);
+                         end_reopening();
+                     }}) {}
 
 // ---- a start
 
@@ -74,6 +78,7 @@ void space_recovery::reopened(stored_space const& held, store_summary const& sum
     if (context_.is_stopped()) return;
     // Nothing is written from here on. So the entry of this turn goes only to the log in memory, and is written later.
     file_.begin_rereading();
+    is_reopening_ = true;
     turns_.seal();
     intake_.file_was_lost();
     log_.reopened(held, summary.checkpoint_row);
@@ -83,14 +88,20 @@ void space_recovery::reopened(stored_space const& held, store_summary const& sum
 }
 
 void space_recovery::after_reopening(std::function<void()> then) {
-    bool waits = context_.state.is(file_stage::rereading) && !context_.is_stopped();
-    waits ? objects_.after_rebuilding(std::move(then)) : then();
+    is_reopening_ ? after_reopening_.push_back(std::move(then)) : then();
+}
+
+void space_recovery::end_reopening() {
+    is_reopening_ = false;
+    for (auto& f : std::exchange(after_reopening_, {})) f();
 }
 
 void space_recovery::read_rows(std::uint64_t from, log_rereader::rows_handler handler) {
     constexpr std::size_t bytes_max = 1 << 20;
     auto answered = [this, handler = std::move(handler)](auto ec, std::vector<log_row> const& rows) {
-        ec ? void(file_.is_failure(ec)) : handler(rows);
+        if (!ec) return handler(rows);
+        file_.is_failure(ec);
+        end_reopening();
     };
     file_->read_rows(from, bytes_max, file_.answer(std::move(answered)));
 }

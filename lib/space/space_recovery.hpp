@@ -37,8 +37,11 @@ public:
 
     // ---- a file that is open again
     void reopened(stored_space const& held, store_summary const& summary);
-    /// Calls `then` once the entries that the reopened file lacks are queued for writing, or this has failed.
+    /// Calls `then` once the entries that the reopened file lacks are queued for writing, or this has failed. It does
+    /// not wait for a join that goes on afterwards, because a join stands still if the file fails again.
     void after_reopening(std::function<void()> then);
+    /// Called when the space stops.
+    void stop() { end_reopening(); }
 
 private:
     space_context& context_;
@@ -54,10 +57,13 @@ private:
     log_rereader rereader_;
     bool has_lost_entries_ = false; // the start found that the log may lack entries that the heads include
     bool is_alone_ = false;         // nobody_else() was called before the start was done
+    bool is_reopening_ = false;     // unlike file_stage::rereading, this also ends if a read fails
+    std::vector<std::function<void()>> after_reopening_;
 
     void finish_start();
     void read_rows(std::uint64_t from, log_rereader::rows_handler handler);
     void reread(bool is_whole);
+    void end_reopening();
 };
 
 } // namespace dunlin

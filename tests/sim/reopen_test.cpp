@@ -189,6 +189,45 @@ TEST(reopen, is_not_waited_for_by_a_stop_if_the_disk_stays_away) {
     EXPECT_LT(c.time().now() - begun, 1s);
 }
 
+// A stop opens the failed file again, and the space reads its log. If that fails, nobody opens the file once more.
+TEST(reopen, lets_a_stop_end_if_the_log_cannot_be_read) {
+    cluster c(1, seed(3342), [](std::size_t, dunlin::options& o) { o.memory(64 << 10); }); // so little is cached
+    fill_log(c, 0, 40);
+    c.disk(0).add(disk_fault(dunlin::sim::on_sync, 1));
+    EXPECT_FALSE(save_one(c, "a"));
+    auto& state = c.node(0).space("main").body()->context().state;
+    c.spawn(0, [](dunlin::node& n) -> awaitable<void> { co_await n.stop(); });
+    ASSERT_TRUE(c.time().run_until([&] { return state.is(dunlin::file_stage::rereading); }, 500ms));
+    c.disk(0).add(disk_fault(dunlin::sim::on_read, 1).for_good());
+    EXPECT_NO_THROW(c.stop(0));
+}
+
+// When a stop has opened the file again, the join that the failure has interrupted goes on. It may fail once more.
+TEST(reopen, lets_a_stop_end_if_the_file_fails_twice_during_a_join) {
+    for (std::uint64_t sync = 1; sync < 8; ++sync) {
+        cluster c(2, seed(3343), [](std::size_t, dunlin::options& o) { o.log_budget(64 << 10); });
+        change(c, 1, "a", [](player& p) { p.score += 1; }, true);
+        ASSERT_SETTLES(c);
+        c.stop(1); // now it has rows, so a state is not written in place
+        c.restart(1);
+        c.partition({0}, {1});
+        c.advance(2min);
+        cut_log(c, 0);
+        change(c, 1, "a", [](player& p) { p.score += 1; }, true); // so there is a log to read
+        c.heal();
+        auto& state = c.node(1).space("main").body()->context().state;
+        ASSERT_TRUE(c.time().run_until([&] { return state.is_rebuilding(); }, 2min));
+        c.disk(1).add(disk_fault(dunlin::sim::on_sync, 1));
+        c.advance(100ms);
+        c.disk(1).add(disk_fault(dunlin::sim::on_sync, sync).for_good());
+        ASSERT_NO_THROW(c.stop(1)) << "sync " << sync;
+        c.disk(1).clear_faults();
+        c.restart(1);
+        EXPECT_SETTLES(c);
+        EXPECT_EQ(score(c, 1, "a"), 2);
+    }
+}
+
 // The kernel still returns the pages that a failed sync dropped, although they are not on disk. So after reopening, the
 // node writes them again before any later change counts as saved.
 TEST(reopen, loses_no_dropped_pages_if_the_power_goes_soon) {
