@@ -43,7 +43,7 @@ void expiry_sweeper::object_evicted(object& o) {
     auto x = it->second;
     due_.erase({x.due_ms, o.hash, &o});
     all_.erase(it);
-    if (watched_.contains(o.type) && !x.expired) plan_sweep(report_since(o, x.scanned_ms, false));
+    if (watched_.contains(o.type) && !x.expired) plan_sweep(report_since(o, x.scanned_ms, false).next_ms);
 }
 
 void expiry_sweeper::deadlines_changed(object& o) {

@@ -19,10 +19,10 @@
 //              one by one, at most once a second. For a large map, the pause between checks is 20 µs per element.
 // In the file  Each row contains the first deadline of its object. Expired objects are loaded, 64 at a time. If deltas
 //              wait in memory for a cold object, the object is loaded and checked an hour after they came.
-// Watches      While a type is watched, its cold objects are loaded at their deadlines, and each load reports what has
-//              expired since the last pass over the file. Rows do not show leases, or the deadlines in undecoded
-//              deltas. So when a watch begins, and when a run gets or loses its lease, a pass looks ahead: it loads all
-//              objects of the type whose rows are due within the hour.
+// Watches      While a type is watched, its cold objects are loaded at their deadlines, and a load reports what has
+//              expired since the last pass over the file, unless an earlier load has. Rows do not show leases, or the
+//              deadlines in undecoded deltas. So when a watch begins, and when a run gets or loses its lease, a pass
+//              looks ahead: it loads all objects of the type whose rows are due within the hour.
 // Bounds       An entry erases at most 256 objects, and 1,024 elements of one object.
 // Size         Each object with a deadline takes about 120 bytes.
 // Source       Random delays that keep nodes from repeating each other's work are from Floyd et al. 1997 (SRM). The
@@ -87,6 +87,12 @@ private:
         std::set<std::uint32_t> runs; // the runs whose leases have changed, until a pass has reported their objects
         bool is_blind = true;         // the next pass must look ahead
         bool looks_ahead = false;     // the running pass does
+        /// The keys that a load has reported since the last pass, and when.
+        std::map<std::string, std::int64_t> reported_ms;
+    };
+    struct finding {
+        bool is_reported = false;
+        std::int64_t next_ms = never_ms; // the next deadline of the object, or of something in it
     };
     /// How long after its deadline an object may be erased. Clocks may differ by up to ahead_max. Five seconds are
     /// added, so that a change that another node made just before the deadline can arrive here.
@@ -157,7 +163,7 @@ private:
     void find_due(std::function<void(std::vector<due_item> const*)> done);
     object_type* type_of_row(due_item const& item);
     void load_due(due_item const& item);
-    std::int64_t report_since(object& o, std::int64_t since_ms, bool anyway);
+    finding report_since(object& o, std::int64_t since_ms, bool anyway);
     void plan_sweep(std::int64_t at_ms);
     void look_ahead(object_type const& type, watched_type& w);
     void begin_pass();

@@ -7,6 +7,7 @@ namespace dunlin {
 
 namespace {
 constexpr std::size_t due_page_max = 64;
+constexpr std::size_t reported_max = 4'096; // more keys than a watch names before it says "list again"
 constexpr std::int64_t sweep_pause_ms = 10'000, pass_pause_ms = 60'000, pass_rest_ms = 1'000;
 constexpr std::int64_t read_ms_max = 1; // a read that takes longer has waited, for example for room on the disk
 } // namespace
@@ -60,6 +61,7 @@ void expiry_sweeper::runs_changed(object_type& type, std::set<std::uint32_t> con
 
 void expiry_sweeper::look_ahead(object_type const& type, watched_type& w) {
     w.is_blind = true;
+    w.reported_ms.clear();
     if (type.may_end) plan_sweep(now_ms());
 }
 
@@ -71,25 +73,36 @@ bool expiry_sweeper::has_writes_of(object const& o, std::set<std::uint32_t> cons
     return any;
 }
 
+/// A program opens the object that a watch reports. If memory is short, that loads the object again. So a load must not
+/// repeat the report of an earlier one, or the two would drive each other until the next pass.
 void expiry_sweeper::object_loaded(object& o) {
     if (!o.type->may_end) return;
     changed(o);
-    if (auto it = watched_.find(o.type); it != watched_.end() && !stopped_)
-        report_since(o, it->second.since_ms, has_writes_of(o, it->second.runs));
+    auto it = watched_.find(o.type);
+    if (it == watched_.end() || stopped_) return;
+    auto& w = it->second;
+    auto const now = now_ms();
+    auto const earlier = w.reported_ms.find(o.key);
+    auto const found = earlier == w.reported_ms.end() ? report_since(o, w.since_ms, has_writes_of(o, w.runs))
+                                                      : report_since(o, earlier->second, false);
+    if (!found.is_reported) return;
+    if (w.reported_ms.size() == reported_max) w.reported_ms.clear();
+    w.reported_ms[o.key] = now;
 }
 
-/// Reports the object if it, or something in it, has expired after `since_ms`. Returns its next deadline.
-std::int64_t expiry_sweeper::report_since(object& o, std::int64_t since_ms, bool anyway) {
+/// Reports the object if it, or something in it, has expired after `since_ms`.
+expiry_sweeper::finding expiry_sweeper::report_since(object& o, std::int64_t since_ms, bool anyway) {
     auto now = now_ms(), deadline = o.fields().deadline_ms(o.value());
-    if (deadline <= since_ms) return never_ms;
+    if (deadline <= since_ms) return {};
     expiry_walk e{since_ms, now, [](auto, auto&, bool) { return never_ms; }, 0};
     if (deadline > now) o.fields().end(o.value(), e);
-    if (anyway || deadline <= now || e.expired) {
+    bool const is_news = anyway || deadline <= now || e.expired;
+    if (is_news) {
         report(o);
         has_notes_ = true;
         wake_at(now);
     }
-    return deadline > now ? std::min(deadline, e.next_ms) : never_ms;
+    return {is_news, deadline > now ? std::min(deadline, e.next_ms) : never_ms};
 }
 
 // ---- a pass
@@ -222,6 +235,7 @@ void expiry_sweeper::end_pass() {
         if (pass_has_failed_ || w.is_blind) continue;
         w.since_ms = std::max(w.since_ms, std::min(pass_ms_, now_ms()));
         w.runs.clear();
+        w.reported_ms.clear();
     }
     sweeping_ = false;
     auto took = std::chrono::duration_cast<std::chrono::milliseconds>(time_.steady_now() - pass_began_).count();

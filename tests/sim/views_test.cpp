@@ -121,6 +121,23 @@ TEST(views, get_the_second_deadline_of_a_large_object_that_is_not_in_memory) {
     }
 }
 
+// The view reads the room after each report. The room is larger than the memory, so each of these reads loads it.
+TEST(views, do_not_get_an_expiry_again_whenever_they_load_its_object) {
+    cluster c(1, seed(3341), [](std::size_t, dunlin::options& o) { o.memory(16 << 10); });
+    view<room> v;
+    v.follow_cold(c, 0);
+    edit<room>(c, 0, 0, 1, [](auto& r) {
+        r->topic = std::string(20'000, 'x');
+        r->guests["ada"](30s), r->guests["bob"](30'200ms);
+    });
+    c.advance(30'400ms); // the sweeper has found the first deadline in the file, and rests
+    v.reports = 0;
+    edit<room>(c, 0, 0, 1, [](auto&) {});
+    c.advance(5s);
+    EXPECT_EQ(v.reports, 1);
+    EXPECT_EQ(v.objects, scan<room>(c, 0));
+}
+
 struct hall {
     dunlin::map<std::string, ticket> by_name;
     dunlin::list<ticket> queue;
