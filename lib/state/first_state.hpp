@@ -15,6 +15,7 @@
 // Size     It keeps one version vector.
 // Threads  Used only on the executor of the space.
 #pragma once
+#include "../../crdt/error.hpp"
 #include "../../net/gossip/heads.hpp"
 
 namespace dunlin {
