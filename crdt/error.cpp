@@ -8,6 +8,7 @@ namespace dunlin {
 namespace {
 class category final : public boost::system::error_category {
 public:
+    category() : error_category(0x5C1D7A40E3B6298F) {} // without an id, no message can name a value (net/explain.hpp)
     char const* name() const noexcept override { return "dunlin.crdt"; }
     std::string message(int code) const override {
         switch (crdt_errc(code)) {

@@ -56,12 +56,13 @@ error_code check_claim(std::string_view kind, std::string_view name, std::option
 
 error_code check_stock(std::string_view name, std::string_view id, std::int64_t n) {
     bool const is_bad = n < 1 || std::uint64_t(n) > deciding::amount_max;
-    return first_of(
-        {check_name("the stock", name), check_text(id, "the id of an order or a delivery is empty; pass a unique one"),
-         is_bad ? reworded(crdt_errc::bad_amount,
-                           "the amount " + std::to_string(n) + " is not between 1 and 2^62; nothing was changed",
-                           explained_by_others)
-                : error_code()});
+    return first_of({check_name("the stock", name),
+                     check_text(id, "the id of an order or a delivery is empty; pass a unique one"),
+                     is_bad ? reworded_for_others(crdt_errc::bad_amount,
+                                                  "the amount " + std::to_string(n) +
+                                                      " is not between 1 and 2^62; nothing was changed",
+                                                  "the amount is not between 1 and 2^62; nothing was changed")
+                            : error_code()});
 }
 
 deciding::request stock_request(decision what, std::string const& name, std::string_view id, std::int64_t n) {
@@ -74,11 +75,12 @@ deciding::request stock_request(decision what, std::string const& name, std::str
 
 bool stock_outcome(decision_result const& r, error_code& ec) {
     if (r.outcome == deciding::outcome::invalid)
-        ec = r.number ? reworded(node_errc::bad_call,
-                                 "this id was used before, with the amount " + std::to_string(r.number) +
-                                     "; repeat that amount, or pass a new id",
-                                 explained_by_others)
-                      : reworded(crdt_errc::out_of_bound, "all deliveries of a stock together may be at most 2^62");
+        ec = r.number
+                 ? reworded_for_others(node_errc::bad_call,
+                                       "this id was used before, with the amount " + std::to_string(r.number) +
+                                           "; repeat that amount, or pass a new id",
+                                       "this id was used before, with another amount; repeat that, or pass a new id")
+                 : reworded(crdt_errc::out_of_bound, "all deliveries of a stock together may be at most 2^62");
     return r.is_yes();
 }
 } // namespace

@@ -153,8 +153,8 @@ void job_queue::work(handler run, job_options const& o) const {
     auto const node = node_.lock();
     if (!node) throw boost::system::system_error(node_errc::stopped);
     if (!node->has_file() && !node->is_unlinked())
-        throw_bad_call(
-            "a node of a cluster runs jobs only if it has a data file, because a job runs only after it is saved");
+        throw_bad_call("a node of a cluster runs jobs only if it has a data file, because a job runs only after it is "
+                       "saved; set DUNLIN_DATA");
     auto const decisions = node->decisions();
     auto limited = o;
     if (o.time_limit() > longest_job_time) limited.time_limit(std::chrono::nanoseconds::max());

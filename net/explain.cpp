@@ -94,6 +94,10 @@ system::error_code with_text(system::error_code ec, std::string const& text, std
 
 } // namespace
 
+system::error_code reworded_for_others(system::error_code ec, std::string const& text, char const* general) {
+    return reworded(reworded(ec, text, explained_by_others), general);
+}
+
 system::error_code explained(system::error_code ec, std::string const& subject, std::size_t most) {
     return with_text(ec, with_subject(ec, subject), most);
 }

@@ -35,6 +35,10 @@ boost::system::error_code explained(boost::system::error_code ec, std::string co
 boost::system::error_code reworded(boost::system::error_code ec, std::string const& text,
                                    std::size_t most = explained_most);
 
+/// Like reworded(), for a text that names a client's value. If there is no room for it, the text is `general`.
+boost::system::error_code reworded_for_others(boost::system::error_code ec, std::string const& text,
+                                              char const* general);
+
 /// The text that was thrown together with the code, usually an address or a path.
 std::string subject_of(boost::system::error_code const& ec, std::string_view what);
 inline std::string subject_of(boost::system::system_error const& e) { return subject_of(e.code(), e.what()); }

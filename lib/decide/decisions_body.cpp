@@ -150,6 +150,11 @@ void decisions_body::next_number(std::string const& key, instant deadline, numbe
     numbers_.next(key, deadline, std::move(handler));
 }
 
+std::optional<std::uint64_t> decisions_body::epoch() const {
+    if (!group_ || group_->values().has_two_foundings()) return std::nullopt;
+    return group_->values().latest().epoch;
+}
+
 void decisions_body::add(std::shared_ptr<duty> const& d) {
     thread_check::scope const inside(context().threads());
     if (std::ranges::any_of(duties_, [&](auto const& other) { return other->key() == d->key(); }))
@@ -170,6 +175,11 @@ void decisions_body::force(done_handler handler) {
     probe(5s, [this, probe, answer](error_code failed, result const&) {
         if (!failed) return answer(reworded(node_errc::bad_call, "the voters can decide, so nothing was forced"));
         if (failed != node_errc::timed_out && failed != node_errc::no_majority) return answer(failed);
+        if (refusal_) return answer(refusal_);
+        if (facts_.awaits_member)
+            return answer(reworded(node_errc::bad_call,
+                                   "this node waits for another member, because it has join addresses; if "
+                                   "none is left, start it without them, and force again"));
         if (!group_ || !facts_.electorate.members.contains(context().setup.node) || !group_->force())
             return answer(reworded(node_errc::bad_call,
                                    "this node cannot vote, because it has no data file that works; "
@@ -211,7 +221,8 @@ decisions_body::error_code decisions_body::why_undecided() const {
     auto const text = trouble();
     if (text.empty() || !group_->trouble().blocks())
         return reworded(node_errc::timed_out, std::string("no decision came before the deadline") + advice);
-    return reworded(node_errc::no_majority, text + advice, explained_by_others);
+    // The text names members. Clients must not take its room, and it must leave some room for fixed texts.
+    return reworded(node_errc::no_majority, text + advice, (explained_by_others + explained_most) / 2);
 }
 
 std::string decisions_body::names_of(node_set const& nodes) const {

@@ -65,6 +65,8 @@ public:
     error_code refusal() const;
     /// The error for a request whose deadline has passed.
     error_code why_undecided() const;
+    /// How often an operator has forced new voters. Nothing while there is no group, or there are two.
+    std::optional<std::uint64_t> epoch() const;
 
 private:
     std::shared_ptr<space_body> main_, space_;

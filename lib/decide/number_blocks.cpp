@@ -11,6 +11,8 @@ void number_blocks::next(std::string const& key, instant deadline, number_handle
         forget_at_ = std::max(blocks_kept, 2 * blocks_.size());
     }
     auto& b = blocks_[key];
+    // Another group, or voters that are lost, may have given the same numbers to another node.
+    if (b.left && b.epoch != body_.epoch()) b.left = 0;
     if (b.left) {
         --b.left;
         return answer(std::move(handler), {}, b.next++);
@@ -40,6 +42,7 @@ void number_blocks::take(std::string const& key, block& b) {
                   b.is_asked = false;
                   b.next = r.number;
                   b.left = failed ? 0 : amount;
+                  b.epoch = body_.epoch();
                   b.taken_at = body_.context().now();
                   serve(key, b, failed);
               });

@@ -27,6 +27,7 @@ private:
     struct block {
         std::uint64_t next = 0, left = 0, size = least_block;
         std::optional<instant> taken_at;
+        std::optional<std::uint64_t> epoch; // when the numbers came
         bool is_asked = false;
         std::list<waiting> callers;
     };

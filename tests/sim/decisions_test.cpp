@@ -494,6 +494,39 @@ TEST(force, ends_the_stop_of_two_groups_that_have_met) {
     EXPECT_TRUE(claim(c, 0, "bob", "1"));
 }
 
+TEST(force, ends_the_blocks_of_numbers_that_two_groups_have_given) {
+    cluster c(2, seed(28), [](std::size_t i, dunlin::options& o) { o.join(i == 0 ? "" : "n0:1"); });
+    c.advance(2s);
+    EXPECT_EQ(next_number(c, 1), 1U);
+    c.kill(0);
+    c.hold(1);
+    c.disk(0).load({});
+    c.advance(5s);
+    c.restart(0);
+    EXPECT_EQ(next_number(c, 0), 1U) << "it has founded a second group";
+    c.release(1);
+    c.advance(1min);
+    EXPECT_FALSE(force(c, 1));
+    c.advance(1s);
+    std::set<std::uint64_t> numbers;
+    for (std::size_t k = 0; k < 20; ++k) EXPECT_TRUE(numbers.insert(next_number(c, k % 2)).second);
+}
+
+TEST(force, tells_a_restarted_survivor_with_join_addresses_what_to_do) {
+    voting_cluster c(3, seed(36), join_all);
+    for (std::size_t i = 0; i < 3; ++i) c.kill(i);
+    c.restart(0);
+    EXPECT_SAYS(force(c, 0), "start it without them");
+}
+
+TEST(stock, errors_name_the_range_of_amounts) {
+    voting_cluster c(1, seed(37));
+    auto const taken =
+        call<bool>(c, 0, [](dunlin::node& n, auto done) { n.stock("tea").take(0, "order 1", 1s, done); });
+    EXPECT_EQ(taken.first, dunlin::crdt_errc::bad_amount);
+    EXPECT_SAYS(taken.first, "between 1 and 2^62");
+}
+
 TEST(decisions, fail_when_the_node_has_stopped) {
     voting_cluster c(3, seed(29));
     c.cut_off(0);
