@@ -66,9 +66,15 @@ bool bounded_counter::miss(std::int64_t n) {
     if (is_attached()) {
         auto& b = own_body();
         b.missed = std::max(b.missed, n);
-        if (low_ || !b.notified) notify();
+        b.lack = n - available_;
+        b.notified = false; // an atomic that waits for rights must learn of each refusal
+        notify();
     }
     return false;
+}
+void bounded_counter::run_low(std::int64_t n) {
+    own_body().low_spend = n;
+    notify();
 }
 void bounded_counter::notify() {
     low_ = 0;

@@ -36,7 +36,7 @@
 // only if all rights are in the pocket of that node.
 // State   It has a share for each run that changed it and is not closed, and one for each node. Each pocket that
 //         is not released adds a gift.
-// Size    It takes 40 bytes, 130 more after the first change, and 64 per writer.
+// Size    It takes 40 bytes, 150 more after the first change, and 64 per writer.
 // Cost    deposit, try_spend and value are O(1), and do not allocate after the first change. A delta has 2 to 10 bytes.
 // Errors  out_of_bound if the sum of this writer's deposits would not fit into 63 bits. bad_amount for a negative
 //         amount.
@@ -86,7 +86,7 @@ public:
         total_ = saturated(wide_int(total_) - n);
         own_body().turn.spent += n;
         if (available_ < low_) [[unlikely]]
-            notify();
+            run_low(n);
         return true;
     }
 
@@ -163,6 +163,10 @@ public:
     bool has_notified() const { return body_ && body_->notified; }
     /// Returns the greatest amount that try_spend has refused since the last call.
     std::int64_t take_missed();
+    /// Returns how many rights were missing for the last refused spend, or 0 if none was refused since the last call.
+    std::int64_t take_lack() { return body_ ? std::exchange(body_->lack, 0) : 0; }
+    /// Returns the amount of the spend with which the pocket ran low, or 0 if it did not since the last call.
+    std::int64_t take_low_spend() { return body_ ? std::exchange(body_->low_spend, 0) : 0; }
     /// Makes try_spend notify the space once, when fewer than n rights are left in the pocket.
     void set_low(std::int64_t n) { low_ = n; }
     /// True if a delta asks other nodes for rights. `parts` is the first number of the delta. Its bits say which sums
@@ -176,7 +180,7 @@ private:
         share turn;                // what this turn adds to this writer's share
         std::int64_t held = 0;     // rights in the pocket that are not confirmed yet
         std::int64_t held_in_turn = 0;
-        std::int64_t missed = 0;
+        std::int64_t missed = 0, lack = 0, low_spend = 0;
         bool notified = false;
     };
     static constexpr auto sum_max = std::numeric_limits<std::int64_t>::max();
@@ -192,6 +196,7 @@ private:
     share& make(dot at);
     void put(share const& s);
     bool miss(std::int64_t n);
+    void run_low(std::int64_t n);
     void notify();
     void settle_turn();
     void recount();

@@ -99,7 +99,7 @@ TEST(run_once, nobody_runs_a_job_while_all_are_cut_off_and_one_node_does_later) 
     }
 }
 
-TEST(run_once, a_job_is_run_while_its_node_reaches_more_than_half_of_the_others) {
+TEST(run_once, a_job_is_run_while_its_node_reaches_a_majority) {
     for (std::size_t nodes : {3u, 5u}) {
         cluster c(nodes, dunlin::sim::world::seed_from_env(1));
         create(c, 0);
@@ -108,10 +108,10 @@ TEST(run_once, a_job_is_run_while_its_node_reaches_more_than_half_of_the_others)
         if (nodes == 3) c.partition({0, 1}, {2});
         if (nodes == 5) c.partition({0, 1, 2, 3}, {4});
         EXPECT_FALSE(take(c, nodes - 1));
-        EXPECT_EQ(take(c, 1), nodes == 5) << "one of two others is not more than half";
+        EXPECT_TRUE(take(c, 1));
         c.heal();
         c.advance(1min);
-        EXPECT_EQ(runs(c), nodes == 5 ? 0 : 1);
+        EXPECT_EQ(runs(c), 0) << "the ticket is spent";
     }
 }
 

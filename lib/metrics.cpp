@@ -94,6 +94,11 @@ void add_spaces(exposition& out, std::vector<space_stats> const& spaces) {
     for (auto& s : spaces) out.add({{"space", s.name}}, s.memory_bytes);
     out.family("dunlin_memory_objects", "gauge", "Objects in memory.");
     for (auto& s : spaces) out.add({{"space", s.name}}, s.objects_in_memory);
+    out.family("dunlin_stranded_rights", "gauge", "Rights to spend that earlier runs of this node have left behind.");
+    for (auto& s : spaces) {
+        out.add({{"space", s.name}, {"until", "closing"}}, s.rights_stranded);
+        out.add({{"space", s.name}, {"until", "release"}}, s.rights_withheld);
+    }
     out.family("dunlin_save_duration_seconds", "histogram",
                "Time from the end of a turn until its change was on the disk.");
     for (auto& s : spaces) out.histogram({{"space", s.name}}, s.saves);

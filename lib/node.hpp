@@ -150,6 +150,9 @@ public:
     template <class T, class... A> auto list(A&&... a) const { return main_.list<T>(std::forward<A>(a)...); }
     template <class T> objects_of<T> all() const;
     template <class F> receipt atomic(F&& f) const { return main_.atomic(std::forward<F>(f)); }
+    template <class F> awaitable<receipt> spend(time_span<std::chrono::nanoseconds> deadline, F f) const {
+        return main_.spend(deadline, std::move(f));
+    }
     receipt seal() const { return main_.seal(); }
     template <class... A> auto reach(A&&... a) const { return main_.reach(std::forward<A>(a)...); }
     template <class T> dunlin::watch<T> watch(object_watch::when w = object_watch::when::applied) const {

@@ -73,6 +73,12 @@ public:
         detect_failures_ = always;
         return *this;
     }
+    /// After a crash, releases the rights that the crashed run has left in bounded counters as soon as the node has
+    /// caught up. That can overspend: see docs/guarantees.md. Default: they are released when that run is closed.
+    options& release_after_crash(bool at_once) {
+        release_after_crash_ = at_once;
+        return *this;
+    }
     /// At most so many bytes of past changes are kept, for peers that have missed them. Default 256 MiB.
     options& log_budget(std::size_t bytes) {
         log_budget_ = bytes;
@@ -99,7 +105,8 @@ public:
 
     /// Reads the variables DUNLIN_DATA, _LISTEN, _ANNOUNCE, _JOIN, _KEY_FILE, _NAME; _MEMORY, _NODE_MEMORY and
     /// _LOG_BUDGET (bytes); _SYNC_DEADLINE and _SAVE_DELAY (milliseconds); _REMOVE_AFTER and _PRESENCE_TIMEOUT
-    /// (seconds); _DETECT_FAILURES (0 or 1); and _VOTERS. Throws bad_option with the variable's name.
+    /// (seconds); _DETECT_FAILURES and _RELEASE_AFTER_CRASH (0 or 1); and _VOTERS. Throws bad_option with the
+    /// variable's name.
     static options from_env();
 
     ///@{
@@ -118,6 +125,7 @@ public:
     std::chrono::milliseconds save_delay() const { return save_delay_; }
     std::chrono::seconds presence_timeout() const { return presence_timeout_; }
     bool detect_failures() const { return detect_failures_; }
+    bool release_after_crash() const { return release_after_crash_; }
     std::size_t voters() const { return voters_; }
     ///@}
 
@@ -130,7 +138,7 @@ private:
     std::size_t node_memory_ = 0;
     std::chrono::milliseconds save_delay_{100};
     std::chrono::seconds presence_timeout_{90};
-    bool detect_failures_ = false;
+    bool detect_failures_ = false, release_after_crash_ = false;
     std::size_t voters_ = 0;
 };
 

@@ -6,6 +6,7 @@
 #include "../net/system/seams.hpp"
 #include "drop_options.hpp"
 #include "ref.hpp"
+#include "rights_wait.hpp"
 
 namespace dunlin {
 
@@ -73,6 +74,19 @@ public:
         } else
             f();
         return receipt(body_, scope.commit());
+    }
+    /// Runs f in an atomic. If try_spend() is refused there and f returns false, this waits for the rights and runs f
+    /// again. So f may run several times, but its changes are made at most once.
+    ///   a receipt           the changes were made
+    ///   false               f has returned false for another reason, or a counter is too low
+    ///   timed_out, thrown   the counter is high enough, but the rights did not arrive before the deadline
+    /// Await it on the executor of the space. With g++ 12, a lambda that is written into the call must capture by
+    /// reference.
+    template <class F> awaitable<receipt> spend(time_span<std::chrono::nanoseconds> deadline, F f) const {
+        static_assert(std::is_same_v<std::invoke_result_t<F&>, bool>,
+                      "the function must return false if a try_spend() fails");
+        return spend_in_atomic(body(), deadline,
+                               [s = *this, kept = std::make_shared<F>(std::move(f))] { return s.atomic(*kept); });
     }
     /// Ends the running turn. Returns a receipt for all changes of this node since the space's last receipt. Call it
     /// before you wait for anything: meanwhile, another coroutine may get the receipt for your changes.

@@ -61,6 +61,9 @@ struct space_stats {
     duration_histogram saves;              // from the end of a turn until its change was on the disk
     std::uint64_t comparisons = 0;         // complete comparisons of this space with a peer (docs/verify.md)
     std::uint64_t objects_compared = 0;    // by the comparisons that this node has begun
+    /// Rights of bounded counters in the pockets of this node's earlier runs. Nobody can spend them. The stranded ones
+    /// become free when their run is closed, the withheld ones when an operator releases them.
+    std::uint64_t rights_stranded = 0, rights_withheld = 0;
 };
 
 struct peer_stats {

@@ -14,6 +14,12 @@ std::string withheld_text(ended_pockets::report const& r) {
 }
 } // namespace
 
+void ended_pockets::report::add(object const& o, wide_int n) {
+    if (!n) return;
+    rights = saturated(rights + n);
+    if (objects++ < named_max) first.push_back({o.type->name, o.key, saturated(n)});
+}
+
 void ended_pockets::started() {
     is_active_ = !context_.state.is(run_stage::draining);
     scanned_ = rights_.record().checked();
@@ -24,7 +30,17 @@ void ended_pockets::look() {
     if (!is_active_ || types_.with_rights().empty()) return;
     rights_.knows_own_past(); // all holders may be there now, and not when the first move is due
     rights_.record().save();
-    if (!scan_ && known_.closed().latest_run(context_.setup.node) > scanned_ && context_.now() >= retry_) begin();
+    if (contact_.is_synced() && !std::exchange(has_caught_up_, true)) has_open_runs_ = is_any_run_open();
+    bool const is_due = has_open_runs_ || known_.closed().latest_run(context_.setup.node) > scanned_;
+    if (!scan_ && is_due && context_.now() >= retry_) begin();
+}
+
+bool ended_pockets::is_any_run_open() const {
+    bool any = false;
+    context_.table.each_run(context_.setup.node, [&](std::uint32_t slot) {
+        any = any || (slot != context_.self && known_.applied()[slot] && !known_.is_closed(slot));
+    });
+    return any;
 }
 
 void ended_pockets::release(release_handler done) {
@@ -38,7 +54,8 @@ void ended_pockets::begin() {
     auto& s = scan_.emplace(scan());
     s.up_to = known_.closed().latest_run(context_.setup.node);
     s.asked = std::exchange(asked_, {});
-    if (s.up_to) s.types.assign(types_.with_rights().begin(), types_.with_rights().end());
+    s.is_for_open_runs = std::exchange(has_open_runs_, false);
+    if (s.up_to || is_any_run_open()) s.types.assign(types_.with_rights().begin(), types_.with_rights().end());
     go_on_later();
 }
 
@@ -80,14 +97,13 @@ void ended_pockets::go_on() {
 void ended_pockets::note(object& o) {
     if (o.is_over()) return;
     auto& s = *scan_;
-    auto pockets = rights_.pockets_of_closed_runs(o);
+    auto pockets = rights_.pockets_of_earlier_runs(o);
     rare_path<"rights: a scan finds the pocket of a closed run">(pockets.safe != 0);
     if (pockets.safe || (pockets.withheld && !s.asked.empty())) s.keys.push_back(o.key);
+    s.stranded.add(o, pockets.open);
     if (!pockets.withheld || !s.asked.empty()) return;
     rare_path<"rights: a pocket is withheld">();
-    s.withheld.rights = saturated(s.withheld.rights + pockets.withheld);
-    if (s.withheld.objects++ < named_max)
-        s.withheld.first.push_back({o.type->name, o.key, saturated(pockets.withheld)});
+    s.withheld.add(o, pockets.withheld);
 }
 
 boost::system::error_code ended_pockets::release_in(object& o) {
@@ -103,12 +119,16 @@ boost::system::error_code ended_pockets::release_in(object& o) {
 
 void ended_pockets::finish(boost::system::error_code ec) {
     auto s = *std::exchange(scan_, std::nullopt);
-    if (ec)
+    if (ec) {
         retry_ = context_.now() + std::chrono::minutes(1);
-    else {
+        has_open_runs_ = has_open_runs_ || s.is_for_open_runs;
+    } else {
         scanned_ = s.up_to;
+        bool const is_news = s.withheld.rights != withheld_.rights || !s.is_for_open_runs;
         withheld_ = std::move(s.withheld);
-        if (withheld_.objects)
+        stranded_ = std::move(s.stranded);
+        context_.figures.changed();
+        if (withheld_.objects && is_news)
             context_.setup.alarm({alarm_kind::membership,
                                   "Space " + context_.setup.name + ": " + withheld_text(withheld_), severity::error});
         if (!types_.with_rights().empty()) rights_.record().set_checked(withheld_.objects ? 0 : s.up_to);

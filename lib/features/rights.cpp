@@ -13,14 +13,14 @@ using namespace std::chrono_literals;
 namespace {
 constexpr std::size_t accounts_max = 65536;
 constexpr auto quiet_after = 250ms, retry_after = 1000ms, early_max = 10'000ms, look_every = 100ms;
+} // namespace
 
-boost::system::error_code spend_timed_out() {
+boost::system::error_code rights::timed_out() {
     return reworded(
         node_errc::timed_out,
         "the rights to spend this did not arrive here before the deadline; nothing was spent, and nothing will "
         "be; try again later; if members are gone for good, remove them (`dunlin remove`)");
 }
-} // namespace
 
 std::optional<std::uint64_t> rights::place_in(object& o, bounded_counter const& c) {
     for (auto offset : o.type->rights)
@@ -28,11 +28,12 @@ std::optional<std::uint64_t> rights::place_in(object& o, bounded_counter const& 
     return std::nullopt;
 }
 
-rights::rights(space_parts const& parts)
+rights::rights(space_parts const& parts, move_witnesses const& witnesses)
     : context_(parts.context), types_(parts.types.registry), log_(parts.log), gossip_(parts.gossip),
-      objects_(parts.objects), turns_(parts.turns), witnesses_(gossip_.contact()), time_(*context_.setup.clock),
-      known_(log_.known()), table_(context_.table), removed_(parts.runs.removed()), self_(context_.self),
-      has_file_(parts.file.exists()), record_(context_, parts.file, known_), timer_(context_.make_timer()) {}
+      objects_(parts.objects), turns_(parts.turns), contact_(gossip_.contact()), witnesses_(witnesses),
+      time_(*context_.setup.clock), known_(log_.known()), table_(context_.table), removed_(parts.runs.removed()),
+      self_(context_.self), has_file_(parts.file.exists()), record_(context_, parts.file, known_),
+      timer_(context_.make_timer()) {}
 rights::~rights() = default;
 
 bool rights::is_ours(std::uint32_t slot) const { return table_.id(slot).node == table_.id(self_).node; }
@@ -47,6 +48,7 @@ rights::account* rights::find_or_make(object& o, bounded_counter& c, std::uint64
     auto& a = accounts_[{&o, place}];
     a.of = &o;
     a.counter = &c;
+    a.place = place;
     a.level = c.available();
     objects_.pin(o);
     return &a;
@@ -58,6 +60,7 @@ void rights::moved(object& o) {
     each_counter(o, [&](bounded_counter& c, std::uint64_t place) {
         if (!c.has_notified()) return;
         auto a = find_or_make(o, c, place);
+        if (auto lack = c.take_lack(); lack && turns_.in_atomic()) note_refusal({&o, place}, lack);
         if (!a) return void(c.take_missed());
         a->touched = time_.steady_now();
         make_busy(*a, {&o, place});
@@ -178,6 +181,7 @@ bool rights::settle(account& a) {
     // `missed` is the largest refused spend. If it exceeds the value of the counter, the rights of all nodes together
     // cannot cover it. So do not try to get rights for it.
     if (a.missed > c.value()) a.missed = 0;
+    a.asked = std::max(a.asked, c.take_low_spend());
     if (release(c, false)) turns_.seal();
     check_move(a);
     serve(a);
@@ -187,13 +191,13 @@ bool rights::settle(account& a) {
     serve(a);
     wish(a, lacking);
     give(a);
-    bool quiet =
-        now >= a.touched + quiet_after && a.spenders.empty() && !a.under_way.amount && a.wish_seen == instant{};
+    bool quiet = now >= a.touched + quiet_after && a.spenders.empty() && !a.held && !a.under_way.amount &&
+                 a.wish_seen == instant{};
     // Right after a start, this node does not know yet which members can witness a move. So it keeps an idle account,
     // for at most early_max, to return the rights of the pocket to the reserve once it knows them.
-    a.early = quiet && has_file_ && !witnesses_.knows_witnesses() && now < a.touched + early_max;
+    a.early = quiet && has_file_ && !witnesses_.are_known() && now < a.touched + early_max;
     if (quiet) rest(a);
-    c.set_low(a.level / 4);
+    c.set_low(low_mark(a));
     turns_.seal();
     return !quiet || a.early || a.busy;
 }
@@ -201,7 +205,7 @@ bool rights::settle(account& a) {
 /// Records the largest spend that was refused or waits. Returns how many more rights the pocket needs, either for such
 /// a spend or because it has run low.
 std::int64_t rights::note_demand(account& a) {
-    auto available = a.counter->available();
+    auto available = unheld(a);
     std::int64_t lacking = std::max<std::int64_t>(0, a.missed - available);
     for (auto& s : a.spenders) {
         lacking = std::max(lacking, s.amount - available);
@@ -209,8 +213,22 @@ std::int64_t rights::note_demand(account& a) {
     }
     a.asked = std::max(a.asked, a.missed);
     if (available < a.level / 4) lacking = std::max(lacking, a.level - available);
+    if (available < low_mark(a)) lacking = std::max(lacking, wanted_level(a) - available);
     if (a.missed <= available) a.missed = 0;
     return lacking;
+}
+
+/// How full the pocket should be. The more a run has spent, the more it will probably spend. But it leaves as much to
+/// each other node that uses the counter, and to at least one.
+std::int64_t rights::wanted_level(account const& a) const {
+    wide_int used = a.asked;
+    for (auto& s : a.spenders) used += s.amount;
+    std::set<node_id> nodes{context_.setup.node};
+    for (auto& s : a.counter->shares()) {
+        nodes.insert(table_.id(s.at.slot()).node);
+        if (s.at.slot() == self_) used += s.spent;
+    }
+    return saturated(std::min<wide_int>(4 * used, a.counter->value() / std::max<std::int64_t>(2, std::ssize(nodes))));
 }
 
 /// Called when the counter is idle. Withdraws our wish, and returns rights to the reserve, because a crash would make
@@ -219,7 +237,7 @@ void rights::rest(account& a) {
     auto& c = *a.counter;
     auto here = saturated(wide_int(c.available()) + std::max<std::int64_t>(0, reserve(a)));
     if (std::exchange(a.has_wished, false)) c.want_no_more();
-    if (!has_file_ || !witnesses_.reaches_witnesses() || c.available() <= std::max(here / 2, a.asked)) return;
+    if (!has_file_ || c.available() <= std::max(here / 2, a.asked) || !witnesses_.are_linked()) return;
     c.put_back(c.available() - std::max(here / 4, a.asked));
     a.level = c.available();
 }
@@ -229,11 +247,16 @@ void rights::serve(account& a) {
     auto now = time_.steady_now();
     std::erase_if(a.spenders, [&](spender& s) {
         if (!*s.handler) return true;
-        if (turns_.may_housekeep() && a.counter->available() >= s.amount) {
+        if (turns_.may_housekeep() && unheld(a) >= s.amount) {
+            a.touched = now;
+            if (s.is_atomic) {
+                end(s, {}, dot());
+                hold(a, s.amount);
+                return true;
+            }
             bool spent = a.counter->try_spend(s.amount);
             auto number = turns_.seal();
             require(spent && number, "a spend that was covered was refused");
-            a.touched = now;
             end(s, {}, dot(self_, number));
             return true;
         }
@@ -242,13 +265,13 @@ void rights::serve(account& a) {
             return true;
         }
         if (now < s.deadline) return false;
-        end(s, spend_timed_out(), dot());
+        end(s, s.is_atomic ? boost::system::error_code() : timed_out(), dot());
         return true;
     });
 }
 
 rights::instant rights::due(account const& a) const {
-    bool waits = !a.spenders.empty() || a.under_way.amount || a.wish_seen != instant{} || a.early;
+    bool waits = !a.spenders.empty() || a.under_way.amount || a.wish_seen != instant{} || a.early || a.held;
     auto quiet = a.touched + quiet_after;
     quiet += look_every - quiet % look_every;
     if (!waits) return quiet;
@@ -272,8 +295,7 @@ void rights::spend(object& o, bounded_counter& c, std::int64_t n, std::chrono::n
                    spend_handler handler) {
     thread_check::scope inside(context_.threads());
     auto who = std::make_shared<spend_handler>(std::move(handler));
-    auto now = time_.steady_now();
-    spender s{n, who, deadline > instant::max() - now ? instant::max() : now + std::max<instant>(deadline, instant{})};
+    spender s{n, who, time_after(time_.steady_now(), deadline)};
     if (n <= 0)
         return end(s, explained(crdt_errc::bad_amount, "spend(" + std::to_string(n) + ")", explained_by_others), dot());
     auto found = place_in(o, c);
@@ -282,19 +304,23 @@ void rights::spend(object& o, bounded_counter& c, std::int64_t n, std::chrono::n
     if (turns_.in_atomic())
         return end(s, bad_call("spend() waits and cannot be part of an atomic; use try_spend() there"), dot());
     if (stopped_) return end(s, context_.stop_reason, dot());
-    auto place = *found;
-    auto a = find_or_make(o, c, place);
+    auto a = find_or_make(o, c, *found);
     if (!a) return end(s, node_errc::overloaded, dot());
+    enqueue(*a, {&o, *found}, std::move(s));
+}
+
+void rights::enqueue(account& a, counter_name const& name, spender s) {
+    auto& who = s.handler;
     auto slot = boost::asio::get_associated_cancellation_slot(*who);
     if (slot.is_connected())
         slot.assign([this, alive = context_.life(), weak = std::weak_ptr(who)](boost::asio::cancellation_type type) {
             auto h = weak.lock();
             if (!alive.expired() && h && type != boost::asio::cancellation_type::none) give_up(h);
         });
-    a->spenders.push_back(std::move(s));
-    a->touched = now;
-    waiting_.insert({&o, place});
-    make_busy(*a, {&o, place});
+    a.spenders.push_back(std::move(s));
+    a.touched = time_.steady_now();
+    waiting_.insert(name);
+    make_busy(a, name);
 }
 
 /// Ends a waiting spend. The handler is posted, never called from here.
@@ -318,10 +344,9 @@ bool rights::keeps(object& o) {
 
 /// True if the object has rights that should go back to the reserve before it is evicted.
 bool rights::has_pocket(object& o) const {
-    if (witnesses_.knows_witnesses() && !witnesses_.reaches_witnesses()) return false;
     bool any = false;
     each_counter(o, [&](bounded_counter& c, auto) { any = any || c.available() > 0; });
-    return any;
+    return any && (!contact_.is_synced() || witnesses_.are_linked());
 }
 
 /// Puts all rights in the pocket back into the reserve, in the running turn.
@@ -352,6 +377,7 @@ void rights::stop() {
     if (std::exchange(stopped_, true)) return;
     timer_->cancel();
     busy_.clear();
+    refusals_.clear();
     for (auto it = accounts_.begin(); it != accounts_.end();) {
         auto& a = it->second;
         auto o = a.of;
@@ -369,6 +395,8 @@ void rights::stop() {
 }
 
 void rights::type_moving(object_type& type) {
+    for (auto& [name, amount] : holds_)
+        if (name.of && name.of->type == &type) name.of = nullptr;
     for (auto it = accounts_.begin(); it != accounts_.end();) {
         auto& a = it->second;
         if (a.of->type != &type) {
@@ -376,6 +404,8 @@ void rights::type_moving(object_type& type) {
             continue;
         }
         auto gone = a.of;
+        // Only atomics wait for a type that has no struct yet. Their next attempt finds the new object.
+        for (auto& s : a.spenders) end(s, {}, dot());
         // Undo an unconfirmed move. The object that replaces this one would treat it as confirmed.
         if (auto n = a.under_way.amount) a.counter->give_up(n);
         waiting_.erase(it->first);

@@ -14,29 +14,26 @@
 //   give()         gives rights to nodes that have asked
 //
 // Two runs of one node must not take the same rights from the reserve. This could happen after a restart, after an old
-// copy of the file was restored, or if two processes start from one copy. So a move counts only when it is on disk here
-// and at more than half of the other members. At that moment none of these members may have entries of other runs of
-// this node that the move had not seen. Two majorities share a member, and a member reports all runs of a node as of
-// one moment. So if the moves of two runs both count, one of the runs had seen the move of the other. Without a
-// majority a run can spend only what is in its pocket. A node without a file has a new identity in each run, so its
-// moves count at once. Gifts to other nodes come out of the pocket, so they are as safe as a spend.
+// copy of the file was restored, or if two processes start from one copy. So a move counts only when it is on disk
+// here, and enough other members have witnessed it: most of them at first, later half (witness_rule.hpp). Then, if the
+// moves of two runs both count, one of the runs had seen the move of the other. Without enough witnesses a run can
+// spend only what is in its pocket. A node without a file has a new identity in each run, so its moves count at once.
+// Gifts to other nodes come out of the pocket, so they are as safe as a spend.
 //
 // A node that needs rights writes a request, called a wish, into an entry. The node with the most rights gives first.
-// The others give later, if the wish is still open.
+// The others give later, if the wish is still open. A run asks for more than it lacks: for four times what it has
+// spent, but not for more than an even share of the value.
 //
 // If a run crashes, nobody can spend the rights in its pocket until it is closed (ended_pockets.hpp). So if a counter
 // is idle for a moment and the pocket has more than half of the node's rights, a node with a file returns all but a
 // quarter to the reserve. It does so only if it can reach a majority, and it keeps enough for the largest spend that
-// has just been refused or had to wait. Apart from these two exceptions, at most half of the rights stay in an idle
-// pocket. A stop returns all rights. So does eviction, unless the node cannot reach a majority: it could not spend them
-// from the reserve then.
+// has just been refused, waited or ran low. Apart from these two exceptions, at most half of the rights stay in an
+// idle pocket. A stop returns all rights. So does eviction, unless the node cannot reach a majority: it could not spend
+// them from the reserve then.
 //
-// Not covered  A right may be granted twice in these cases: the memory of a running process is copied; old files are
-//              restored at several members at once; or a restored file is from a time when its node was the only
-//              member, or from before the last two changes of the roster. The same holds for a restored file that was
-//              copied while its node was running, if spends of that run have reached no other node.
+// Not covered  docs/guarantees.md lists the cases in which a right may be granted twice.
 // Files    rights.cpp has the accounts and waiting spends, rights_moves.cpp the moves, rights_given.cpp the wishes
-//          and gifts, and rights_ended.cpp the pockets of runs that have ended.
+//          and gifts, rights_refused.cpp the atomics that wait, and rights_ended.cpp the pockets of ended runs.
 // Bounds   There are at most 65,536 accounts. Beyond that, a failed try_spend() brings no rights here, and spend()
 //          fails with `overloaded`. A wish that nobody fulfils is repeated after 0.1, 0.2, 0.4 s and so on, up to a
 //          minute. It is withdrawn when nobody waits.
@@ -45,10 +42,12 @@
 // Threads  Used only on the executor of the space.
 #pragma once
 #include "../../crdt/bounded_counter.hpp"
+#include "move_witnesses.hpp"
 #include "pocket_record.hpp"
 #include "space_parts.hpp"
 #include <boost/asio/any_completion_handler.hpp>
 #include <deque>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -63,12 +62,29 @@ using spend_handler = boost::asio::any_completion_handler<void(boost::system::er
 
 class rights final : public space_observer {
 public:
-    explicit rights(space_parts const& parts);
+    using instant = std::chrono::nanoseconds;
+
+    rights(space_parts const& parts, move_witnesses const& witnesses);
     ~rights();
 
     /// The program has changed a counter of this object. This call only notes the change: the work is done later.
     void moved(object& o);
     void spend(object& o, bounded_counter& c, std::int64_t n, std::chrono::nanoseconds deadline, spend_handler handler);
+    static boost::system::error_code timed_out();
+    /// `now + wait`, without overflow. A negative wait counts as 0.
+    static instant time_after(instant now, std::chrono::nanoseconds wait) {
+        return wait > instant::max() - now ? instant::max() : now + std::max(wait, instant());
+    }
+
+    // ---- atomics that wait for rights (lib/rights_wait.hpp)
+    /// Call it before the atomic.
+    void forget_refusals() { refusals_.clear(); }
+    /// Call it after the atomic was undone. True if it was refused a spend that the counter's value may cover.
+    bool can_meet_refusal() const { return open_refusal(); }
+    /// Calls the handler, without a dot, when the rights for that spend are here, when they cannot come, or at `until`.
+    /// They are held for it until it returns.
+    void meet_refusal(instant until, spend_handler handler);
+
     /// False until this copy of the space is sure to have all spends of its node. No rights move before that.
     bool knows_own_past();
     pocket_record& record() { return record_; }
@@ -77,12 +93,13 @@ public:
     /// Returns the rights left in the pockets of runs that have ended. The counter's value() includes these rights, but
     /// nobody can spend them. Throws bad_call if `c` is not a counter of `o`.
     std::int64_t stranded(object& o, bounded_counter const& c) const;
-    /// The rights in the pockets of this node's closed runs that are not released.
-    struct closed_pockets {
+    /// The rights in the pockets of this node's earlier runs that are not released.
+    struct left_pockets {
         wide_int safe = 0;     // their runs wrote this node's file, so all their saved spends are known
-        wide_int withheld = 0; // the spends of their runs may be lost
+        wide_int withheld = 0; // their runs are closed, but their spends may be lost
+        wide_int open = 0;     // their runs are not closed yet
     };
-    closed_pockets pockets_of_closed_runs(object& o) const;
+    left_pockets pockets_of_earlier_runs(object& o) const;
     /// Releases the safe pockets in the running turn, and with `withheld_too` all others. Returns their rights.
     wide_int release(object& o, bool withheld_too);
 
@@ -107,20 +124,19 @@ public:
     void stopped() override { stop(); }
 
 private:
-    using instant = std::chrono::nanoseconds;
     /// Before a node gives rights, it waits this long for each other node that has more rights than it has.
     static constexpr std::chrono::milliseconds rank_pause{200};
     struct spender {
         std::int64_t amount;
         std::shared_ptr<spend_handler> handler;
         instant deadline;
+        bool is_atomic = false; // the handler spends by itself
     };
     struct move {
         std::int64_t amount = 0; // the rights being moved from the reserve to the pocket; 0: no move is pending
         bool own = false;        // this node needs the rights itself, not only to give them away
         std::uint64_t number = 0;
-        /// For each other run of this node: its slot, and the number of its last entry here when the move began.
-        std::vector<std::pair<std::uint32_t, std::uint64_t>> seen;
+        own_past then;
     };
     /// Identifies a counter. Sorted by type name and key, not by address, so that the order is deterministic.
     struct counter_name {
@@ -130,14 +146,20 @@ private:
             return std::tie(a.of->type->name, a.of->key, a.place) < std::tie(b.of->type->name, b.of->key, b.place);
         }
     };
+    struct refusal_in_atomic {
+        counter_name name;
+        std::int64_t lack;
+    };
     struct account {
         object* of = nullptr;
         bounded_counter* counter = nullptr;
+        std::uint64_t place = 0;
         std::deque<spender> spenders;
         move under_way;
         std::int64_t level = 0;  // the rights in the pocket when it was last filled
         std::int64_t missed = 0; // the largest refused try_spend() that the pocket still cannot cover
-        std::int64_t asked = 0;  // the largest spend that was refused or had to wait
+        std::int64_t asked = 0;  // the largest spend that was refused, had to wait, or made the pocket run low
+        std::int64_t held = 0;   // rights in the pocket for atomics that are about to run
         bool busy = false;       // the account is in busy_
         bool has_wished = false; // this run has a wish that it has not withdrawn
         bool early = false;      // idle, but rights cannot go back to the reserve until the witnesses are known
@@ -154,7 +176,8 @@ private:
     gossip_runner const& gossip_;
     space_objects& objects_;
     space_turns& turns_;
-    cluster_contact const& witnesses_;
+    cluster_contact const& contact_;
+    move_witnesses const& witnesses_;
     clock& time_;
     heads const& known_;
     writers const& table_;
@@ -163,8 +186,10 @@ private:
     bool const has_file_;
     pocket_record record_;
     std::map<counter_name, account> accounts_;
-    std::vector<counter_name> busy_; // the accounts that the next step settles
-    std::set<counter_name> waiting_; // the accounts with a pending move or waiting spends
+    std::vector<counter_name> busy_;                         // the accounts that the next step settles
+    std::set<counter_name> waiting_;                         // the accounts with a pending move or waiting spends
+    std::vector<refusal_in_atomic> refusals_;                // the first ones since forget_refusals()
+    std::list<std::pair<counter_name, std::int64_t>> holds_; // oldest first; without an object if the type has moved
     std::unique_ptr<timer> timer_;
     instant timer_at_ = instant::max(); // when the timer fires
     bool posted_ = false, stopped_ = false, stepping_ = false;
@@ -179,7 +204,8 @@ private:
     }
     /// The place of `c` in the struct of `o`; nothing if it is not one of its members.
     static std::optional<std::uint64_t> place_in(object& o, bounded_counter const& c);
-    template <class F> void each_closed_pocket(bounded_counter const& c, F f) const; // f(slot, rights, is safe)
+    /// Calls f(slot, rights, the member of left_pockets that counts them).
+    template <class F> void each_left_pocket(bounded_counter const& c, F f) const;
     wide_int release(bounded_counter& c, bool withheld_too);
     /// Changes of other nodes were joined into this object. `wish`: they may contain a wish for rights.
     void changed_by_peer(object& o, bool wish);
@@ -191,6 +217,13 @@ private:
     bool has_ended(std::uint32_t slot) const;
     account* find_or_make(object& o, bounded_counter& c, std::uint64_t place);
     void make_busy(account& a, counter_name const& name);
+    void enqueue(account& a, counter_name const& name, spender s);
+    void note_refusal(counter_name const& name, std::int64_t lack);
+    refusal_in_atomic const* open_refusal() const;
+    void hold(account& a, std::int64_t n);
+    static std::int64_t unheld(account const& a) { return std::max<std::int64_t>(0, a.counter->available() - a.held); }
+    static std::int64_t low_mark(account const& a) { return std::max(a.level / 4, a.asked); }
+    std::int64_t wanted_level(account const& a) const;
     void post_step();
     bool step();
     void settle_due();

@@ -5,27 +5,33 @@
 
 namespace dunlin {
 
-template <class F> void rights::each_closed_pocket(bounded_counter const& c, F f) const {
-    if (!known_.closed().closing()) return;
+template <class F> void rights::each_left_pocket(bounded_counter const& c, F f) const {
+    bool const is_early_allowed = context_.setup.release_after_crash && contact_.is_synced();
     c.each_pocket([this](std::uint32_t slot) { return is_ours(slot); },
                   [&](std::uint32_t slot, wide_int n) {
+                      if (slot == self_) return;
                       auto& run = table_.id(slot);
-                      if (slot != self_ && known_.closed().contains(run)) f(slot, n, record_.wrote_file(run));
+                      if (known_.closed().contains(run))
+                          f(slot, n, record_.wrote_file(run) ? &left_pockets::safe : &left_pockets::withheld);
+                      else if (run.run < context_.writer().run)
+                          f(slot, n,
+                            is_early_allowed && record_.wrote_file(run) ? &left_pockets::safe : &left_pockets::open);
                   });
 }
 
-rights::closed_pockets rights::pockets_of_closed_runs(object& o) const {
-    closed_pockets sums;
+rights::left_pockets rights::pockets_of_earlier_runs(object& o) const {
+    left_pockets sums;
     each_counter(o, [&](bounded_counter& c, auto) {
-        each_closed_pocket(c, [&](auto, wide_int n, bool is_safe) { (is_safe ? sums.safe : sums.withheld) += n; });
+        each_left_pocket(c, [&](auto, wide_int n, auto kind) { sums.*kind += n; });
     });
     return sums;
 }
 
 wide_int rights::release(bounded_counter& c, bool withheld_too) {
     wide_int sum = 0;
-    each_closed_pocket(c, [&](std::uint32_t slot, wide_int n, bool is_safe) {
-        if ((is_safe || withheld_too) && c.release(slot)) sum += n;
+    each_left_pocket(c, [&](std::uint32_t slot, wide_int n, auto kind) {
+        bool const is_due = kind == &left_pockets::safe || (withheld_too && kind == &left_pockets::withheld);
+        if (is_due && c.release(slot)) sum += n;
     });
     return sum;
 }
@@ -61,7 +67,7 @@ std::int64_t rights::stranded(object& o, bounded_counter const& c) const {
         wide_int left = 0;
         c.each_pocket(is_its, [&](std::uint32_t slot, wide_int n) { left += has_ended(slot) ? n : 0; });
         if (node == table_.id(self_).node)
-            each_closed_pocket(c, [&](auto, wide_int n, bool is_safe) { left -= is_safe ? n : 0; });
+            each_left_pocket(c, [&](auto, wide_int n, auto kind) { left -= kind == &left_pockets::safe ? n : 0; });
         // A node of version 0.2 spends the pockets of its retired runs without a release. Its reserve is negative then.
         if (left > 0) sum += std::max<wide_int>(0, left + std::min<wide_int>(0, c.reserve(is_its)));
     }

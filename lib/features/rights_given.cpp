@@ -55,10 +55,10 @@ std::int64_t rights::wished_by(bounded_counter const& c, bounded_counter::share 
 /// True if the writer of `s` belongs to another node, still wishes for rights, and can be reached from here.
 bool rights::is_wished(bounded_counter const& c, bounded_counter::share const& s) const {
     if (!s.wanted || is_ours(s.at.slot()) || known_.closed().contains(table_.id(s.at.slot()))) return false;
-    return witnesses_.is_near(table_.id(s.at.slot()).node) && wished_by(c, s) > 0;
+    return contact_.is_near(table_.id(s.at.slot()).node) && wished_by(c, s) > 0;
 }
 
-/// Returns how many nodes, apart from the wisher's, hold more rights than this node. Those nodes give first, so give()
+/// Returns how many linked nodes, apart from the wisher's, hold more rights than this node. Those give first, so give()
 /// waits longer the higher this number is.
 unsigned rights::rank(account const& a, std::uint32_t wisher) const {
     std::map<node_id, wide_int> held;
@@ -71,7 +71,8 @@ unsigned rights::rank(account const& a, std::uint32_t wisher) const {
     auto own = std::pair(held[table_.id(self_).node], table_.id(self_).node);
     if (!removed_.empty()) own.first += inherited(*a.counter);
     unsigned n = 0;
-    for (auto& [node, sum] : held) n += node != table_.id(wisher).node && std::pair(sum, node) > own;
+    for (auto& [node, sum] : held)
+        n += node != table_.id(wisher).node && std::pair(sum, node) > own && contact_.is_linked(node);
     return std::min(n, rank_max);
 }
 
@@ -101,7 +102,7 @@ void rights::give(account& a) {
     std::vector<std::pair<std::uint32_t, std::int64_t>> gifts;
     // `kept` is what our largest waiting spend needs. We hold these rights back, except from a node with a smaller id.
     // Without that exception, two nodes could each wait for the rights of the other.
-    std::int64_t left = c.available(), kept = 0;
+    std::int64_t left = unheld(a), kept = 0;
     for (auto& s : a.spenders) kept = std::max(kept, s.amount);
     for (auto& s : c.shares()) {
         if (!is_wished(c, s)) continue;

@@ -11,8 +11,8 @@ using namespace std::chrono_literals;
 bool rights::knows_own_past() {
     if (record_.has_met_holders() || !context_.setup.has_own_members) return true;
     if (!has_file_ && table_.id(self_).run == 1) return true; // the first run of a new node
-    auto is_here = [this](node_id const& n) { return n == context_.setup.node || witnesses_.is_linked(n); };
-    if (!witnesses_.reaches_members() || (!has_file_ && !std::ranges::all_of(context_.cluster.others, is_here)))
+    auto is_here = [this](node_id const& n) { return n == context_.setup.node || contact_.is_linked(n); };
+    if (!contact_.reaches_members() || (!has_file_ && !std::ranges::all_of(context_.cluster.others, is_here)))
         return false;
     record_.met_holders();
     return true;
@@ -22,16 +22,18 @@ bool rights::knows_own_past() {
 void rights::begin_move(account& a, std::int64_t own, std::int64_t others) {
     auto& m = a.under_way;
     auto lacking = std::max(own, others);
-    if (m.amount || lacking <= 0 || (has_file_ && !witnesses_.knows_witnesses())) return;
+    if (m.amount || lacking <= 0 || (has_file_ && !witnesses_.are_known())) return;
     auto now = time_.steady_now();
     auto all = reserve(a);
-    if (all <= 0 || now < a.retry || !knows_own_past()) return;
+    if (all <= 0 || !knows_own_past()) return;
+    if (now < a.retry) {
+        if (!std::exchange(a.busy, true)) busy_.push_back({a.of, a.place});
+        return wake_at(a.retry);
+    }
     record_.uses_pockets();
     move made;
     made.own = own > 0;
-    table_.each_run(table_.id(self_).node, [&](std::uint32_t slot) {
-        if (slot != self_ && known_.applied()[slot]) made.seen.emplace_back(slot, known_.applied()[slot]);
-    });
+    made.then = witnesses_.past();
     turns_.seal();
     made.amount = a.counter->pocket(std::min(all, std::max(lacking, all / 4)));
     a.retry = now + 1ms;
@@ -47,7 +49,7 @@ void rights::begin_move(account& a, std::int64_t own, std::int64_t others) {
 /// True if the move is on disk here, and at enough witnesses if this node has a file.
 bool rights::is_confirmed(move const& m) const {
     if (!log_.is_saved(dot(self_, m.number))) return false;
-    return !has_file_ || witnesses_.is_witnessed(m.number, m.seen);
+    return !has_file_ || witnesses_.have_stored(m.number, m.then);
 }
 
 /// Confirms the pending move if is_confirmed() is true. Otherwise gives the move up if entries of other runs of this
@@ -62,14 +64,7 @@ void rights::check_move(account& a) {
         m = {};
         return;
     }
-    bool stale = false;
-    table_.each_run(table_.id(self_).node, [&](std::uint32_t slot) {
-        std::uint64_t seen = 0;
-        for (auto& [s, n] : m.seen)
-            if (s == slot) seen = n;
-        stale = stale || (slot != self_ && known_.applied()[slot] > seen);
-    });
-    if (!stale) return;
+    if (!witnesses_.is_stale(m.then)) return;
     a.counter->give_up(m.amount);
     turns_.seal();
     m = {};

@@ -4,8 +4,8 @@ namespace dunlin {
 
 space_features::space_features(space_parts const& parts)
     : waits(parts), closer(parts), leases(parts), indexes(parts), sweeper(parts, leases, indexes),
-      silence(parts, leases, sweeper), ephemerals(parts), rights(parts), pockets(parts, rights),
-      tombstones(parts, closer), comparisons(parts), watches(parts, sweeper) {
+      silence(parts, leases, sweeper), ephemerals(parts), witnesses(parts), rights(parts, witnesses),
+      pockets(parts, rights), tombstones(parts, closer), comparisons(parts), watches(parts, sweeper) {
     parts.context.observe_with(*this);
 }
 
@@ -18,6 +18,7 @@ template <class F> void space_features::each(F f) {
     f(sweeper);
     f(silence);
     f(ephemerals);
+    f(witnesses);
     f(rights);
     f(pockets);
     f(tombstones);

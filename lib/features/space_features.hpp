@@ -38,6 +38,7 @@ public:
     expiry_sweeper sweeper;         // reports and erases what has expired
     silent_runs silence;            // hides the presence of nodes that do not answer
     ephemeral_exchange ephemerals;  // values that are sent, but not saved
+    move_witnesses witnesses;       // tells when a move of rights counts
     dunlin::rights rights;          // moves the rights of bounded counters
     ended_pockets pockets;          // releases the rights that closed runs have left
     tombstone_collector tombstones; // frees what resets leave in counters

@@ -59,6 +59,8 @@ json::object space_json(space_stats const& s) {
             {"synced", s.synced},
             {"changes_made", s.changes_made},
             {"changes_received", s.changes_received},
+            {"rights_stranded", s.rights_stranded},
+            {"rights_withheld", s.rights_withheld},
             {"objects_in_memory", s.objects_in_memory},
             {"memory_bytes", s.memory_bytes}};
 }

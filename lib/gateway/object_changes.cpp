@@ -15,15 +15,18 @@ namespace {
 /// What the answer must wait for, as the client requests it: the local disk, copies on several nodes, or nothing.
 struct confirmation {
     bool saved = true;
+    bool rights = false; // a spend waits for its rights first
     std::size_t copies = 0;
 
     explicit confirmation(target& t) {
         if (!t.has_query()) return;
         if (auto n = t.take_number("copies", 1, 1000)) copies = *n;
         if (auto wait = t.take("wait")) {
-            saved = false;
-            if (*wait != "no") t.refuse("'wait' can only be 'no': then the answer comes before the change is saved.");
-            if (copies) t.refuse("'copies' waits, and 'wait=no' does not. Leave out one of them.");
+            saved = rights = *wait == "rights";
+            if (!rights && *wait != "no")
+                t.refuse("'wait' can be 'no', to answer before the change is saved, or 'rights', to wait for the "
+                         "rights to spend.");
+            if (copies && !rights) t.refuse("'copies' waits, and 'wait=no' does not. Leave out one of them.");
         }
         t.finish("copies, deadline, wait, reach, text");
     }
@@ -64,7 +67,7 @@ outcome objects::change_now(served_space& s, request const& q, target& t, respon
     auto& body = s.all.space().body();
     auto type = body->find_type(t[2]);
     auto found = type && body->synced() ? body->find(*type, t[3]) : nullptr;
-    if (!found || wanted.copies > 0 || !q.idempotency_key.empty()) return outcome::waits;
+    if (!found || wanted.copies > 0 || wanted.rights || !q.idempotency_key.empty()) return outcome::waits;
     try {
         auto all = operations_of(q);
         body->objects().pin(*found);
@@ -93,6 +96,7 @@ class objects::change_call {
     reply_keeper kept_;
     bool const keeps_ = !c_.q.idempotency_key.empty();
     bool may_read_ = true;
+    std::uint64_t before_ = 0; // our last entry before the change
 
     dunlin::object& found() const {
         auto& body = *space_.body();
@@ -172,23 +176,44 @@ public:
         if (!token.empty()) c_.a.add_header(token_field, token);
     }
 
+    /// Like make(), but a spend that is refused is tried again when its rights are here.
+    awaitable<receipt> make_with_rights(std::size_t kept_max) {
+        rights_wait const waiting(space_.body(), c_.earlier.deadline());
+        for (;;) {
+            before_ = last_entry();
+            auto made = attempt(kept_max, &waiting);
+            if (made) co_return *made;
+            co_await waiting.next();
+        }
+    }
     /// Returns a receipt that converts to false if the request was refused.
     receipt make(std::size_t kept_max) {
+        before_ = last_entry();
+        return attempt(kept_max, nullptr).value_or(receipt());
+    }
+    bool has_made_entry() const { return last_entry() > before_; }
+
+private:
+    /// Returns nothing if the request should wait for rights.
+    std::optional<receipt> attempt(std::size_t kept_max, rights_wait const* waiting) {
         auto& a = c_.a;
         if (keeps_ && kept_.has_answer()) return repeat();
-        if (c_.q.is_conditional && !check_conditions(c_.q, object_.exists(), entity_tag(object_.json()), a)) return {};
+        if (c_.q.is_conditional && !check_conditions(c_.q, object_.exists(), entity_tag(object_.json()), a))
+            return receipt();
         auto now = space_.body()->context().setup.clock->wall_now();
         if (keeps_ && c_.s.kept.sum(now) > kept_max) {
             reply_keeper::refuse_more(a);
-            return {};
+            return receipt();
         }
         receipt made;
         try {
             made = space_.atomic([&] { change_and_keep(); });
         } catch (boost::system::system_error const& e) {
+            bool const lacks_rights = e.code() == crdt_errc::too_few_rights;
+            if (lacks_rights && waiting && waiting->after_attempt() == rights_wait::advice::wait) return std::nullopt;
             // With an Idempotency-Key, store a too_few_rights error as the answer, so that a repeated request gets it
             // too. Other errors are not stored: they recur anyway if the request is repeated.
-            if (!keeps_ || e.code() != crdt_errc::too_few_rights) throw;
+            if (!keeps_ || !lacks_rights) throw;
             a.problem(e);
             made = space_.atomic([&] { kept_.keep(a); });
         }
@@ -207,17 +232,20 @@ awaitable<void> objects::change(call& c) const {
     if (c.t.why()) co_return c.a.problem(c.t.why());
     change_call one(c, text);
     co_await one.prepare();
-    bool const has_own_wait = wanted.copies || c.earlier.has_deadline() || !c.earlier.empty();
+    bool const has_own_wait = wanted.copies || wanted.rights || c.earlier.has_deadline() || !c.earlier.empty();
     if (one.is_single() && !has_own_wait && c.s.is_here) {
         co_await one.make_and_wait(wanted.saved);
         co_return;
     }
-    auto const before = one.last_entry();
-    auto made = one.make(options_.kept_max());
+    receipt made;
+    if (wanted.rights)
+        made = co_await one.make_with_rights(options_.kept_max());
+    else
+        made = one.make(options_.kept_max());
     if (!made) co_return;
     if (!text) describe_answer(c.q, c.a);
     // A new entry follows all that this node has, so its token covers the client's tokens too.
-    auto token = one.last_entry() > before || c.earlier.empty() ? made.token() : c.earlier.tokens();
+    auto token = one.has_made_entry() || c.earlier.empty() ? made.token() : c.earlier.tokens();
     if (!token.empty()) c.a.add_header(token_field, token);
     auto deadline = wanted.copies || c.earlier.has_deadline() ? c.earlier.deadline() : std::chrono::nanoseconds::max();
     if (wanted.saved && deadline == std::chrono::nanoseconds::max())

@@ -21,6 +21,8 @@ public:
     void limit(node_id const& n, id_vector const& most);
     void close(node_id const& n, id_vector const& last, node_id const& heir);
     bool empty() const { return all_.empty(); }
+    /// True if the removal of `n` has begun.
+    bool has(node_id const& n) const { return all_.contains(n); }
 
     /// The highest entry number that this space accepts from the writer.
     std::uint64_t most_of(writer_id const& w) const;

@@ -35,6 +35,7 @@ constexpr std::string_view known[] = {"DUNLIN_DATA",
                                       "DUNLIN_SAVE_DELAY",
                                       "DUNLIN_PRESENCE_TIMEOUT",
                                       "DUNLIN_DETECT_FAILURES",
+                                      "DUNLIN_RELEASE_AFTER_CRASH",
                                       "DUNLIN_VOTERS"};
 /// The longest time that a variable can set: nearly 100 years. Clocks count nanoseconds in 64 bits, so a much longer
 /// time would overflow.
@@ -166,13 +167,17 @@ options options::from_env() {
         auto n = number("DUNLIN_PRESENCE_TIMEOUT", v, "seconds, such as 10", true);
         o.presence_timeout(std::chrono::seconds(std::min(n, for_ever_ms / 1000)));
     });
-    text("DUNLIN_DETECT_FAILURES", [&](std::string const& v) {
-        auto const value = trimmed(v);
-        if (value != "0" && value != "1")
-            throw boost::system::system_error(
-                explained(node_errc::bad_option, "DUNLIN_DETECT_FAILURES '" + printable(value) + "' is not 0 or 1"));
-        o.detect_failures(value == "1");
-    });
+    auto flag = [&](char const* name, auto set) {
+        text(name, [&](std::string const& v) {
+            auto const value = trimmed(v);
+            if (value != "0" && value != "1")
+                throw boost::system::system_error(
+                    explained(node_errc::bad_option, name + (" '" + printable(value)) + "' is not 0 or 1"));
+            set(value == "1");
+        });
+    };
+    flag("DUNLIN_DETECT_FAILURES", [&](bool on) { o.detect_failures(on); });
+    flag("DUNLIN_RELEASE_AFTER_CRASH", [&](bool on) { o.release_after_crash(on); });
     text("DUNLIN_VOTERS", [&](std::string const& v) { o.voters(number("DUNLIN_VOTERS", v, "voters, such as 3")); });
     was_read = true;
     return o;

@@ -39,6 +39,7 @@ std::string node_body::status() {
         auto& waits = one["closing_waits_for"].emplace_array();
         for (auto& n : s->features().closer.waits_for()) waits.push_back(boost::json::string(hex_of(n)));
         show_withheld(s->features().pockets.withheld(), one["withheld"].emplace_object());
+        show_withheld(s->features().pockets.stranded(), one["stranded"].emplace_object());
         auto& vector = one["vector"].emplace_object();
         for (std::uint32_t k = 0; k < s->known().size(); ++k)
             if (auto n = s->known()[k].number) {

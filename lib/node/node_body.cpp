@@ -88,6 +88,7 @@ std::shared_ptr<space_body> node_body::make_space(std::string const& name, any_i
     setup.alone = is_alone_in(name);
     setup.has_own_members = space_directory::lists(name);
     setup.presence_timeout = options_.presence_timeout();
+    setup.release_after_crash = options_.release_after_crash();
     if (outside_) setup.thresholds = outside_->thresholds;
     if (outside_ && outside_->closes_runs)
         setup.closing = {outside_->closes_runs, outside_->closes_every, 16 * outside_->closes_runs};

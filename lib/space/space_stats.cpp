@@ -41,6 +41,8 @@ space_figures space_body::figures() {
     s.saves = counts.saves.taken();
     s.comparisons = compared.complete_rounds();
     s.objects_compared = compared.compared_objects();
+    s.rights_stranded = std::uint64_t(features_.pockets.stranded().rights);
+    s.rights_withheld = std::uint64_t(features_.pockets.withheld().rights);
     f.differing = compared.differing();
     f.lag_of_others = {counts.made, counts.first_stamp};
     if (!gossip_.has_machine()) return f;

@@ -74,7 +74,14 @@ std::size_t durable_copies::copies(writer_id const& w, std::uint64_t number) con
     }));
 }
 
-std::size_t durable_copies::witnesses(std::uint64_t number, slot_numbers const& seen) const {
+std::vector<node_id> durable_copies::counted() const {
+    std::vector<node_id> all;
+    for (auto& [node, held] : holders_)
+        if (held.counted && node != own_.node) all.push_back(node);
+    return all;
+}
+
+std::vector<node_id> durable_copies::witnesses(std::uint64_t number, slot_numbers const& seen) const {
     auto& table = known_.table();
     auto self = table.find(own_);
     auto seen_of = [&](std::uint32_t slot) {
@@ -82,9 +89,10 @@ std::size_t durable_copies::witnesses(std::uint64_t number, slot_numbers const& 
             if (s == slot) return n;
         return std::uint64_t(0);
     };
-    return std::size_t(std::count_if(holders_.begin(), holders_.end(), [&](auto& h) {
-        auto& [node, held] = h;
-        bool is = held.counted && node != own_.node && held.durable[self] >= number;
+    auto all = counted();
+    std::erase_if(all, [&](node_id const& node) {
+        auto& held = holders_.at(node);
+        bool is = held.durable[self] >= number;
         for (auto& x : held.unknown_runs) {
             if (known_.closed().contains(x.writer)) continue;
             auto slot = table.find(x.writer);
@@ -93,8 +101,9 @@ std::size_t durable_copies::witnesses(std::uint64_t number, slot_numbers const& 
         table.each_run(own_.node, [&](std::uint32_t slot) {
             if (slot != self && held.durable[slot] > seen_of(slot) && !known_.is_closed(slot)) is = false;
         });
-        return is;
-    }));
+        return !is;
+    });
+    return all;
 }
 
 std::uint64_t durable_copies::digest(version_vector const& durable) const {

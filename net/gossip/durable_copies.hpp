@@ -46,9 +46,11 @@ public:
     }
     /// How many counted nodes have the entry on disk.
     std::size_t copies(writer_id const& w, std::uint64_t number) const;
-    /// How many counted nodes are witnesses of the entry `number` of our present run. A witness has that entry on disk,
-    /// and of each other run of our node it has at most the entries in `seen` (none, if the run is not listed).
-    std::size_t witnesses(std::uint64_t number, slot_numbers const& seen) const;
+    /// The counted nodes, sorted.
+    std::vector<node_id> counted() const;
+    /// The counted nodes that are witnesses of the entry `number` of our present run, sorted. A witness has that entry
+    /// on disk, and of each other run of our node it has at most the entries in `seen` (none, if it is not listed).
+    std::vector<node_id> witnesses(std::uint64_t number, slot_numbers const& seen) const;
 
     /// Returns a hash of `durable`, without closed runs. Two nodes with the same entries on disk get the same hash.
     std::uint64_t digest(version_vector const& durable) const;

@@ -339,7 +339,7 @@ public:
     std::size_t copies(writer_id const& w, std::uint64_t number) const { return copies_.copies(w, number); }
     /// Counts the peers that have our entry `number` on disk, and no more of our node's other runs than `seen` lists
     /// (durable_copies.hpp). A peer reports all runs of our node in one message, so its numbers are from one moment.
-    std::size_t witnesses(std::uint64_t number, durable_copies::slot_numbers const& seen) const {
+    std::vector<node_id> witnesses(std::uint64_t number, durable_copies::slot_numbers const& seen) const {
         return copies_.witnesses(number, seen);
     }
     dunlin::confirmed& confirmed() { return confirmed_; }
@@ -353,6 +353,7 @@ public:
     std::size_t counted_links() const;
     bool is_linked(node_id const& node) const;
     bool is_counted(node_id const& node) const { return copies_.is_counted(node); }
+    std::vector<node_id> counted() const { return copies_.counted(); }
     std::optional<node_id> node_at(peer_number p) const;
     /// True if every peer has sent its heads, and this node has all these entries.
     bool is_level() const;

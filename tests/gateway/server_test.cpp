@@ -213,6 +213,21 @@ TEST(gateway_server, another_node_knows_the_first_answer_once_there_are_copies) 
     EXPECT_EQ(second.get(home).json().at("visits"), 1);
 }
 
+TEST(gateway_server, a_spend_waits_for_its_rights_if_the_request_asks) {
+    running first(dunlin::gateway_options(), dunlin::options().listen("127.0.0.1:0"));
+    running second(dunlin::gateway_options(), dunlin::options().listen("127.0.0.1:0").join(first.node().address()));
+    auto const deposit = first.patch(home, R"({"op":"deposit","path":"/coins","value":100})");
+    auto const token = deposit.text.substr(deposit.text.find("Dunlin-Token: ") + 14);
+    auto const waiting = home + "?wait=rights&reach=" + token.substr(0, token.find('\r'));
+    std::string const key = "Idempotency-Key: 8a3f\r\n", spend = R"({"op":"spend","path":"/coins","value":60})";
+    auto const paid = second.patch(waiting, spend, key);
+    EXPECT_EQ(paid.status(), 200) << paid.text;
+    EXPECT_EQ(second.patch(waiting, spend, key).body(), paid.body());
+    EXPECT_EQ(second.patch(waiting, spend).status(), 409) << "only 40 are left";
+    EXPECT_EQ(second.get(home).json().at("coins"), 40);
+    EXPECT_EQ(second.patch(home + "?wait=long", spend).status(), 400);
+}
+
 TEST(gateway_server, a_watch_sends_the_present_state_and_then_each_change) {
     running g;
     client c(g.address());

@@ -17,7 +17,6 @@ TEST_F(contact_with_cluster, is_unknown_before_the_roster) {
     EXPECT_TRUE(contact.has_members()) << "there may be some";
     EXPECT_FALSE(contact.hears_somebody());
     EXPECT_FALSE(contact.reaches_members());
-    EXPECT_FALSE(contact.are_most(5));
 }
 
 TEST_F(contact_with_cluster, is_complete_if_there_are_no_other_members) {
@@ -33,27 +32,17 @@ TEST_F(contact_with_cluster, is_complete_if_there_are_no_other_members) {
     EXPECT_FALSE(contact.reaches_members()) << "there is a node without a file, and no link";
 }
 
-TEST_F(contact_with_cluster, needs_more_than_half_of_the_others_for_most) {
-    contact.members_are(4, 0);
-    EXPECT_FALSE(contact.are_most(2));
-    EXPECT_TRUE(contact.are_most(3));
-    EXPECT_EQ(contact.members(), 5u);
-}
-
-TEST_F(contact_with_cluster, witnesses_moves_of_rights_only_when_the_roster_is_known) {
-    EXPECT_FALSE(contact.is_witnessed(1, {})) << "this run has no writer yet";
-    contact.own(space.machine);
-    space.machine.set_synced();
-    EXPECT_FALSE(contact.knows_witnesses());
-    EXPECT_FALSE(contact.reaches_witnesses());
-    EXPECT_FALSE(contact.is_witnessed(1, {}));
+TEST_F(contact_with_cluster, names_witnesses_only_when_it_knows_all_of_them) {
     contact.members_are(0, 0);
-    EXPECT_TRUE(contact.knows_witnesses());
-    EXPECT_TRUE(contact.reaches_witnesses());
-    EXPECT_TRUE(contact.is_witnessed(1, {})) << "there is nobody else";
+    EXPECT_FALSE(contact.witnesses()) << "this run has no writer yet";
+    contact.own(space.machine);
+    EXPECT_EQ(contact.witnesses(), std::vector<node_id>()) << "there is nobody else";
     contact.members_are(1, 0);
-    EXPECT_FALSE(contact.reaches_witnesses());
-    EXPECT_FALSE(contact.is_witnessed(1, {})) << "no node has said that it has the move";
+    EXPECT_FALSE(contact.witnesses()) << "a node without links only counts the members";
+    actions out;
+    space.machine.count(toys::node_named(1), true, out);
+    EXPECT_EQ(contact.witnesses(), std::vector{toys::node_named(1)});
+    EXPECT_TRUE(contact.witnesses_of(1, {}).empty()) << "no node has said that it has the entry";
 }
 
 TEST_F(contact_with_cluster, is_lost_until_links_from_before_a_pause_are_replaced) {

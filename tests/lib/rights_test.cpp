@@ -33,6 +33,7 @@ struct moved_rights : testing::Test {
         s.stop();
         s.start();
         s->gossip().members_are(1, 0);
+        s->gossip().count(real::writer_of(real::space::peer).node, true);
         s.meet();
         purse = &s.of<spent_purse>();
     }

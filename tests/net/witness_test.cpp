@@ -24,7 +24,7 @@ struct witnesses : testing::Test {
     }
     void durable(peer_number from, id_vector v) { t.machine.receive(from, word::durable{std::move(v)}, now, t.out); }
     std::size_t of(std::uint64_t number, std::uint64_t seen) const {
-        return t.machine.witnesses(number, {{slot, seen}});
+        return t.machine.witnesses(number, {{slot, seen}}).size();
     }
 };
 
@@ -44,7 +44,7 @@ TEST_F(witnesses, are_none_who_had_more_of_another_run_than_was_seen) {
     durable(2, {{before, 2}, {own, 1}});
     EXPECT_EQ(of(1, 3), 2u);
     EXPECT_EQ(of(1, 2), 1u);
-    EXPECT_EQ(t.machine.witnesses(1, {}), 0u);
+    EXPECT_EQ(t.machine.witnesses(1, {}).size(), 0u);
 }
 
 TEST_F(witnesses, are_none_who_had_a_run_that_is_not_known_here) {
@@ -52,13 +52,13 @@ TEST_F(witnesses, are_none_who_had_a_run_that_is_not_known_here) {
     EXPECT_EQ(of(1, 0), 0u);
     t.table.intern(copy);
     EXPECT_EQ(of(1, 0), 0u);
-    EXPECT_EQ(t.machine.witnesses(1, {{t.table.find(copy), 1}}), 1u) << "now it is known, and was seen";
+    EXPECT_EQ(t.machine.witnesses(1, {{t.table.find(copy), 1}}).size(), 1u) << "now it is known, and was seen";
     word::heads all;
     all.complete = true;
     all.durable = {{own, 1}, {copy, 2}};
     t.machine.receive(1, std::move(all), now, t.out);
-    EXPECT_EQ(t.machine.witnesses(1, {{t.table.find(copy), 1}}), 0u);
-    EXPECT_EQ(t.machine.witnesses(1, {{t.table.find(copy), 2}}), 1u);
+    EXPECT_EQ(t.machine.witnesses(1, {{t.table.find(copy), 1}}).size(), 0u);
+    EXPECT_EQ(t.machine.witnesses(1, {{t.table.find(copy), 2}}).size(), 1u);
 }
 
 // A witness reports on all runs of a node in one message. So the report describes a single moment.

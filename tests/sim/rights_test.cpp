@@ -167,6 +167,221 @@ TEST(rights, of_two_processes_from_one_copy_one_moves_at_a_time) {
     }
 }
 
+/// Three members that have been running for a while. Node 0 has 1,000 rights, most of them in its reserve.
+struct three_members : cluster {
+    explicit three_members(std::uint64_t s, adjuster const& adjust = {}) : cluster(3, s, adjust) {
+        deposit(*this, 0, 1000);
+        advance(5s);
+    }
+};
+
+TEST(rights, with_one_of_three_down_the_others_use_their_reserves_and_give) {
+    for (std::size_t spender : {0, 1}) {
+        three_members c(seed(440));
+        c.kill(2);
+        c.advance(1min);
+        EXPECT_EQ(spend(c, spender, 600, 2s), answer::spent);
+        EXPECT_EQ(spend(c, 1 - spender, 400, 2s), answer::spent);
+    }
+}
+
+TEST(rights, move_while_the_members_restart_one_after_the_other) {
+    three_members c(seed(441));
+    for (std::size_t down : {1, 2, 1, 2}) {
+        c.stop(down);
+        EXPECT_EQ(spend(c, 3 - down, 150, 2s), answer::spent) << "node " << down << " is down";
+        c.restart(down);
+        c.advance(2s);
+    }
+    EXPECT_EQ(spend(c, 2, 400), answer::spent);
+}
+
+TEST(rights, a_run_stays_confirmed_when_earlier_runs_are_closed) {
+    cluster c(3, seed(442), {}, false);
+    c.close_runs(1, 1min);
+    for (std::size_t i = 0; i < 3; ++i) c.restart(i);
+    deposit(c, 0, 1000);
+    c.advance(2s);
+    c.stop(0);
+    c.restart(0);
+    c.advance(10min);
+    ASSERT_GT(c.node(0).space("main").body()->known().closed().closing(), 0U);
+    c.kill(2);
+    EXPECT_EQ(spend(c, 0, 1000, 2s), answer::spent);
+}
+
+TEST(rights, a_run_that_starts_while_a_member_is_down_needs_that_member) {
+    three_members c(seed(443));
+    c.kill(2);
+    c.stop(0);
+    c.restart(0);
+    EXPECT_EQ(spend(c, 0, 1, 5s), answer::timed_out) << "its file may be old";
+    c.restart(2);
+    c.advance(20s);
+    c.kill(1);
+    EXPECT_EQ(spend(c, 0, 1000, 5s), answer::spent);
+}
+
+// Only node 1 has witnessed the spend. The restored node reaches the other members, also one that has joined since.
+TEST(rights, that_half_have_witnessed_are_not_spent_again_after_a_restore) {
+    for (bool has_new_member : {false, true}) {
+        cluster c(4, seed(444), {}, false);
+        for (std::size_t i = 0; i < 3; ++i) c.restart(i);
+        deposit(c, 0, 1000);
+        c.advance(5s);
+        c.stop(0);
+        auto backup = c.disk(0).contents();
+        c.restart(0);
+        c.advance(5s);
+        c.kill(2);
+        ASSERT_EQ(spend(c, 0, 1000, 2s), answer::spent);
+        c.advance(1s);
+        c.kill(0);
+        c.kill(1);
+        c.disk(0).load(backup);
+        c.restart(2);
+        c.restart(0);
+        if (has_new_member) c.restart(3);
+        c.advance(20s);
+        EXPECT_EQ(spend(c, 0, 500, 20s), answer::timed_out) << has_new_member;
+    }
+}
+
+TEST(rights, move_again_when_a_member_that_is_gone_was_replaced_and_removed) {
+    cluster c(4, seed(445), {}, false);
+    for (std::size_t i = 0; i < 3; ++i) c.restart(i);
+    deposit(c, 0, 1000);
+    c.advance(5s);
+    auto const gone = c.node(2).id();
+    c.kill(2);
+    c.stop(0);
+    c.restart(0);
+    c.restart(3);
+    c.advance(20s);
+    c.run(0, [gone](dunlin::node& n) -> awaitable<void> { co_await n.remove(gone); });
+    c.advance(20s);
+    c.kill(3);
+    EXPECT_EQ(spend(c, 0, 1000, 5s), answer::spent);
+}
+
+// The giver has a part in its pocket and a part in its reserve, so two gifts come, one right after the other.
+TEST(rights, of_a_miss_come_within_a_few_round_trips) {
+    for (auto s = seed(460), end = s + 8; s < end; ++s) {
+        three_members c(s);
+        EXPECT_FALSE(try_spend(c, 1, 500));
+        c.advance(20ms);
+        EXPECT_TRUE(try_spend(c, 1, 500)) << "seed " << s;
+    }
+}
+
+TEST(rights, a_node_that_keeps_spending_is_seldom_refused) {
+    for (auto pause : {20ms, 300ms, 2000ms}) {
+        cluster c(3, seed(446));
+        deposit(c, 0, 100);
+        c.advance(5s);
+        int refused = 0;
+        for (int sold = 0; sold < 90; c.advance(pause)) {
+            try_spend(c, 1, 1) ? ++sold : ++refused;
+            ASSERT_LE(refused, 2) << sold << " are sold, one every " << pause.count() << " ms";
+        }
+    }
+}
+
+struct order {
+    dunlin::counter items;
+};
+DUNLIN_OBJECT(order, items)
+
+/// Spends `each` twice, and counts that in the order.
+awaitable<answer> ordering(dunlin::node& node, std::int64_t each, nanoseconds deadline, int* attempts) {
+    dunlin::ref<purse> p = co_await node.open<purse>("p");
+    dunlin::ref<order> o = co_await node.open<order>("o");
+    auto pay = [&] {
+        ++*attempts;
+        o->items += 1;
+        return p->balance.try_spend(each) && p->balance.try_spend(each);
+    };
+    try {
+        auto made = co_await node.spend(deadline, pay);
+        co_return made ? answer::spent : answer::insufficient;
+    } catch (boost::system::system_error const& e) {
+        if (e.code() != dunlin::node_errc::timed_out) throw;
+        co_return answer::timed_out;
+    }
+}
+answer place_order(cluster& c, std::size_t i, std::int64_t each, nanoseconds deadline = 5s) {
+    int attempts = 0;
+    return c.run(i, [&](dunlin::node& node) { return ordering(node, each, deadline, &attempts); });
+}
+std::int64_t ordered(cluster& c, std::size_t i) {
+    return c.run(i, [](dunlin::node& node) -> awaitable<std::int64_t> {
+        dunlin::ref<order> o = co_await node.open<order>("o");
+        co_return o->items.value();
+    });
+}
+
+TEST(spend_in_atomic, waits_for_the_rights_of_all_its_spends_and_makes_its_changes_once) {
+    three_members c(seed(450));
+    EXPECT_EQ(place_order(c, 1, 450), answer::spent);
+    EXPECT_EQ(place_order(c, 2, 51), answer::insufficient);
+    EXPECT_EQ(place_order(c, 2, 50), answer::spent);
+    ASSERT_SETTLES(c);
+    EXPECT_EQ(value(c, 0), 0);
+    EXPECT_EQ(ordered(c, 0), 2);
+}
+
+TEST(spend_in_atomic, changes_nothing_if_the_deadline_passes) {
+    three_members c(seed(451));
+    c.partition({1}, {0, 2});
+    EXPECT_EQ(place_order(c, 1, 1, 0s), answer::timed_out);
+    EXPECT_EQ(place_order(c, 1, 1, 2s), answer::timed_out);
+    c.heal();
+    ASSERT_SETTLES(c);
+    EXPECT_EQ(value(c, 1), 1000);
+    EXPECT_EQ(ordered(c, 1), 0);
+}
+
+TEST(spend_in_atomic, does_not_repeat_a_function_that_refuses_for_its_own_reasons) {
+    three_members c(seed(452));
+    EXPECT_FALSE(try_spend(c, 1, 5)) << "an earlier refusal does not count";
+    int calls = 0;
+    c.run(1, [&](dunlin::node& node) -> awaitable<void> {
+        auto refuse = [&] { return ++calls == 0; };
+        auto made = co_await node.spend(5s, refuse);
+        EXPECT_FALSE(made);
+    });
+    EXPECT_EQ(calls, 1);
+}
+
+TEST(spend_in_atomic, many_callers_sell_exactly_the_stock_with_few_attempts) {
+    three_members c(seed(453));
+    std::map<answer, int> answers;
+    int attempts = 0;
+    for (std::size_t k = 0; k < 900; ++k)
+        c.spawn(k % 3, [&](dunlin::node& node) -> awaitable<void> {
+            auto how = co_await ordering(node, 1, 30s, &attempts);
+            ++answers[how];
+        });
+    c.advance(10s);
+    EXPECT_EQ(answers, (std::map<answer, int>{{answer::spent, 500}, {answer::insufficient, 400}}));
+    EXPECT_LE(attempts, 2 * 900 + 90);
+}
+
+TEST(spend_in_atomic, ends_when_the_node_stops) {
+    three_members c(seed(454));
+    c.partition({1}, {0, 2});
+    boost::system::error_code ended;
+    int attempts = 0;
+    c.spawn(1, [&](dunlin::node& node) -> awaitable<void> {
+        try {
+            co_await ordering(node, 1, 1h, &attempts);
+        } catch (boost::system::system_error const& e) { ended = e.code(); }
+    });
+    c.advance(1s);
+    c.run(1, [](dunlin::node& node) -> awaitable<void> { co_await node.stop(); });
+    EXPECT_EQ(ended, dunlin::node_errc::stopped);
+}
+
 TEST(rights, an_object_whose_rights_are_elsewhere_is_not_erased) {
     cluster c(2, seed(411));
     deposit(c, 0, 10);

@@ -107,6 +107,43 @@ TEST(stranded, rights_can_be_spent_after_one_closing) {
     }
 }
 
+void release_at_once(std::size_t, dunlin::options& o) { o.release_after_crash(true); }
+
+TEST(stranded, rights_are_counted_until_they_are_free) {
+    closing_soon c(seed(3330));
+    c.strand();
+    EXPECT_EQ(c.node(0).stats().spaces.at(0).rights_stranded, 100U);
+    EXPECT_EQ(boost::json::parse(c.node(0).status()).at_pointer("/spaces/main/stranded/first/0/key"), "p");
+    c.close();
+    EXPECT_EQ(c.node(0).stats().spaces.at(0).rights_stranded, 0U);
+    c.spend_and_restore();
+    c.close();
+    EXPECT_EQ(c.node(0).stats().spaces.at(0).rights_withheld, 100U);
+}
+
+TEST(release_after_crash, frees_the_pocket_without_a_closing_and_only_once) {
+    for (std::size_t spender : {0, 1}) {
+        closing_soon c(seed(3331), release_at_once);
+        c.strand();
+        ASSERT_EQ(c.closings(), 0U);
+        EXPECT_EQ(c.stranded(1), 0);
+        EXPECT_EQ(spend(c, spender, 60, 2s), answer::spent);
+        c.renew(0);
+        for (int k = 0; k < 3; ++k) c.close();
+        ASSERT_SETTLES(c);
+        EXPECT_EQ(spend(c, 0, 40), answer::spent);
+        c.advance(2s);
+        EXPECT_EQ(available(c, 0) + available(c, 1), 0);
+        EXPECT_FALSE(try_spend(c, 0, 1));
+    }
+}
+
+TEST(release_after_crash, frees_nothing_after_a_restore) {
+    closing_soon c(seed(3332), release_at_once);
+    c.spend_and_restore();
+    for (std::size_t i : {0, 1}) EXPECT_EQ(spend(c, i, 1, 5s), answer::timed_out);
+}
+
 TEST(stranded, rights_are_not_spent_twice_after_a_restore) {
     closing_soon c(seed(3302));
     c.spend_and_restore();
@@ -274,7 +311,7 @@ TEST(withheld, rights_of_a_snapshot_are_released_without_spends_that_have_two_co
 // Node 0 spends, is cut off, crashes and gets backups of its stopped self. Every spend that it has saved counts.
 TEST(heavy_withheld, rights_keep_saved_spends_within_the_deposits_in_random_histories) {
     for (auto s = seed(3320), end = s + 3; s < end; ++s) {
-        closing_soon c(s);
+        closing_soon c(s, [s](std::size_t, dunlin::options& o) { o.release_after_crash(s % 2); });
         std::mt19937 random(s);
         std::int64_t deposited = 0, spent = 0;
         auto pay = [&](std::size_t i, std::int64_t n, nanoseconds deadline) {

@@ -42,6 +42,7 @@ const spaceTable = () => table("Spaces", [
     {title: "Memory", text: (s) => bytesText(s.memory_bytes), number: true},
     {title: "Changes made here", text: (s) => numberText(s.changes_made), number: true},
     {title: "Received", text: (s) => numberText(s.changes_received), number: true},
+    {title: "Stranded rights", text: (s) => numberText(s.rights_stranded + s.rights_withheld), number: true},
 ], (s) => s.name)
 
 function figure(label, valueOf, meterOf, markOf) {

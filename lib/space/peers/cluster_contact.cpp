@@ -45,10 +45,10 @@ bool cluster_contact::reaches_members() const {
     return (links() || guests_ == 0) && machine_->counted_links() >= *others_ && machine_->is_level();
 }
 
-bool cluster_contact::is_witnessed(std::uint64_t number,
-                                   std::vector<std::pair<std::uint32_t, std::uint64_t>> const& seen) const {
-    if (!machine_) return false;
-    return has_members() ? are_most(machine_->witnesses(number, seen)) : machine_->synced();
+std::optional<std::vector<node_id>> cluster_contact::witnesses() const {
+    if (!others_ || !machine_) return std::nullopt;
+    auto all = machine_->counted();
+    return all.size() == *others_ ? std::optional(std::move(all)) : std::nullopt;
 }
 
 } // namespace dunlin

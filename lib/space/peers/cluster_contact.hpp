@@ -25,6 +25,8 @@ public:
     void link_closed(peer_number p);
     std::size_t links() const { return links_.size(); }
     std::vector<peer_number> const& peers() const { return links_; }
+    /// True if the roster is known, and this node has caught up with the cluster.
+    bool is_synced() const { return others_ && machine_ && machine_->synced(); }
     /// A peer that the failure detector suspects is not reached.
     void suspect(peer_number p, bool is);
 
@@ -45,17 +47,15 @@ public:
     bool hears_somebody() const;
     bool is_linked(node_id const& node) const { return machine_ && machine_->is_linked(node); }
 
-    // ---- the members with a file, as witnesses of moves of rights (rights.hpp)
-    bool knows_witnesses() const { return is_synced(); }
-    /// True if enough witnesses are linked, so that rights in the reserve can be moved out again.
-    bool reaches_witnesses() const { return machine_ && are_most(machine_->counted_links()); }
-    /// True if enough witnesses have the move in our entry `number` on disk. Then no other run of this node can move
-    /// the same rights. `seen` has, for each other run of this node, the last entry known when the move began.
-    bool is_witnessed(std::uint64_t number, std::vector<std::pair<std::uint32_t, std::uint64_t>> const& seen) const;
+    // ---- the members with a file, as witnesses of moves of rights (move_witnesses.hpp)
+    /// The other members, sorted. Nothing if they are not known, or if the node has no links and so knows no ids.
+    std::optional<std::vector<node_id>> witnesses() const;
+    /// Those that have witnessed our entry `number` (durable_copies.hpp).
+    std::vector<node_id> witnesses_of(std::uint64_t number, durable_copies::slot_numbers const& seen) const {
+        return machine_ ? machine_->witnesses(number, seen) : std::vector<node_id>();
+    }
     /// True if this node may give rights to `node`.
     bool is_near(node_id const& node) const { return machine_ && machine_->is_near(node); }
-    /// True if `nodes` is more than half of the other members with a file, or if there are no such members.
-    bool are_most(std::size_t nodes) const { return others_ && (*others_ == 0 || nodes > *others_ / 2); }
 
 private:
     heads const& known_;
@@ -64,9 +64,6 @@ private:
     std::size_t guests_ = 0;
     awake awake_;
     std::vector<peer_number> links_, distrusted_, suspected_;
-
-    /// True if the roster is known, and this node has caught up with the cluster.
-    bool is_synced() const { return others_ && machine_ && machine_->synced(); }
 };
 
 } // namespace dunlin

@@ -29,6 +29,11 @@ struct thing {
 };
 DUNLIN_OBJECT(thing, n, text, note)
 
+struct purse {
+    dunlin::bounded_counter coins;
+};
+DUNLIN_OBJECT(purse, coins)
+
 /// The fault that the test injects while a coroutine of the gateway is suspended.
 enum class event { none, stop, destroy, clients_leave, fails, is_aborted, no_memory };
 

@@ -80,17 +80,22 @@ awaitable<bool> scene::read(tcp::socket& s, std::string what, std::size_t times)
 /// Sends one request of each kind that makes the gateway wait. Then reads until the gateway closes the connection.
 awaitable<bool> scene::asks(tcp::socket& s) {
     co_await connect(s);
+    if (auto const p = node_->local<purse>("p"); !p->coins.value()) {
+        p->coins.deposit(3);
+        p->coins.put_back(3); // so the first spend has to wait
+    }
     std::string const key = "Idempotency-Key: " + std::to_string(chance_.next()) + "\r\n";
     std::string const token = "Dunlin-Token: " + node_->seal().token() + "\r\n";
-    auto all = request("GET", small, {}, token) + request("PATCH", small, add, token) + request("GET", "/parts") +
-               request("GET", "/inspector/node") + request("PATCH", small, add) +
-               request("PATCH", small + "?copies=2&deadline=20", add) + request("PATCH", small, add, key) +
-               request("PATCH", small, add, key) + request("GET", "/v1/main/thing/none") +
-               request("GET", "/v1/main/thing") + request("GET", "/v1/main") +
-               request("GET", "/v1/main/thing?order=n") + request("GET", "/rest") +
-               request("GET", "/v1/side/thing/small") + request("GET", "/v1", {}, "Connection: close\r\n");
+    auto all =
+        request("PATCH", "/v1/main/purse/p?wait=rights&deadline=20", R"({"op":"spend","path":"/coins","value":1})") +
+        request("GET", small, {}, token) + request("PATCH", small, add, token) + request("GET", "/parts") +
+        request("GET", "/inspector/node") + request("PATCH", small, add) +
+        request("PATCH", small + "?copies=2&deadline=20", add) + request("PATCH", small, add, key) +
+        request("PATCH", small, add, key) + request("GET", "/v1/main/thing/none") + request("GET", "/v1/main/thing") +
+        request("GET", "/v1/main") + request("GET", "/v1/main/thing?order=n") + request("GET", "/rest") +
+        request("GET", "/v1/side/thing/small") + request("GET", "/v1", {}, "Connection: close\r\n");
     co_await send(s, all);
-    bool answered = co_await read(s, "HTTP/1.1 ", 15);
+    bool answered = co_await read(s, "HTTP/1.1 ", 16);
     char byte[1];
     for (boost::system::error_code ec; !ec;) {
         auto [failed, n] = co_await s.async_read_some(asio::buffer(byte), asio::as_tuple(asio::use_awaitable));
