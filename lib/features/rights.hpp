@@ -162,6 +162,7 @@ private:
         std::int64_t held = 0;   // rights in the pocket for atomics that are about to run
         bool busy = false;       // the account is in busy_
         bool has_wished = false; // this run has a wish that it has not withdrawn
+        bool has_given = false;  // since its last wish
         bool early = false;      // idle, but rights cannot go back to the reserve until the witnesses are known
         /// `touched`: when the program last used the counter. `settled`: when settle() last ran. `wished`: when this
         /// run last wished. `retry`: the earliest time for the next move. `wish_seen`: when an open wish of another

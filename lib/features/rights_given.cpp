@@ -28,19 +28,25 @@ void rights::wish(account& a, std::int64_t lacking) {
     auto elsewhere = wide_int(c.value()) - c.available() - here;
     auto more = saturated(std::min<wide_int>(lacking - here, elsewhere));
     auto now = time_.steady_now();
-    if (more > 0 ? now < a.wished + a.pause : now < a.wished + first_pause) return;
-    if (more <= 0) return void(a.pause = 0ms);
+    if (more <= 0) {
+        if (now >= a.wished + first_pause) a.pause = 0ms;
+        return;
+    }
     std::int64_t wanted = 0, received = 0;
     for (auto& s : c.shares()) {
         if (s.at.slot() == self_) wanted = s.wanted;
         received = saturated(wide_int(received) + s.given_to(self_));
     }
+    // A wish that was fulfilled may be followed at once. But not after a gift, or two nodes would pass the same rights
+    // back and forth at full speed.
+    if (now < a.wished + a.pause && (wanted > received || a.has_given)) return;
     // If an earlier wish already asks for enough, perhaps no node has received it. Then wish for just 1 more, so that a
     // new entry repeats the wish.
     bool again = wide_int(wanted) - received >= more;
     c.want(again ? 1 : saturated(wide_int(more) + received - wanted));
     a.wished = now;
     a.has_wished = true;
+    a.has_given = false;
     a.pause = std::clamp<std::chrono::milliseconds>(again ? a.pause * 2 : a.pause, first_pause, pause_max);
     turns_.seal();
 }
@@ -121,6 +127,7 @@ void rights::give(account& a) {
     // need the same rights would pass them back and forth for ever.
     if (!gifts.empty()) {
         a.level = std::min(a.level, c.available());
+        a.has_given = true;
         turns_.seal();
     }
     bool has_any = c.available() > 0 || reserve(a) > 0;

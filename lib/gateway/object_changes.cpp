@@ -209,12 +209,18 @@ private:
         try {
             made = space_.atomic([&] { change_and_keep(); });
         } catch (boost::system::system_error const& e) {
-            bool const lacks_rights = e.code() == crdt_errc::too_few_rights;
-            if (lacks_rights && waiting && waiting->after_attempt() == rights_wait::advice::wait) return std::nullopt;
+            if (e.code() != crdt_errc::too_few_rights) throw;
+            auto const next = waiting ? waiting->after_attempt() : rights_wait::advice::give_up;
+            if (next == rights_wait::advice::wait) return std::nullopt;
+            auto const why =
+                next == rights_wait::advice::too_late
+                    ? boost::system::system_error(
+                          e.code(), "the counter is high enough, but its rights did not arrive before the deadline")
+                    : e;
             // With an Idempotency-Key, store a too_few_rights error as the answer, so that a repeated request gets it
             // too. Other errors are not stored: they recur anyway if the request is repeated.
-            if (!keeps_ || !lacks_rights) throw;
-            a.problem(e);
+            if (!keeps_) throw boost::system::system_error(why);
+            a.problem(why);
             made = space_.atomic([&] { kept_.keep(a); });
         }
         if (keeps_) c_.s.kept.add(reply_keeper::size_of(a), now);

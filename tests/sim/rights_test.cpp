@@ -275,7 +275,7 @@ TEST(rights, of_a_miss_come_within_a_few_round_trips) {
 }
 
 TEST(rights, a_node_that_keeps_spending_is_seldom_refused) {
-    for (auto pause : {20ms, 300ms, 2000ms}) {
+    for (auto pause : {10ms, 300ms, 2000ms}) {
         cluster c(3, seed(446));
         deposit(c, 0, 100);
         c.advance(5s);
@@ -328,6 +328,22 @@ TEST(spend_in_atomic, waits_for_the_rights_of_all_its_spends_and_makes_its_chang
     ASSERT_SETTLES(c);
     EXPECT_EQ(value(c, 0), 0);
     EXPECT_EQ(ordered(c, 0), 2);
+}
+
+// Each attempt ends at the first refusal, so the node learns only step by step how much it needs.
+TEST(spend_in_atomic, fetches_the_rights_of_many_small_spends_without_pauses) {
+    three_members c(seed(458));
+    c.run(1, [](dunlin::node& node) -> awaitable<void> {
+        dunlin::ref<purse> p = co_await node.open<purse>("p");
+        auto pay = [&] {
+            int paid = 0;
+            while (paid < 50 && p->balance.try_spend(20)) ++paid;
+            return paid == 50;
+        };
+        auto made = co_await node.spend(500ms, pay);
+        EXPECT_TRUE(made);
+    });
+    EXPECT_EQ(value(c, 1), 0);
 }
 
 TEST(spend_in_atomic, changes_nothing_if_the_deadline_passes) {
