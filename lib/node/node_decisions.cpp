@@ -82,7 +82,11 @@ void node_body::drop_decisions() {
 }
 
 std::optional<decision_stats> node_body::decision_figures() const {
-    return decisions_ ? std::optional(decisions_->stats()) : std::nullopt;
+    if (!decisions_) return std::nullopt;
+    auto figures = decisions_->stats();
+    // Another space may have found the file outdated. The restart then begins empty, so nobody may rely on this disk.
+    figures.is_ready = figures.is_ready && readiness() != readiness::needs_restart;
+    return figures;
 }
 
 std::uint64_t node_body::next_job_stamp() {

@@ -271,6 +271,12 @@ void run_histories(std::uint64_t count) {
 }
 
 TEST(decision_histories, break_no_promise) { run_histories(6); }
+// A restored voter is outdated only in the space `main`. It must not seem ready, or the other voter is restored too.
+TEST(decision_histories, break_no_promise_if_a_voter_is_about_to_lose_its_file) {
+    history_counts counts;
+    decision_history(200'750, counts).run();
+    EXPECT_GT(counts.old_files, 1U);
+}
 TEST(heavy_decision_histories, break_no_promise) { run_histories(200); }
 
 } // namespace
