@@ -61,7 +61,7 @@ void rights::moved(object& o) {
     each_counter(o, [&](bounded_counter& c, std::uint64_t place) {
         if (!c.has_notified()) return;
         auto a = find_or_make(o, c, place);
-        if (auto lack = c.take_lack(); lack && turns_.in_atomic()) note_refusal({&o, place}, lack);
+        if (auto lack = c.take_lack(); lack && turns_.in_atomic()) note_refusal({a ? &o : nullptr, place}, lack);
         if (!a) return void(c.take_missed());
         a->touched = time_.steady_now();
         make_busy(*a, {&o, place});

@@ -5,6 +5,7 @@
 
 namespace dunlin {
 
+/// `name` has no object if the counter got no account, because nothing pins the object then.
 void rights::note_refusal(counter_name const& name, std::int64_t lack) {
     constexpr std::size_t refusals_max = 64;
     if (refusals_.size() < refusals_max) refusals_.push_back({name, lack});
@@ -14,7 +15,7 @@ void rights::note_refusal(counter_name const& name, std::int64_t lack) {
 /// pocket now, and what it lacked.
 rights::refusal_in_atomic const* rights::open_refusal() const {
     for (auto const& r : refusals_) {
-        auto it = accounts_.find(r.name);
+        auto it = r.name.of ? accounts_.find(r.name) : accounts_.end();
         if (it == accounts_.end() || !gossip_.synced()) return &r; // without an account, the wait reports the overload
         auto const& c = *it->second.counter;
         if (c.value() >= wide_int(c.available()) + r.lack) return &r;
@@ -27,7 +28,7 @@ void rights::meet_refusal(instant until, spend_handler handler) {
     if (stopped_) return end(s, context_.stop_reason, dot());
     auto const* refused = open_refusal();
     if (!refused) return end(s, {}, dot());
-    auto it = accounts_.find(refused->name);
+    auto it = refused->name.of ? accounts_.find(refused->name) : accounts_.end();
     if (it == accounts_.end()) return end(s, node_errc::overloaded, dot());
     s.amount = saturated(wide_int(it->second.counter->available()) + refused->lack);
     enqueue(it->second, it->first, std::move(s));
