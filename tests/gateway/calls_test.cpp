@@ -1,6 +1,7 @@
 // Claims, sequences, stock, owners and jobs over HTTP: they are those of the program, and only for clients it allows.
 #include "../lib/folder.hpp"
 #include "watcher.hpp"
+#include <fstream>
 
 namespace gateway_calls {
 using namespace gateway_test;
@@ -159,9 +160,12 @@ TEST(gateway_calls, a_repeated_push_adds_nothing_even_if_the_job_is_gone) {
 
 TEST(gateway_calls, a_push_is_answered_when_the_job_is_in_the_file) {
     dunlin::test::temporary_folder const folder;
-    running g(serving(), dunlin::options().data(folder.file()));
-    ASSERT_EQ(post(g, "queues/mails/push", R"({"payload":"in the file"})").status(), 200);
-    EXPECT_EQ(g.get("/inspector/node").json().at("save_queue_bytes"), 0);
+    running g(serving(), dunlin::options().data(folder.file()).save_delay(10s));
+    for (std::string const payload : {"the first job", "the second job"}) {
+        ASSERT_EQ(post(g, "queues/mails/push", R"({"payload":")" + payload + R"("})").status(), 200);
+        std::ifstream wal(folder.file() + "-wal", std::ios::binary);
+        EXPECT_NE(std::string(std::istreambuf_iterator<char>(wal), {}).find(payload), std::string::npos) << payload;
+    }
     auto const late = post(g, "queues/mails/push?copies=2&deadline=1", R"({"payload":""})");
     EXPECT_EQ(late.status(), 503);
     EXPECT_TRUE(late.has("dunlin.node.timed_out") && late.has("Only with an Idempotency-Key")) << late.text;
