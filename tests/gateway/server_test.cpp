@@ -228,6 +228,19 @@ TEST(gateway_server, a_spend_waits_for_its_rights_if_the_request_asks) {
     EXPECT_EQ(second.patch(home + "?wait=long", spend).status(), 400);
 }
 
+TEST(gateway_server, a_spend_whose_rights_are_away_says_that_its_deadline_has_passed) {
+    dunlin::test::temporary_folder folder;
+    auto with_file = [&](char const* name) { return dunlin::options().listen("127.0.0.1:0").data(folder.file(name)); };
+    std::optional<running> first(std::in_place, dunlin::gateway_options(), with_file("first.db"));
+    running second(dunlin::gateway_options(), with_file("second.db").join(first->node().address()));
+    ASSERT_EQ(first->patch(home + "?copies=2", R"({"op":"deposit","path":"/coins","value":100})").status(), 200);
+    first.reset();
+    auto const late = second.patch(home + "?wait=rights&deadline=1", R"({"op":"spend","path":"/coins","value":60})");
+    EXPECT_EQ(late.status(), 409);
+    EXPECT_TRUE(late.has("did not arrive before the deadline")) << late.text;
+    EXPECT_EQ(second.get(home).json().at("coins"), 100);
+}
+
 TEST(gateway_server, a_watch_sends_the_present_state_and_then_each_change) {
     running g;
     client c(g.address());

@@ -1,8 +1,10 @@
 // Texts for people: alarm lines, explained errors, and suggestions for a misspelt environment variable.
 #include <boost/system/errc.hpp>
+#include <boost/system/system_error.hpp>
 #include <dunlin/lib/error.hpp>
 #include <dunlin/lib/figures/alarm_lines.hpp>
 #include <dunlin/lib/node/environment.hpp>
+#include <dunlin/lib/options.hpp>
 #include <dunlin/net/error.hpp>
 #include <dunlin/net/explain.hpp>
 #include <gtest/gtest.h>
@@ -147,6 +149,18 @@ TEST(environment, tells_what_was_meant_by_a_misspelt_variable) {
         {"DUNLN_MEMORY", "DUNLIN_MEMORY"},       {"DUNLIN_SYNC", "DUNLIN_SYNC_DEADLINE"},
         {"DUNLIN_REMOVE", "DUNLIN_REMOVE_AFTER"}};
     for (auto& [written, meant] : slips) EXPECT_EQ(meant_variable(written), meant) << written;
+}
+
+TEST(environment, switches_the_release_after_a_crash_on_and_off) {
+    auto with = [](char const* value) {
+        ::setenv("DUNLIN_RELEASE_AFTER_CRASH", value, 1);
+        return options::from_env().release_after_crash();
+    };
+    EXPECT_TRUE(with("1"));
+    EXPECT_FALSE(with("0"));
+    EXPECT_THROW(with("yes"), boost::system::system_error);
+    EXPECT_FALSE(with(""));
+    ::unsetenv("DUNLIN_RELEASE_AFTER_CRASH");
 }
 
 TEST(environment, has_variables_of_others_that_are_no_mistake) {

@@ -109,6 +109,18 @@ TEST(metrics, have_names_from_users_as_they_are_and_escaped) {
     EXPECT_EQ(promtool("check metrics <", text), "");
 }
 
+TEST(metrics, tell_stranded_rights_from_withheld_ones) {
+    dunlin::node_stats s;
+    auto& space = s.spaces.emplace_back();
+    space.name = "main";
+    space.rights_stranded = 25;
+    space.rights_withheld = 7;
+    auto text = dunlin::metrics_text(s);
+    for (auto line : {"dunlin_stranded_rights{space=\"main\",until=\"closing\"} 25\n",
+                      "dunlin_stranded_rights{space=\"main\",until=\"release\"} 7\n"})
+        EXPECT_NE(text.find(line), text.npos) << line << "is missing in\n" << text;
+}
+
 TEST(metrics, of_a_node_are_accepted_by_promtool) {
     NEEDS_PROMTOOL();
     EXPECT_EQ(promtool("check metrics <", text_of_a_node()), "");
