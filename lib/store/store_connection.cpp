@@ -31,6 +31,13 @@ int store_connection::prepare_all() {
         {list_type, "SELECT h FROM object INDEXED BY object_type WHERE type = ?3 AND h > ?1 AND h <= ?2 ORDER BY h"},
         {next_type, "SELECT type FROM object INDEXED BY object_type WHERE type > ? ORDER BY type LIMIT 1"},
         {count_type, "SELECT count(*) FROM object INDEXED BY object_type WHERE type = ?3 AND h > ?1 AND h <= ?2"},
+        // Without COLLATE, SQLite searches only for the type, and then scans its entries.
+        {index_after, "SELECT type, h FROM object INDEXED BY object_type WHERE (type, h) > (?1, ?2 COLLATE BINARY) "
+                      "ORDER BY type, h LIMIT 2"},
+        {index_before,
+         "SELECT type, h FROM object INDEXED BY object_type WHERE type = ?1 AND h <= ?2 ORDER BY h DESC LIMIT 2"},
+        {index_before_type,
+         "SELECT type, h FROM object INDEXED BY object_type WHERE type < ?1 ORDER BY type DESC, h DESC LIMIT 2"},
         {list_due, "SELECT ends, h FROM object INDEXED BY object_ends WHERE ends IS NOT NULL AND (ends, h) > (?1, ?2) "
                    "AND ends < ?3 AND h BETWEEN ?4 AND ?5 ORDER BY ends, h LIMIT ?6"},
         {object_ids, "SELECT h FROM object NOT INDEXED WHERE h > ?1 ORDER BY h LIMIT ?2"},

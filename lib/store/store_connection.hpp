@@ -86,6 +86,7 @@ struct store_connection : store_handle {
     store_statement object_names, object_read, object_insert, object_update, object_erase;
     store_statement part_insert, part_read, part_erase, part_erase_all;
     store_statement list_all, list_type, next_type, count_type, list_due, object_at, object_ids;
+    store_statement index_after, index_before, index_before_type;
     store_statement space_put, name_put, name_erase, meta_put, meta_erase, space_erase, object_parts;
     store_statement quarantine_put, quarantine_erase;
     store_statement all_pages, free_pages;

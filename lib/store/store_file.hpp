@@ -220,6 +220,7 @@ private:
     object_state read_object(std::int64_t window, std::uint32_t type, bytes_view key,
                              std::vector<object_copy>& damaged);
     list_page list_type(list_query const& query, std::vector<object_copy>& damaged);
+    list_page list_index(list_query const& query, std::vector<object_copy>& damaged, bool& is_sure);
     list_page list_all(list_query const& query, std::vector<object_copy>& damaged);
     list_page list_table(list_query const& query, std::vector<object_copy>& damaged, std::vector<std::uint32_t>& types,
                          bool& alike);

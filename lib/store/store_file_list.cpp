@@ -1,5 +1,6 @@
 // Store file list: lists objects page by page, in the order of their hashes. Also lists the objects that have a
 // deadline.
+#include "index_check.hpp"
 #include "store_connection.hpp"
 #include "store_file.hpp"
 #include "store_format.hpp"
@@ -7,6 +8,7 @@
 #include <boost/assert.hpp>
 #include <iterator>
 #include <tuple>
+#include <utility>
 
 namespace dunlin {
 
@@ -36,9 +38,21 @@ std::vector<due_item> store_file::due(due_query const& query) {
     return all;
 }
 
+static std::int64_t before_first(list_query const& query) {
+    return query.after < 0 ? window_of(query.space, 0) - 1 : window_of(query.space, std::uint64_t(query.after)) | 3;
+}
+
+static std::size_t bytes_of(std::vector<list_item> const& items) {
+    std::size_t bytes = 0;
+    for (auto& item : items) bytes += item.key.size() + item.object.state.size() + item.object.deltas.size();
+    return bytes;
+}
+
 /// Adds the row to the page, or to `damaged`. False: the page is full.
 bool store_file::list_row(list_query const& query, object_row const& row, bool sound, list_page& page,
                           std::vector<object_copy>& damaged) {
+    // A search that met a damaged id can start too early. The listing would then never end.
+    if (sound && row.h <= before_first(query)) return true;
     auto hash = hash_of(row.h);
     bool full = page.items.size() >= query.count_max || page.bytes >= query.bytes_max;
     if (full && !page.items.empty() && page.items.back().hash != hash) return false;
@@ -77,37 +91,62 @@ list_page store_file::list(list_query const& query) {
     return page;
 }
 
-static std::int64_t before_first(list_query const& query) {
-    return query.after < 0 ? window_of(query.space, 0) - 1 : window_of(query.space, std::uint64_t(query.after)) | 3;
+/// Lists one page of objects of one type. If the index may have hidden some, the page is taken from the table.
+list_page store_file::list_type(list_query const& query, std::vector<object_copy>& damaged) {
+    bool is_sure = true;
+    auto page = list_index(query, damaged, is_sure);
+    if (is_sure || !forget_pages()) return page;
+    // Only the index knows its ghosts, which have no bytes. The table shows the other damaged rows again.
+    std::erase_if(damaged, [](object_copy const& row) { return !row.bytes.empty(); });
+    auto any_type = query;
+    any_type.type = 0;
+    for (page = {}; page.items.empty() && !page.end && !broken_;) {
+        std::vector<object_copy> more;
+        page = list_all(any_type, more);
+        std::ranges::move(more, std::back_inserter(damaged));
+        if (!page.items.empty()) any_type.after = std::int64_t(page.items.back().hash);
+        std::erase_if(page.items, [&](list_item const& item) { return item.type != query.type; });
+    }
+    page.bytes = bytes_of(page.items);
+    return page;
 }
 
-list_page store_file::list_type(list_query const& query, std::vector<object_copy>& damaged) {
+/// Reads one page of the listing through the index. Sets `is_sure` to false if the index is damaged there.
+list_page store_file::list_index(list_query const& query, std::vector<object_copy>& damaged, bool& is_sure) {
     list_page page;
+    auto const first = before_first(query), last = window_of(query.space, hash_max) | 3;
+    auto reached = first;
+    is_sure = is_sound_before(*connection_, query.type, first);
     use q(connection_->list_type);
-    q.bind(1, before_first(query)).bind(2, window_of(query.space, hash_max) | 3).bind(3, query.type);
+    q.bind(1, first).bind(2, last).bind(3, query.type);
     int rc = SQLITE_ROW;
     for (bool room = true; room && !broken_ && (rc = q.step()) == SQLITE_ROW;) {
+        auto const h = q.integer(0);
+        if (h <= std::exchange(reached, h)) is_sure = false;
         use at(connection_->object_at);
-        int found = at.bind(1, q.integer(0)).step();
+        int found = at.bind(1, h).step();
         if (found != SQLITE_ROW && found != SQLITE_DONE) {
             break_with(found);
             return list_page();
         }
         if (found == SQLITE_DONE) {
-            damaged.push_back({q.integer(0), query.type, {}, {}, {}});
+            damaged.push_back({h, query.type, {}, {}, {}});
+            is_sure = false;
             continue;
         }
         auto row = object_of(at);
         bool sound = is_whole(row, at);
-        // A damaged index can lead to an intact row of another type. Skip such a row.
-        if (sound && row.type != query.type) continue;
-        room = list_row(query, row, sound, page, damaged);
+        if (sound && row.type != query.type)
+            is_sure = false;
+        else
+            room = list_row(query, row, sound, page, damaged);
     }
     if (rc != SQLITE_ROW && rc != SQLITE_DONE) {
         break_with(rc);
         return list_page();
     }
     page.end = rc == SQLITE_DONE;
+    is_sure = is_sure && is_sound_after(*connection_, query.type, reached, page.end ? last : reached);
     return page;
 }
 
@@ -184,7 +223,8 @@ list_page store_file::list_both(list_query query, std::vector<std::uint32_t> con
     auto until = all.end ? hash_max : all.items.back().hash;
     for (auto type : types) {
         query.type = type;
-        auto page = list_type(query, damaged);
+        bool is_sure = true; // not needed: the table has what the index hides
+        auto page = list_index(query, damaged, is_sure);
         if (broken_) return {};
         if (!page.end) until = std::min(until, page.items.back().hash);
         std::move(page.items.begin(), page.items.end(), std::back_inserter(all.items));
@@ -196,8 +236,7 @@ list_page store_file::list_both(list_query query, std::vector<std::uint32_t> con
     all.items.erase(twice, all.items.end());
     std::erase_if(all.items, [&](list_item const& item) { return item.hash > until; });
     all.end = until == hash_max;
-    all.bytes = 0;
-    for (auto& item : all.items) all.bytes += item.key.size() + item.object.state.size() + item.object.deltas.size();
+    all.bytes = bytes_of(all.items);
     return all;
 }
 

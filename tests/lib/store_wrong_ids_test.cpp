@@ -56,6 +56,66 @@ TEST(store_wrong_ids, in_the_index_are_reported_until_the_objects_are_known_to_b
     EXPECT_EQ(r.file.integrity_check(), "ok");
 }
 
+/// The keys of type 2 that a listing in small pages finds intact.
+std::set<std::string> listed_keys(store_file& file) {
+    std::set<std::string> keys;
+    list_query query;
+    query.space = 1;
+    query.type = 2;
+    query.count_max = 4;
+    for (bool end = false; !end;) {
+        auto page = file.list(query);
+        for (auto& item : page.items)
+            if (item.object.is == row_presence::present && !keys.insert(item.key).second) return {};
+        end = page.end || page.items.empty();
+        if (!end) query.after = std::int64_t(page.items.back().hash);
+    }
+    return keys;
+}
+
+// An entry that is out of order can lead a search astray, or end a scan early (seed 130005).
+TEST(store_wrong_ids, in_the_index_hide_no_object_from_a_listing_of_its_type) {
+    rotten r;
+    r.open();
+    std::vector<store_write> writes;
+    std::set<std::string> keys;
+    for (std::uint32_t n = 0; n < 18; ++n) {
+        auto const key = "k" + std::to_string(n);
+        auto name = named(key);
+        name.type = n < 3 ? 1 : n < 15 ? 2 : 3;
+        if (name.type == 2) keys.insert(key);
+        writes.push_back(state_write{name, "state"});
+    }
+    r.write(writes);
+    ASSERT_EQ(listed_keys(r.file), keys);
+    r.file.close();
+    std::ifstream in(r.with.path, std::ios::binary);
+    std::string const sound{std::istreambuf_iterator<char>(in), {}};
+
+    // The index has one page. After its header come the pointers to the entries, which fill the page from its end.
+    constexpr std::size_t page_bytes = store_file::page_bytes;
+    auto const page = sound.find(id_in_index("k5")) / page_bytes * page_bytes;
+    auto number_at = [&](std::size_t at) { return std::uint8_t(sound[at]) * 256u + std::uint8_t(sound[at + 1]); };
+    ASSERT_EQ(number_at(page + 3), 18u);
+    auto const pointers_end = page + 8 + 2 * writes.size(), entries = page + number_at(page + 5);
+    int listed = 0;
+    for (auto at = page + 8; at < page + page_bytes; at = at + 1 == pointers_end ? entries : at + 1)
+        for (int bit = 0; bit < 8; ++bit) {
+            auto damaged = sound;
+            damaged[at] = char(damaged[at] ^ (1 << bit));
+            std::filesystem::remove(r.with.path + "-wal");
+            std::ofstream(r.with.path, std::ios::binary) << damaged;
+            r.open();
+            auto const found = listed_keys(r.file);
+            if (!r.file.broken()) { // otherwise the caller gets an error
+                EXPECT_EQ(found, keys) << "byte " << at - page << ", bit " << bit;
+                ++listed;
+            }
+            r.file.close();
+        }
+    EXPECT_GT(listed, 1000);
+}
+
 /// Encodes a row id as SQLite does in the table (a varint).
 std::string packed(std::int64_t id) {
     std::string bytes;
