@@ -144,6 +144,9 @@ boost::system::error_code store_file::open(store_options const& options) {
     if (int rc = error ? SQLITE_OK : checked(drop_cached_wal(connection_->db))) error = meaning(rc);
     if (!error) error = check_file();
     if (!error && !options_.forget_power_loss && mixes_pages(connection_->db)) error = store_errc::damaged_file;
+    // A full disk must not keep the file closed.
+    if (int rc = error ? SQLITE_OK : checked(check_replay(connection_->db)); rc && rc != SQLITE_FULL)
+        error = meaning(rc);
     if (!error) error = set_up();
     if (!error) error = read_positions();
     if (!error) {

@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <string>
 #include <unistd.h>
+#include <utility>
 
 namespace dunlin {
 namespace {
@@ -86,6 +87,15 @@ sqlite3_file* file_of(sqlite3* database, int which) {
     return sqlite3_file_control(database, "main", which, &file) == SQLITE_OK ? file : nullptr;
 }
 
+/// Returns how many frames belong to complete commits before the first damaged frame.
+std::uint64_t sound_frames(wal& log) {
+    std::uint64_t sound = 0;
+    if (!log.begin()) return 0;
+    for (std::uint64_t n = 0; log.read(n) && log.is_whole(); ++n)
+        if (log.ends_commit()) sound = n + 1;
+    return sound;
+}
+
 /// Looks for a damaged frame in a commit that was already synced. A power cut damages only the last commit, so a
 /// damaged frame was synced if a later commit has a valid frame. If there is such damage, returns how many frames
 /// SQLite replays: those of all complete commits before the first damaged frame. Otherwise returns `none`.
@@ -139,6 +149,15 @@ bool mixes_pages(sqlite3* database) {
         if (log.load(earlier, before) && wal::content_of(before) != copied) return true;
     }
     return false;
+}
+
+int check_replay(sqlite3* database) {
+    wal log(file_of(database, SQLITE_FCNTL_JOURNAL_POINTER));
+    auto const sound = sound_frames(log);
+    if (!sound) return SQLITE_OK;
+    int frames = 0;
+    int rc = sqlite3_wal_checkpoint_v2(database, "main", SQLITE_CHECKPOINT_PASSIVE, &frames, nullptr);
+    return rc == SQLITE_OK && std::cmp_less(frames, sound) ? SQLITE_IOERR_DATA : rc;
 }
 
 } // namespace dunlin

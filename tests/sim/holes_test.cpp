@@ -282,6 +282,27 @@ TEST(holes, in_names_that_were_read_wrongly_move_no_file) {
     }
 }
 
+// The disk flips a bit in one read while SQLite replays the WAL, so SQLite stops at that frame (seed 155049).
+TEST(holes, in_a_wal_that_was_read_wrongly_take_no_saved_change) {
+    for (std::uint64_t nth = 1; nth <= 60; nth += 3) {
+        cluster c(1, seed(53), [](std::size_t, dunlin::options& o) { o.listen(""); });
+        for (int k = 0; k < 12; ++k)
+            change(
+                c, 0, "alice", [](player& p) { p.score += 1; }, true);
+        c.kill(0);
+        c.disk(0).flip_read(nth);
+        try {
+            c.restart(0);
+        } catch (boost::system::system_error const&) {
+            c.kill(0);
+            c.restart(0);
+        }
+        c.disk(0).clear_faults();
+        c.advance(5s);
+        EXPECT_EQ(score(c, 0, "alice"), 12) << "read " << nth;
+    }
+}
+
 // Log rows above the checkpoint row still contain data that a peer's state removed. A replay must not bring it back.
 namespace {
 /// Node 1 logs three objects. Then `go_away` keeps it from seeing that node 0 erases them, and `come_back` lets it
