@@ -104,6 +104,7 @@ std::set<std::uint32_t> leases::take_changed_runs() {
 void leases::draining() {
     if (!turns_.may_housekeep()) return;
     turns_.seal();
+    if (!turns_.may_housekeep()) return; // that entry has filled the log
     if (!runs_ || line(self_) <= time_.wall_now().count()) return;
     lines().leases[view_of_writer(table_.id(self_))](std::chrono::milliseconds(0));
     ended_ = true;

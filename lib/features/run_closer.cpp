@@ -65,6 +65,7 @@ void run_closer::look() {
     }
     // Each step of a closing must be an entry of its own, so earlier changes are sealed first.
     turns_.seal();
+    if (!may_step()) return; // that entry has filled the log
     steps_.take(what, seen, agreement(), context_.setup.chance->next());
     turns_.seal_and_hold(); // a crash must not undo a step that peers have seen
     if (what == closing::step::withdraw || what == closing::step::go_on) call_after_ = now + 10 * look_again;

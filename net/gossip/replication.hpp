@@ -180,7 +180,8 @@ struct replication_bounds {
     std::chrono::milliseconds state_deadline{10000}; // how long to wait for one piece of a state
     // After an incoming state transfer has begun, no entries are pulled for this long.
     std::chrono::milliseconds state_alone{30'000};
-    std::size_t state_bytes_s = 4096; // bytes per second; a slower state transfer may be given up
+    std::chrono::milliseconds withdrawal_patience{30'000}; // see await_withdrawal()
+    std::size_t state_bytes_s = 4096;                      // bytes per second; a slower state transfer may be given up
     std::size_t range_bytes = 256 << 10;
     std::size_t buffer_entries = 1024;
     std::size_t buffer_bytes = 1 << 20;
@@ -207,8 +208,9 @@ class replication {
         bool unknown_more = false; // the peer has entries of a writer that has no slot here
         /// Set if the peer has entries that this node refuses (replica::most_of()). We then do not take its state.
         bool has_refused = false;
-        instant catching_until{}; // no pushes to the peer before this time: it is catching up by pulling
-        instant not_before{};     // no pulls from the peer before this time: it was busy, or its state failed
+        instant withdrawn_since{}; // since when the peer has had entries that we refuse only because of its proposal
+        instant catching_until{};  // no pushes to the peer before this time: it is catching up by pulling
+        instant not_before{};      // no pulls from the peer before this time: it was busy, or its state failed
         // `known`: the entries that the peer has. `offered`: those that we need not announce to it any more.
         // `sent_durable`: those that we have told it are on our disk.
         version_vector known, offered, sent_durable;
@@ -421,6 +423,7 @@ private:
     id_vector have(peer const& p) const;
     bool avoided(peer const& p, writer_id const& w) const;
     bool is_refused_in_state(peer const& p, writer_id const& w, std::uint64_t number) const;
+    void await_withdrawal(peer& p, word::heads const& all, instant now, actions& out);
     peer& best_to_pull_from(peer& p);
     bool drags() const;
 

@@ -76,6 +76,7 @@ void replication::on(peer& p, word::heads& w, instant now, actions& out) {
     if (w.reply) send_heads(p, false, false, out, true);
     check_synced(p, out);
     refill(now, out);
+    if (w.complete) await_withdrawal(p, w, now, out);
     if (lacks(p)) w.complete ? pull_from(p, now, out) : pull_unless_pushed(p, is_pushed, now, out);
 }
 
@@ -88,6 +89,23 @@ bool replication::is_refused_in_state(peer const& p, writer_id const& w, std::ui
     bool lacks_own = false;
     known.table().each_run(p.node, [&](std::uint32_t s) { lacks_own = lacks_own || p.known[s] < known[s].number; });
     return lacks_own || number > space_.most_in_state_of(p.node, w);
+}
+
+/// The node that has proposed a closing withdraws it before it takes later entries of its runs. But if a copy of that
+/// node has made the proposal, the withdrawal can depend on such entries, which we refuse. Only a state brings it then.
+/// We do not hurry, because the copy may still be alive and complete the closing.
+void replication::await_withdrawal(peer& p, word::heads const& all, instant now, actions& out) {
+    auto& known = space_.known();
+    auto is_beyond_promise = [&](auto& c) {
+        return c.number > space_.most_of(c.writer) && !known.covers(c.writer, c.number) &&
+               !known.closed().contains(c.writer);
+    };
+    if (p.has_refused || p.apart || std::ranges::none_of(all.list, is_beyond_promise))
+        p.withdrawn_since = {};
+    else if (p.withdrawn_since == instant{})
+        p.withdrawn_since = now;
+    else if (now >= p.withdrawn_since + bounds_.withdrawal_patience && now >= p.not_before)
+        take_state_from(p, now, out);
 }
 
 /// Only the peer's own heads prove that it has our entries: a push may be lost, and a `same` message does not say which

@@ -142,4 +142,56 @@ TEST(rare_histories, a_damaged_row_of_the_roster_makes_no_member_look_older) {
     });
 }
 
+// Seed 150870 found this. The withdrawal depends on entries that the others have promised to refuse.
+TEST(rare_histories, a_closing_that_a_dead_twin_has_proposed_does_not_cut_the_original_off) {
+    closing_cluster c(3, seed(3404));
+    std::vector<std::size_t> by_id{0, 1, 2};
+    std::ranges::sort(by_id, {}, [&](auto i) { return c.id(i); });
+    auto const caller = by_id[0], other = by_id[1];
+    c.add(caller);
+    ASSERT_SETTLES(c);
+    c.advance(5s);
+    auto run = c.node(caller).body()->writer();
+    auto twin = c.twin(caller, c.disk(caller).contents());
+    c.partition({caller}, {});
+    c.add(caller);
+    c.advance(15s);
+    c.restart(twin);
+    c.add(twin);
+    c.disk(twin).timing.sync = 1s; // so that it dies before it completes the closing
+    auto has_promised = [&] { return c.main(other).features().closer.last_of(run).has_value(); };
+    ASSERT_TRUE(c.until(has_promised)) << c.describe();
+    c.kill(twin);
+    c.advance(5s);
+    ASSERT_TRUE(has_promised() && c.closings(other) == 0) << c.describe();
+
+    c.heal();
+    c.advance(60s);
+    ASSERT_SETTLES(c);
+    for (std::size_t i = 0; i < 3; ++i) EXPECT_EQ(score(c, i, "alice"), 3) << "node " << i;
+}
+
+// Seed 160683 found this. A step of a closing seals the program's changes first.
+TEST(rare_histories, a_step_of_a_closing_waits_if_the_turn_before_it_fills_the_log) {
+    closing_cluster c(
+        2, seed(3405), [](std::size_t, dunlin::options& o) { o.log_budget(1 << 20); }, 1h);
+    std::size_t const caller = c.id(0) < c.id(1) ? 0 : 1;
+    c.end_runs(caller, 1);
+    c.advance(5min);
+    c.run(caller, [&](dunlin::node& n) -> awaitable<void> {
+        dunlin::ref<player> one = co_await n.open<player>("one");
+        dunlin::ref<player> two = co_await n.open<player>("two");
+        for (std::size_t i = 0; i < 2; ++i) c.clock(i).jump(2h);
+        one->name = std::string(600'000, 'x');
+        two->name = std::string(600'000, 'y');
+        auto& closer = c.main(caller).features().closer;
+        EXPECT_FALSE(c.main(caller).overloaded());
+        EXPECT_NO_THROW(closer.cluster_is(closer.cluster())); // which looks for a step at once
+        EXPECT_TRUE(c.main(caller).overloaded());
+    });
+    c.advance(5min);
+    for (std::size_t i = 0; i < 2; ++i) c.clock(i).jump(2h);
+    EXPECT_TRUE(c.until([&] { return c.closings(caller) > 0; })) << c.describe();
+}
+
 } // namespace rare_histories
