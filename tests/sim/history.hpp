@@ -118,6 +118,7 @@ private:
     void release_due();
     void disk_trouble(std::size_t i);
     void rot();
+    void rot_row();
     void clock_trouble(std::size_t i);
     void copy_trouble();
     void end_twins();

@@ -27,9 +27,10 @@ struct menu {
     int weight_partition = 0, weight_heal = 8, weight_faults = 0, weight_death = 0, weight_restart = 12,
         weight_pause = 0, weight_disk = 0, weight_rot = 0, weight_clock = 0, weight_copy = 0, weight_mass = 0,
         weight_lull = 0, weight_away = 0;
-    bool by_name = false;  // all nodes join one host name, whose addresses change now and then
-    double stops = 0;      // the share of deaths that are orderly stops
-    double hits_joins = 0; // the share of the time in which a join attracts a fault
+    bool rots_rows = false; // flipped bits hit the rows of objects, which a random bit seldom does
+    bool by_name = false;   // all nodes join one host name, whose addresses change now and then
+    double stops = 0;       // the share of deaths that are orderly stops
+    double hits_joins = 0;  // the share of the time in which a join attracts a fault
     double one_way = 0.3, writes_ms = 60, open_pinned = 0.5, copies_p = 0.3;
     std::size_t memory = std::size_t(256) << 20, log_budget = std::size_t(256) << 20;
     std::chrono::milliseconds save_delay{100};
@@ -59,6 +60,8 @@ inline constexpr scenario scenarios[] = {
     {"disks", "slow, full and failing disks; power cut in the midst of writes",
      [](menu& m) { m.disks = m.deaths = true; }},
     {"rot", "bits flipped at rest and on read, at one node", [](menu& m) { m.rot = m.deaths = true; }},
+    {"rows", "bits flipped in the rows of objects, at a node that must take states",
+     [](menu& m) { m.rot = m.rots_rows = m.small = m.deaths = true; }},
     {"clocks", "wall clocks a day wrong, frozen, drifting", [](menu& m) { m.clocks = m.network = true; }},
     {"copies", "old copies put back, and two processes from one copy",
      [](menu& m) { m.copies = m.network = m.deaths = true; }},

@@ -46,6 +46,8 @@ TEST(heavy_seeds, reach_every_rare_path) {
         return names;
     };
     ASSERT_NE(missed(), "");
+    // A random bit hits a row that is then joined only once in 400 histories.
+    for (std::uint64_t s = 1; s <= 20; ++s) ASSERT_EQ(history(s, find_scenario("rows")).run(steps), "");
     for (std::uint64_t s = 501; s <= 1500 && !missed().empty(); ++s) ASSERT_EQ(history(s).run(steps), "");
     EXPECT_EQ(missed(), "");
 }

@@ -312,7 +312,19 @@ void history::disk_trouble(std::size_t i) {
     }
 }
 
+/// Flips a bit in the checksum behind each copy of a key. Then the victim is away, so that it may need a state.
+void history::rot_row() {
+    auto& d = c.disk(menu::victim);
+    auto const file = d.contents().files["node.db"];
+    auto const key = "p" + std::to_string(chance.below(what.keys));
+    note(menu::victim, "has bits flipped in a row");
+    for (auto at = file.find(key); at < file.size() && at + 12 < file.size(); at = file.find(key, at + 1))
+        d.flip_at_rest("node.db", (at + 12) * 8);
+    stay_away(menu::victim);
+}
+
 void history::rot() {
+    if (what.rots_rows) return rot_row();
     auto& d = c.disk(menu::victim);
     if (chance.happens(0.4)) {
         note(menu::victim, "reads a flipped bit");
