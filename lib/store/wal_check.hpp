@@ -25,8 +25,8 @@ int drop_cached_wal(sqlite3* database);
 /// like a flipped bit.
 bool mixes_pages(sqlite3* database);
 
-/// Checks that SQLite has replayed every sound commit of the WAL. Call it after the first read of a file, and before its
-/// first commit. Returns SQLite's code: SQLITE_IOERR_DATA if frames are missing.
+/// Checks that SQLite has replayed every sound commit of the WAL. Call it after the first read of a file, and before
+/// its first commit. Returns SQLite's code: SQLITE_IOERR_DATA if frames are missing.
 ///
 /// SQLite takes a frame that was read wrongly for the end of the WAL, and its next commit overwrites the later ones. So
 /// the WAL is read a second time. Only a checkpoint tells how many frames SQLite has, so this function makes one.
