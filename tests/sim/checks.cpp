@@ -349,15 +349,21 @@ awaitable<void> history::check_order(dunlin::node& n, std::size_t i) {
 }
 
 /// Runs `look` at node i, and retries while an object is unknown. A node finds a damaged row only when it reads the
-/// row. A peer then sends the object.
+/// row. A peer then sends the object. The same holds for a damaged page, after which the node needs a new file.
 void history::run_when_known(std::size_t i, std::function<awaitable<void>(dunlin::node&)> const& look) {
     for (int tries = 1;; ++tries) {
+        bool has_damage = false;
         try {
             return c.run(i, look);
         } catch (boost::system::system_error const& e) {
-            if (e.code() != dunlin::node_errc::object_unknown || tries == 10) throw;
+            has_damage = what.rot && i == menu::victim && e.code() == dunlin::store_errc::damaged_file;
+            if ((e.code() != dunlin::node_errc::object_unknown && !has_damage) || tries == 10) throw;
         }
         c.advance(seconds(1));
+        if (!has_damage) continue;
+        tend();
+        if (!c.settle(settle_limit)) return fail("no convergence after a damaged file was replaced\n" + c.describe());
+        c.advance(seconds(3));
     }
 }
 
