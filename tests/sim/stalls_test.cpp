@@ -41,6 +41,29 @@ TEST(stalls, a_link_that_is_made_during_a_join_carries_changes) {
     EXPECT_FALSE(c.says(0, "too old")) << c.describe();
 }
 
+// Seed 165119 found this. A peer that we hear, but that does not hear us, cannot answer `closed`.
+TEST(stalls, a_peer_that_does_not_answer_closed_is_called_too_old_only_if_it_is) {
+    closing_cluster c(2, seed(3406));
+    ASSERT_TRUE(c.close_by(1)) << c.describe();
+    auto talk_without_closed = [&](bool is_older) {
+        constexpr dunlin::peer_number peer = 999;
+        dunlin::node_id const id{9};
+        c.main(0).gossip().peer_up(peer, id, false);
+        for (int k = 0; k < 8; ++k) {
+            auto view = c.main(0).features().closer.cluster();
+            if (is_older) view.older_nodes.insert(id);
+            c.main(0).features().closer.cluster_is(view);
+            c.main(0).receive(peer, dunlin::word::heads());
+            c.advance(1s);
+        }
+        c.main(0).gossip().peer_down(peer);
+    };
+    talk_without_closed(false);
+    EXPECT_FALSE(c.says(0, "too old")) << c.describe();
+    talk_without_closed(true);
+    EXPECT_TRUE(c.says(0, "too old")) << c.describe();
+}
+
 // A node of release 0.2 drops `closed` while it joins a state, and does not ask for it again.
 TEST(stalls, a_peer_is_told_again_how_many_closings_there_are) {
     closing_cluster c(2, seed(3308));

@@ -41,6 +41,9 @@ void gossip_runner::act() {
             // A peer says that our copy of the space is too old to be joined. Ask for a state. peer_checks.cpp then
             // uses the heads of that state to check whether the peer is right.
             machine_->want_state();
+        else if (auto mute = std::get_if<event::too_old>(&a);
+                 mute && !context_.cluster.older_nodes.contains(mute->node))
+            continue; // its release knows closings, so our messages do not reach it
         else if (auto text = alarm_text(a); !text.empty())
             setup.alarm({alarm_kind::entry, text});
     }
