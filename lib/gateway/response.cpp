@@ -63,7 +63,10 @@ std::string_view response::header(std::string_view name) const {
 }
 
 void response::problem(boost::system::system_error const& e) {
-    auto text = e.code().message(), subject = subject_of(e);
+    // The node's own text has the names and addresses of its peers, which a client must not see.
+    bool const names_peers = e.code() == node_errc::no_majority;
+    auto text = names_peers ? make_error_code(node_errc::no_majority).message() : e.code().message();
+    auto subject = names_peers ? std::string() : subject_of(e);
     std::string_view name = text;
     name = name.starts_with("dunlin.") ? name.substr(0, name.find(": ")) : std::string_view();
     auto advice = name.empty() ? text : text.substr(std::min(name.size() + 2, text.size()));

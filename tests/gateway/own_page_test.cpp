@@ -1,5 +1,6 @@
 // Tests pages that the user's program adds to the gateway, and whose handlers receive the request.
 #include "fixture.hpp"
+#include <dunlin/net/explain.hpp>
 
 namespace gateway_own_page {
 using namespace gateway_test;
@@ -35,6 +36,24 @@ TEST(gateway_own_page, sees_the_whole_request) {
     EXPECT_EQ(g.get("/below").status(), 404);
     EXPECT_EQ(g.get("/fails").status(), 500);
     EXPECT_EQ(g.get("/for-all", "Origin: http://elsewhere.example\r\n").status(), 403);
+}
+
+dunlin::awaitable<void> lack_majority(dunlin::gateway_request const&, dunlin::gateway_page&) {
+    throw boost::system::system_error(
+        dunlin::reworded(dunlin::node_errc::no_majority, "these voters do not answer: 3f09c2aa at 10.0.0.7:7700"));
+    co_return;
+}
+dunlin::awaitable<void> add_page_without_majority(dunlin::gateway const& web) {
+    web.page("/goods", lack_majority);
+    co_return;
+}
+
+TEST(gateway_own_page, does_not_show_the_addresses_of_missing_voters) {
+    running g;
+    g.run(add_page_without_majority(g.web()));
+    auto const a = g.get("/goods");
+    EXPECT_EQ(a.json().at("code"), "dunlin.node.no_majority");
+    EXPECT_FALSE(a.has("10.0.0.7")) << a.text;
 }
 
 TEST(gateway_own_page, needs_a_token_unless_it_is_for_all) {
