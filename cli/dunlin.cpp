@@ -33,7 +33,7 @@ dunlin release ADDRESS               lets the cluster spend the rights that this
 dunlin repair ADDRESS SOURCE         replaces the state of a node with that of the node at SOURCE; needs a restart
 dunlin repair ADDRESS                follows the repair of that node until it ends
 dunlin decisions ADDRESS             the voters, who is missing, and the names and queues that the node owns
-dunlin decisions force ADDRESS       makes this node the only voter, when most voters are gone for good
+dunlin decisions force ADDRESS       chooses the voters anew from this node, when most are gone for good
 dunlin jobs ADDRESS QUEUE            the jobs that were set aside, because they keep failing
 dunlin jobs retry ADDRESS QUEUE ID   starts such a job again
 dunlin help                          this text

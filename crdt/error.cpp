@@ -22,9 +22,8 @@ public:
             return "dunlin.crdt.bad_operation: the operation is not possible there; nothing was changed; correct its "
                    "name, its path or its value (docs/changes_by_name.md lists what each type can do)";
         case crdt_errc::too_few_rights:
-            return "dunlin.crdt.too_few_rights: this node cannot spend so much now; nothing was changed; spend less, "
-                   "or "
-                   "try again: if other nodes have rights to spend, some move here now";
+            return "dunlin.crdt.too_few_rights: this node cannot spend so much now; nothing was changed; if the "
+                   "counter is high enough, try again, because other nodes now send rights; otherwise spend less";
         case crdt_errc::not_utf8:
             return "dunlin.crdt.not_utf8: a text is UTF-8; nothing was changed; convert the bytes to UTF-8, or keep "
                    "them in "

@@ -251,16 +251,23 @@ std::string decisions_body::trouble() const {
     node_set older;
     for (auto const& n : facts_.older)
         if (found.missing.erase(n)) older.insert(n);
+    node_set removed;
+    if (found.lacks_majority && !facts_.names.empty())
+        for (auto const& n : voters)
+            if (!facts_.names.contains(n) && found.missing.erase(n)) removed.insert(n);
     std::string text;
     auto const add = [&](std::string const& sentence) { text += (text.empty() ? "" : ". ") + sentence; };
     if (!older.empty()) add("these members are too old to vote, so update them: " + names_of(older));
     if (!found.missing.empty())
-        add(voters.empty()
-                ? "all members must agree on the first voters, and these do not answer: " + names_of(found.missing) +
-                      ". Start them, or `dunlin remove` them"
-                : "these voters do not answer: " + names_of(found.missing) +
-                      (found.lacks_majority ? ". Start them. If they are gone for good, run `dunlin decisions force`"
-                                            : ""));
+        add(voters.empty() ? "all members must agree on the first voters, and these do not answer: " +
+                                 names_of(found.missing) + ". Start them, or `dunlin remove` them"
+                           : "these voters do not answer: " + names_of(found.missing) +
+                                 (found.lacks_majority ? ". Start them. If they are gone for good, run `dunlin "
+                                                         "decisions force` before you remove them"
+                                                       : ""));
+    if (!removed.empty())
+        add("these voters were removed before they could be replaced: " + names_of(removed) +
+            (found.missing.empty() ? ". Run `dunlin decisions force`" : ""));
     if (!text.empty() && !voters.empty() && !found.recovering.empty())
         add("These voters have restarted, and need the others: " + names_of(found.recovering));
     return text;

@@ -19,8 +19,8 @@ boost::system::error_code rights::timed_out() {
     return reworded(
         node_errc::timed_out,
         "the rights to spend this did not arrive here before the deadline; nothing was spent, and nothing will "
-        "be; try again later; if members are gone for good, remove them (`dunlin remove`); after a crash, look for "
-        "stranded rights in `dunlin status`");
+        "be; start the members that are down, or remove those that are gone for good (`dunlin remove`); after a crash, "
+        "look for stranded rights in `dunlin status`");
 }
 
 std::optional<std::uint64_t> rights::place_in(object& o, bounded_counter const& c) {

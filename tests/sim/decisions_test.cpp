@@ -468,6 +468,21 @@ TEST(force, lets_the_last_member_decide_after_a_restart) {
     EXPECT_TRUE(claim(c, 0, "ada", "1"));
 }
 
+TEST(force, is_the_advice_if_a_needed_voter_was_removed) {
+    voting_cluster c(3, seed(36));
+    auto const lost = c.node(2).id();
+    c.kill(2);
+    c.kill(1);
+    c.restart(1);
+    c.advance(3s);
+    value_of(call<bool>(c, 0, [&](dunlin::node& n, auto done) { n.remove(lost, done); }));
+    auto const ec = try_claim(c, 0, "ada", "1").first;
+    EXPECT_SAYS(ec, "were removed");
+    EXPECT_EQ(ec.message().find("Start them"), std::string::npos) << ec.message();
+    EXPECT_FALSE(force(c, 0));
+    EXPECT_TRUE(claim(c, 0, "ada", "1"));
+}
+
 TEST(force, tells_a_last_member_with_join_addresses_why_it_waits) {
     voting_cluster c(3, seed(35), join_all);
     leave_one_member(c);
