@@ -257,6 +257,17 @@ TEST(repair, that_loses_its_source_at_the_end_leaves_the_old_file_in_use) {
     EXPECT_EQ(score(c, 1, "bob"), 7);
 }
 
+/// Adds 1 to the score of bob, and to `confirmed` if that was saved.
+awaitable<void> add_to_bob(dunlin::node& n, long& confirmed) {
+    try {
+        dunlin::ref<player> p = co_await n.open<player>("bob");
+        p->score += 1;
+        auto r = n.seal();
+        co_await r.saved();
+        ++confirmed;
+    } catch (boost::system::system_error const&) {} // the caller checks that the disk is dead
+}
+
 /// Cuts the power of node 1 at each `step`-th change of its disk, from the command to the end of the refill.
 void cut_power_in_repairs(std::uint64_t s, std::uint64_t step) {
     std::set<std::string> outcomes;
@@ -274,8 +285,10 @@ void cut_power_in_repairs(std::uint64_t s, std::uint64_t step) {
         try {
             if (is_ordered) {
                 c.renew(1);
-                change(c, 1, "bob", add_one, true);
-                ++bob;
+                // If the disk dies in the midst of the refill, `open` waits for it.
+                c.spawn(1, [&bob](dunlin::node& n) { return add_to_bob(n, bob); });
+                runs_until([&] { return bob == 9; });
+                EXPECT_TRUE(bob == 9 || c.disk(1).dead());
                 runs_until([&] { return c.node(1).readiness() == readiness::ready; });
             }
         } catch (boost::system::system_error const&) { EXPECT_TRUE(c.disk(1).dead()); }
