@@ -233,6 +233,7 @@ private:
                    bytes_view key);
     bool read_parts(object_row const& row, object_state& into);
     bool checks_in_whole();
+    bool is_astray(object_copy const& row);
     bool quarantine(std::vector<object_copy> const& rows);
     void lift_quarantine(object_name const& object, bool existed);
     int read_quarantine();

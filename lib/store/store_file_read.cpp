@@ -169,6 +169,17 @@ std::vector<log_row> store_file::read_log(std::uint64_t id, std::size_t bytes_ma
 
 // ---- quarantine
 
+/// True if the id of the row is damaged, and its object is in quarantine under the right id. Such a row is only
+/// deleted. If the index has its id, the row belongs to an object of the same type and key in another space.
+bool store_file::is_astray(object_copy const& row) {
+    auto has_its_object = [&](auto const& window) {
+        auto is_same = [&](mark const& m) { return m.type == row.type && m.key == row.key; };
+        return window.first != (row.h & ~std::int64_t(3)) && std::ranges::any_of(window.second, is_same);
+    };
+    if (row.key.empty() || std::ranges::none_of(quarantined_, has_its_object)) return false;
+    return step(use(connection_->list_type).bind(1, row.h - 1).bind(2, row.h).bind(3, row.type)) == SQLITE_DONE;
+}
+
 /// Moves rows to quarantine, in the open batch or in a transaction of its own. If that fails (disk full), the rows stay
 /// where they are and are found again.
 bool store_file::quarantine(std::vector<object_copy> const& rows) {
@@ -177,13 +188,7 @@ bool store_file::quarantine(std::vector<object_copy> const& rows) {
     if (own) begin(now_ms_);
     for (auto& row : rows) {
         bytes_view bytes = row.bytes;
-        // A row is astray if its object is already in quarantine under another id. Such a row is only deleted.
-        bool astray = false;
-        for (auto& [window, marks] : quarantined_)
-            for (auto& m : marks)
-                astray = astray || (window != (row.h & ~std::int64_t(3)) && m.type == row.type && m.key == row.key &&
-                                    !row.key.empty());
-        if (astray) {
+        if (is_astray(row)) {
             step(use(connection_->object_erase).bind(1, row.h));
             continue;
         }

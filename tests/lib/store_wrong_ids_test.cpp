@@ -56,6 +56,23 @@ TEST(store_wrong_ids, in_the_index_are_reported_until_the_objects_are_known_to_b
     EXPECT_EQ(r.file.integrity_check(), "ok");
 }
 
+// A state that is being received has its own space in the file, with the same types and keys.
+TEST(store_wrong_ids, are_not_suspected_if_the_same_key_is_damaged_in_two_spaces) {
+    rotten r;
+    r.open();
+    auto one = named("alice"), other = one;
+    other.space = one.space + 1;
+    r.write({state_write{one, "the state of alice"}, state_write{other, "the state of alice"}});
+    r.restart_damaged("the state of alice");
+    for (int run = 0; run < 2; ++run) {
+        for (auto& name : {one, other})
+            EXPECT_EQ(r.file.load(name.space, name.type, name.hash, name.key).is, row_presence::damaged)
+                << "space " << name.space << ", run " << run;
+        r.file.close();
+        r.open();
+    }
+}
+
 /// The keys of type 2 that a listing in small pages finds intact.
 std::set<std::string> listed_keys(store_file& file) {
     std::set<std::string> keys;
