@@ -1,5 +1,6 @@
 #include "space_directory.hpp"
 #include "all_objects.hpp"
+#include "member_names.hpp"
 
 namespace dunlin {
 

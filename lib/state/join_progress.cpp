@@ -1,4 +1,5 @@
 #include "join_progress.hpp"
+#include "../../crdt/error.hpp"
 
 namespace dunlin {
 
