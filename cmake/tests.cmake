@@ -228,7 +228,8 @@ endfunction()
 
 # The instrumented objects come before the libraries on the link line, so they replace the original definitions.
 dunlin_files(points tests/points/*_test.cpp)
-set(instrumented net/link/greeting.cpp net/link/link.cpp net/mesh/mesh.cpp net/link/tcp.cpp net/mesh/tool.cpp lib/sim/network.cpp)
+set(instrumented net/link/greeting.cpp net/link/link.cpp net/mesh/mesh.cpp net/link/tcp.cpp net/mesh/tool.cpp lib/sim/network.cpp
+  lib/rights_wait.cpp)
 dunlin_gtest_program(points_tests ${points})
 if("${CMAKE_CXX_FLAGS_DEBUG}" MATCHES sanitize) # a separate object for each original, so that the linker can leave it out
   foreach(file ${instrumented})

@@ -168,7 +168,9 @@ struct over_file {
         body = std::make_shared<space_body>(std::move(s));
         body->own(lone::writer_of(9));
         (void)body->type_of(struct_of<sampled::every>(), true);
-        body->recovery().found({f.space, std::string(half), std::string(heads), 0, {{1, spans}}, {}});
+        stored_space stored;
+        stored.number = f.space, stored.joined = half, stored.heads = heads, stored.rows = {{1, spans}};
+        body->recovery().found(std::move(stored));
         each_series(spans, bytes, [&](std::uint32_t n, series const& one) {
             if (n == f.space) body->recovery().replay(1, one);
         });

@@ -1,6 +1,6 @@
 // A scene with two nodes and a tool in virtual time. It always has the same steps: start, listen, dial, handshake,
-// gossip, state transfer, open from memory and from the file, list, digest, saved, copies, watch, ask, stop. The test
-// injects a fault at one wait (point.hpp). Then the nodes must continue or restart, and converge.
+// gossip, state transfer, open from memory and from the file, list, digest, saved, copies, spend, watch, ask, stop. The
+// test injects a fault at one wait (point.hpp). Then the nodes must continue or restart, and converge.
 #pragma once
 #include "point.hpp"
 #include <boost/asio/bind_cancellation_slot.hpp>
@@ -27,6 +27,10 @@ struct thing {
     dunlin::counter score;
 };
 DUNLIN_OBJECT(thing, text, score)
+struct purse {
+    dunlin::bounded_counter coins;
+};
+DUNLIN_OBJECT(purse, coins)
 
 /// A top-level coroutine of a user. It can be cancelled through `signal`.
 struct root {
@@ -158,6 +162,17 @@ private:
             }
             co_await world_.sleep(300ms);
         }
+    }
+    /// Node a makes a deposit. Node b spends some of it, and so must wait for rights.
+    awaitable<void> trades(host& h) {
+        auto opening = h.node->open<purse>("purse", asio::use_awaitable);
+        dunlin::ref<purse> p = co_await std::move(opening);
+        if (h.stopping) co_return;
+        if (&h == &a_) co_return p->coins.deposit(10);
+        co_await world_.sleep(500ms);
+        if (h.stopping) co_return;
+        auto spending = h.node->spend(2s, [&] { return p->coins.try_spend(3); });
+        co_await std::move(spending);
     }
     awaitable<void> reads(host& h) {
         dunlin::page_cursor cursor;
@@ -353,6 +368,8 @@ public:
         for (auto h : {&a_, &b_})
             if (h->node && h->user)
                 spawn(*h, writes(*h)), spawn(*h, reads(*h)), spawn(*h, watches(*h, h == &a_ ? "of b" : "of a"));
+        for (auto h : {&a_, &b_})
+            if (h->node && h->user) spawn(*h, trades(*h));
         if (tool_.user) spawn(tool_, asks()), spawn(tool_, babbles());
         go(4s);
     }
