@@ -1,127 +1,156 @@
-// The program `dunlin`: makes keys, and asks running nodes. It is not a member of the cluster: to change something, it
-// asks a node to make the change.
+// The program `dunlin`: reads the command line, and runs one of the commands (commands.cpp). It is not a member of the
+// cluster: to change something, it asks a node to make the change.
 //
 // The exit status is 0 on success, 1 if the command failed (no answer, wrong key, no such object), and 2 if the
-// arguments are wrong. `verify` ends with 3 if nodes differ.
-#include "asking.hpp"
-#include "decisions.hpp"
-#include "objects.hpp"
-#include "release.hpp"
-#include "repair.hpp"
-#include "verify.hpp"
-#include <dunlin/lib/schema/schema.hpp>
+// arguments are wrong. `verify` and `purge` can also end with 3.
+#include "commands.hpp"
+#include "terminal.hpp"
+#include <CLI/CLI.hpp>
 #include <dunlin/net/explain.hpp>
-#include <dunlin/net/system.hpp>
-#include <filesystem>
 #include <iostream>
+#include <unistd.h>
 
 using namespace cli;
 
 namespace {
 
-constexpr char usage[] =
-    R"(dunlin key new FILE                  makes a cluster key in FILE, which nobody else can read; without FILE it is printed
-dunlin status ADDRESS                members, links and spaces of a running node, and a digest of its state
-dunlin schema ADDRESS or FILE        types and fields of each space, and which node brought them
-dunlin get ADDRESS TYPE KEY          an object, as that node sees it
-dunlin watch ADDRESS TYPE KEY        the same, and again after each change, until Ctrl-C
-dunlin set ADDRESS TYPE KEY PATH OPERATION [VALUE]
-                                     changes a field of an object; prints the object when the change is saved
-dunlin verify ADDRESS                compares the objects of a node and its peers; exit status 3 if they differ
-dunlin remove ADDRESS MEMBER         takes a member that will never return out of the cluster, for good
-dunlin release ADDRESS               lets the cluster spend the rights that this node withholds ("withheld" in its status)
-dunlin repair ADDRESS SOURCE         replaces the state of a node with that of the node at SOURCE; needs a restart
-dunlin repair ADDRESS                follows the repair of that node until it ends
-dunlin decisions ADDRESS             the voters, who is missing, and the names and queues that the node owns
-dunlin decisions force ADDRESS       chooses the voters anew from this node, when most are gone for good
-dunlin jobs ADDRESS QUEUE            the jobs that were set aside, because they keep failing
-dunlin jobs retry ADDRESS QUEUE ID   starts such a job again
-dunlin help                          this text
+#ifndef DUNLIN_RELEASE // the build defines it
+#define DUNLIN_RELEASE "unknown"
+#endif
 
-ADDRESS is host:port of any running node. FILE is the data file of a node that does not run. MEMBER is the id of a node
-in the "roster" of `dunlin status`, or its beginning. Answers are JSON in one line.
+constexpr char general_help[] = R"(
+ADDRESS is host:port of any running node. If it is left out, DUNLIN_ADDRESS is used. If the cluster has a key, name its
+file with --key-file FILE or DUNLIN_KEY_FILE. A terminal gets tables; other outputs, and --json, get JSON.
 
-PATH is a field, or a field and keys below it: score, bag/sword. VALUE is JSON; any other text is a string. After a
-comma follows the next change: all are made together, or none.
-    dunlin set 127.0.0.1:7700 player alice score add 5 , bag/sword erase fire , name set Alice
-
-If the cluster has a key, name its file with --key-file FILE or DUNLIN_KEY_FILE.
+`dunlin help COMMAND` explains a command and its options. `dunlin --version` prints the release.
 )";
 
-int new_key(std::string const& file) {
-    dunlin::machine_chance chance;
-    auto key = dunlin::cluster_key::make(chance);
-    if (file.empty()) return std::cout << key.text() << std::endl, std::cout ? 0 : 1;
+std::string overview() {
+    constexpr std::size_t column = 37;
+    std::string text;
+    for (auto const& c : commands()) {
+        auto const line = "dunlin " + c.name + " " + c.arguments;
+        text +=
+            line + (line.size() < column ? std::string(column - line.size(), ' ') : "\n" + std::string(column, ' '));
+        text.append(c.summary).append("\n");
+    }
+    return text + general_help;
+}
+
+std::string variable(char const* name) {
+    auto const* const value = std::getenv(name);
+    return value ? value : "";
+}
+
+bool looks_like_address(std::string const& word) {
+    auto const colon = word.rfind(':');
+    return colon != word.npos && colon + 1 < word.size() &&
+           word.find_first_not_of("0123456789", colon + 1) == word.npos;
+}
+
+/// Finds the command, and takes its name out of `words`.
+command const& take_command(std::vector<std::string>& words) {
+    std::size_t at = 0;
+    while (at < words.size() && words[at].starts_with("--key-file")) at += words[at] == "--key-file" ? 2 : 1;
+    if (at >= words.size()) throw wrong_arguments{"name a command"};
+    auto const first = words[at], second = at + 1 < words.size() ? words[at + 1] : "";
+    auto const asks_for_help = first == "key" && (second == "--help" || second == "-h");
+    for (auto const& name : {first + " " + (asks_for_help ? "new" : second), first}) {
+        auto const found = std::ranges::find(commands(), name, &command::name);
+        if (found == commands().end()) continue;
+        auto const place = words.begin() + std::ptrdiff_t(at);
+        words.erase(place, place + (name == first || asks_for_help ? 1 : 2));
+        return *found;
+    }
+    if (first == "key") throw wrong_arguments{"'key' takes new, and perhaps a FILE for it, and got '" + second + "'"};
+    throw wrong_arguments{(first.starts_with("-") ? "option '" : "command '") + first + "' is not understood"};
+}
+
+/// Lets CLI11 read the options of a command. Returns false if it has printed the help instead.
+///
+/// Keys and values may look like options (-5, -h, ++), and scripts rely on that. So CLI11 gets them with a mark in
+/// front. After `--`, and where a command has no options of its own, that also holds for words that begin with `--`.
+bool read_options(command const& of, std::vector<std::string> words, call& to) {
+    constexpr char mark = '\1';
+    bool const has_free_text = of.most >= 3 && of.options.empty();
+    bool const is_alone = words.size() == 1;
+    bool options_ended = false;
+    std::vector<std::string> marked;
+    for (auto const& word : words) {
+        bool const is_common =
+            word.starts_with("--key-file") || (marked.size() < 2 && (word == "--help" || word == "--json"));
+        bool const is_option = word.starts_with("--") && (!has_free_text || is_common);
+        if (word == "--" && !has_free_text && !std::exchange(options_ended, true)) continue;
+        marked.push_back((is_option && !options_ended) || (word == "-h" && (is_alone || !has_free_text)) ? word
+                                                                                                         : mark + word);
+    }
+    auto const unmarked = [&](std::string const& word) { return word.substr(word.starts_with(mark) ? 1 : 0); };
+
+    CLI::App app(std::string("dunlin ") + of.name + " " + of.arguments + "\n    " + of.summary + "\n");
+    auto options = of.options;
+    if (of.takes_address())
+        options.push_back({"--key-file", "FILE", "the cluster key; the default is DUNLIN_KEY_FILE"});
+    options.push_back({"--json", nullptr, "prints JSON also on a terminal"});
+    if (!of.takes_address()) options.push_back({"--key-file", "FILE", ""});
+    for (auto const& o : options) {
+        auto* const added = o.value ? app.add_option(o.name, CLI::callback_t(), o.help)->type_name(o.value)->take_all()
+                                    : app.add_flag(o.name)->description(o.help);
+        if (!*o.help) added->group(""); // scripts may pass a key to every command
+    }
+    app.allow_extras();
+    app.get_formatter()->column_width(24);
     try {
-        key.write_file(file, chance);
-    } catch (boost::system::system_error const& e) {
-        throw boost::system::system_error(
-            dunlin::explained(e.code(), "'" + dunlin::printable(file) + "'" + dunlin::remark_on(file, e)));
+        std::ranges::reverse(marked);
+        app.parse(marked);
+    } catch (CLI::CallForHelp const&) {
+        auto const text = app.help();
+        std::cout << app.get_description() << (*of.more ? "\n" + std::string(of.more) + "\n" : "")
+                  << text.substr(text.find("\nOptions:"));
+        return false;
+    } catch (CLI::ParseError const& e) {
+        throw wrong_arguments{words.back() == "--key-file" ? "--key-file needs a file after it" : e.what()};
     }
-    return 0;
+    for (auto const& o : options)
+        for (auto const& value : app.get_option(o.name)->results()) to.options.emplace(o.name, unmarked(value));
+    for (auto const& word : app.remaining()) {
+        if (!word.starts_with(mark))
+            throw wrong_arguments{"option '" + word + "' is not understood by '" + of.name + "'"};
+        to.words.push_back(unmarked(word));
+    }
+    return true;
 }
 
-int schema(std::string const& where, key_source const& key) {
-    if (std::filesystem::exists(where)) return print({false, dunlin::schema_of_file(where)}, where);
-    bool is_uri = where.starts_with("file:");
-    if (is_uri || where == ":memory:" || where.find(':') == where.npos) {
-        std::cerr << "dunlin: '" << dunlin::printable(where)
-                  << "' is neither a file nor an address such as 127.0.0.1:7700"
-                  << (is_uri ? "; name the path alone, without file:" : "") << "\n";
-        return 1;
-    }
-    return print(ask(where, key, {"schema"}), where);
-}
-
-struct command {
-    char const *name, *arguments;
-    std::size_t count, most = count;
-};
-constexpr command commands[] = {{"key", "new, and perhaps a FILE for it", 1, 2},
-                                {"status", "ADDRESS", 1},
-                                {"verify", "ADDRESS", 1},
-                                {"schema", "ADDRESS or FILE", 1},
-                                {"get", "ADDRESS TYPE KEY", 3},
-                                {"watch", "ADDRESS TYPE KEY", 3},
-                                {"set", "ADDRESS TYPE KEY PATH OPERATION, and perhaps a VALUE", 4, 10'000},
-                                {"release", "ADDRESS", 1},
-                                {"repair", "ADDRESS SOURCE, or ADDRESS alone to follow a repair", 1, 2},
-                                {"decisions", "ADDRESS, or force ADDRESS", 1, 2},
-                                {"jobs", "ADDRESS QUEUE, or retry ADDRESS QUEUE ID", 2, 4},
-                                {"remove", "ADDRESS MEMBER", 2}};
-
-/// Throws unless `words` is a known command with the right number of arguments.
-void check(std::vector<std::string> const& words) {
-    if (words.empty()) throw wrong_arguments{"name a command"};
-    for (auto& c : commands) {
-        if (words[0] != c.name) continue;
-        bool right = words.size() > c.count && words.size() <= c.most + 1;
-        if (right && (words[0] != "key" || words[1] == "new")) return;
-        auto text = "'" + words[0] + "' takes " + c.arguments + ", and got ";
-        for (std::size_t k = 1; k < words.size(); ++k) text += (k > 1 ? " '" : "'") + words[k] + "'";
-        throw wrong_arguments{words.size() > 1 ? text : text + "nothing"};
-    }
-    throw wrong_arguments{(words[0].starts_with("-") ? "option '" : "command '") + words[0] + "' is not understood"};
+/// Adds the default address, and throws unless the number of arguments is right.
+void complete_arguments(command const& of, std::vector<std::string>& words) {
+    std::string given;
+    for (auto const& word : words) given += (given.empty() ? "'" : " '") + word + "'";
+    auto const address = variable("DUNLIN_ADDRESS");
+    bool const lacks_address = words.empty() || (words.size() < of.least ? words[0] != address
+                                                                         : (words.size() < of.most || of.most >= 3) &&
+                                                                               !looks_like_address(words[0]));
+    if (of.takes_address() && !address.empty() && lacks_address) words.insert(words.begin(), address);
+    if (words.size() < of.least || words.size() > of.most)
+        throw wrong_arguments{"'" + (of.name == "key new" ? "key' takes new " : of.name + "' takes ") + of.arguments +
+                              ", and got " + (given.empty() ? "nothing" : given)};
 }
 
 int run(std::vector<std::string> words) {
-    auto key = key_of(words);
-    bool help = !words.empty() && (words[0] == "help" || words[0] == "--help" || words[0] == "-h");
-    if (help) return std::cout << usage, 0;
-    check(words);
-    if (words[0] == "key") return new_key(words.size() > 2 ? words[2] : "");
-    if (words[0] == "status") return print(ask(words[1], key, {"status"}), words[1]);
-    if (words[0] == "verify") return verify(words[1], key);
-    if (words[0] == "schema") return schema(words[1], key);
-    if (words[0] == "remove") return print(ask(words[1], key, {"remove", words[2]}), words[1]);
-    if (words[0] == "release") return release(words[1], key);
-    if (words[0] == "decisions") return decisions(words, key);
-    if (words[0] == "jobs") return jobs(words, key);
-    if (words[0] == "repair") return words.size() > 2 ? repair(words[1], words[2], key) : follow_repair(words[1], key);
-    object_name const object{words[1], words[2], words[3]};
-    if (words[0] == "watch") return watch(object, key);
-    if (words[0] == "set") return set(object, {words.begin() + 4, words.end()}, key);
-    return get(object, key);
+    auto const first = words.empty() ? "" : words[0];
+    if (first == "--version" || first == "version") return std::cout << "dunlin " DUNLIN_RELEASE "\n", 0;
+    if (first == "help" || first == "--help" || first == "-h") {
+        if (words.size() == 1 || words[1].starts_with('-')) return std::cout << overview(), 0;
+        words.erase(words.begin());
+        words.emplace_back("--help");
+    }
+    if (words.size() == 3 && words[0] == "--key-file" && words[2] == "help") return std::cout << overview(), 0;
+    auto const& chosen = take_command(words);
+    call c;
+    if (!read_options(chosen, std::move(words), c)) return 0;
+    complete_arguments(chosen, c.words);
+    c.key = c.has("--key-file") ? key_source{"--key-file", c.option("--key-file")}
+                                : key_source{"DUNLIN_KEY_FILE", variable("DUNLIN_KEY_FILE")};
+    c.wants_json = c.has("--json") || !::isatty(STDOUT_FILENO);
+    return chosen.run(c);
 }
 
 } // namespace
@@ -130,15 +159,17 @@ int main(int argc, char** argv) {
     try {
         return run(std::vector<std::string>(argv + 1, argv + argc));
     } catch (wrong_arguments const& e) {
-        std::cerr << "dunlin: " << dunlin::printable(e.what) << "\n" << (argc > 1 ? "Try `dunlin help`.\n" : usage);
+        std::cerr << "dunlin: " << shown_text(e.what) << "\n" << (argc > 1 ? "Try `dunlin help`.\n" : overview());
         return 2;
     } catch (boost::system::system_error const& e) { // avoid e.what(), which adds the source location
         auto subject = dunlin::subject_of(e);
-        auto error = subject.empty() ? e.code() : dunlin::explained(e.code(), "'" + dunlin::printable(subject) + "'");
+        auto error = subject.empty()             ? e.code()
+                     : subject.starts_with('\'') ? dunlin::reworded(e.code(), subject)
+                                                 : dunlin::explained(e.code(), "'" + dunlin::printable(subject) + "'");
         std::cerr << "dunlin: " << error.message() << "\n";
         return 1;
     } catch (std::exception const& e) {
-        std::cerr << "dunlin: " << e.what() << "\n";
+        std::cerr << "dunlin: " << shown_text(e.what()) << "\n";
         return 1;
     }
 }

@@ -1,4 +1,5 @@
-#include "objects.hpp"
+// Objects: the commands that read or change one object.
+#include "commands.hpp"
 #include <algorithm>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -13,6 +14,11 @@ namespace cli {
 
 namespace {
 
+struct object_name {
+    std::string address, type, key;
+    explicit object_name(call const& c) : address(c.words[0]), type(c.words[1]), key(c.words[2]) {}
+};
+
 std::string text_of(object_name const& o) { return o.address + ", " + dunlin::printable(o.type + " '" + o.key + "'"); }
 
 /// Parses the word as JSON. If it is not valid JSON, it is taken as a string.
@@ -22,7 +28,9 @@ boost::json::value value_of(std::string const& word) {
     return no_json ? boost::json::value(word) : value;
 }
 
-std::string operations(std::vector<std::string> const& words) {
+/// `words` has PATH OPERATION [VALUE] for each change, with a comma between two changes. It may also be a single word
+/// that gives the operations as JSON. `values` gets the text of each value.
+std::string operations(std::vector<std::string> const& words, boost::json::array& values) {
     if (words.size() == 1 && (words[0].starts_with('[') || words[0].starts_with('{'))) return words[0];
     boost::json::array all;
     for (std::size_t k = 0; k < words.size(); ++k) { // words[k] is the path of the next operation
@@ -34,6 +42,7 @@ std::string operations(std::vector<std::string> const& words) {
         one["path"] = words[k];
         one["op"] = words[k + 1];
         if (end - k == 3) one["value"] = value_of(words[k + 2]);
+        values.push_back(end - k == 3 ? boost::json::value(words[k + 2]) : boost::json::value());
         k = end;
     }
     return dunlin::json_text(std::move(all));
@@ -48,22 +57,38 @@ int print_new(dunlin::tool_reply answer, object_name const& o, char const* comma
 
 } // namespace
 
-int get(object_name const& o, key_source const& key) {
-    auto answer = ask(o.address, key, {"get", o.type, o.key});
+int get(call const& c) {
+    object_name const o(c);
+    auto answer = c.connect().ask({"get", o.type, o.key});
     if (answer.failed || answer.text != "null") return print(answer, text_of(o));
     std::cerr << "dunlin: " << o.address << ": " << dunlin::printable(o.type + " '" + o.key + "'")
               << " does not exist there\n";
     return 1;
 }
 
-int set(object_name const& o, std::vector<std::string> const& changes, key_source const& key) {
-    return print_new(ask(o.address, key, {"set", o.type, o.key, operations(changes)}), o, "set");
+int set(call const& c) {
+    object_name const o(c);
+    require_utf8(c.words);
+    boost::json::array values;
+    std::vector<std::string> question{"set", o.type, o.key, operations({c.words.begin() + 3, c.words.end()}, values)};
+    question.push_back(dunlin::json_text(values));
+    auto node = c.connect();
+    auto answer = node.ask(question);
+    question.pop_back(); // an older release takes only the JSON
+    if (answer.failed && (answer.text == dunlin::unknown_question || answer.text.starts_with("the question has")))
+        answer = node.ask(question);
+    return print_new(answer, o, "set");
 }
 
-int watch(object_name const& o, key_source const& key) {
+int erase(call const& c) {
+    return print({false, c.connect().text({"erase", c.space(), c.words[1], c.words[2]})}, c.words[0]);
+}
+
+int watch(call const& c) {
+    object_name const o(c);
     std::vector<std::string> question{"watch", o.type, o.key, ""};
     int status = 0;
-    ask_on(o.address, key, question, [&](dunlin::tool_reply const& answer) {
+    ask_on(o.address, c.key, question, [&](dunlin::tool_reply const& answer) {
         // An empty answer means that the object has not changed. Ask the same question again.
         if (!answer.failed && answer.text.empty()) return question;
         status = print_new(answer, o, "watch");

@@ -19,4 +19,4 @@ dunlin_clang_tidy(tests_net tests/net/*.cpp)
 dunlin_clang_tidy(tests_lib tests/lib/*.cpp)
 dunlin_clang_tidy(tests_sim tests/sim/*.cpp)
 dunlin_clang_tidy(other_tests tests/tidy*_test.cpp tests/released/*_test.cpp
-  tests/conformance/*.cpp tests/crash/*.cpp tests/fuzz/*.cpp)
+  tests/cli/*.cpp tests/conformance/*.cpp tests/crash/*.cpp tests/fuzz/*.cpp)

@@ -1,6 +1,7 @@
 # Tests, benchmarks, examples and snippets. The path of a file decides which program it belongs to:
 #
 #   tests/{crdt,net,lib,sim}/*_test.cpp          crdt_tests, net_tests, lib_tests, sim_tests
+#   tests/cli/*_test.cpp                         cli_tests
 #   tests/tidy*_test.cpp                         tidy_tests
 #   tests/sim/*_main.cpp                         dunlin_sim
 #   tests/crash/*.cpp                            dunlin_crash; tests/crash/faults.cpp: the library it preloads
@@ -180,6 +181,9 @@ foreach(folder crdt net lib sim)
   dunlin_test_program(${folder}_tests ${tests} ${parts})
 endforeach()
 
+dunlin_files(tests tests/cli/*_test.cpp)
+dunlin_test_program(cli_tests ${tests} $<TARGET_OBJECTS:dunlin_table>)
+
 # tidy_tests reads the whole tree once for all of its tests, so CTest runs it as a single test.
 dunlin_gtest_program(tidy_tests tests/tidy_test.cpp tests/tidy_rules_test.cpp)
 dunlin_test(quick tidy tidy_tests)
@@ -271,6 +275,7 @@ foreach(file ${fuzzers})
   endif()
   set_target_properties(fuzz_${name} PROPERTIES EXCLUDE_FROM_ALL ON)
 endforeach()
+target_sources(fuzz_table PRIVATE $<TARGET_OBJECTS:dunlin_table>)
 
 # Only `./run bench` builds these. In the long tests, clang-tidy finds out whether they compile.
 foreach(folder crdt net lib)

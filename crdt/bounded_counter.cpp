@@ -120,6 +120,16 @@ void bounded_counter::give_up(std::int64_t n) {
     body_->held_in_turn -= n;
     body_->turn.pocketed -= n;
 }
+void bounded_counter::take_over() {
+    if (!body_) return;
+    auto const all = deposited(), gone = std::min(spent(), all);
+    body_->shares.clear();
+    recount();
+    deposit(all);
+    try_spend(gone);
+    put_back(all - gone);
+}
+
 void bounded_counter::put_back(std::int64_t n) {
     n = std::min(n, available_);
     if (n <= 0) return;

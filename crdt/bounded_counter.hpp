@@ -145,6 +145,9 @@ public:
     /// Adds the pocket of `run`, a closed run of this node, to the reserve. Doing so twice does no harm. Returns false
     /// if this writer has reached the limit of what it can pocket; a later run can release the pocket then.
     bool release(std::uint32_t run);
+    /// Forgets all shares, without an entry, and books their sums as this run's. The rights go to its reserve. Only for
+    /// the single node of a restored cluster, whose peers will get the state and not the log.
+    void take_over();
     /// Moves n from the reserve to the pocket. These rights can be spent only after confirm(). Returns how much was
     /// moved. That may be less than n, because the total that one writer can pocket is limited.
     std::int64_t pocket(std::int64_t n);

@@ -129,8 +129,10 @@ public:
         if (!w.seen_by) {
             c.marked_ = 1;
             c.each([&](counter::slot const& s) { w.found += s.cancelled(); });
-        } else if (c.marked_)
+        } else if (c.marked_) {
             w.found += remove_if(c, [&](auto& s) { return s.cancelled() && w.seen_by->has(s.at.slot()); });
+            c.each([&](counter::slot const& s) { w.kept += s.cancelled(); });
+        }
     }
 
     /// Replaces the slots of each node's closed runs by one slot with their sum. Adds the runs from oldest to newest,

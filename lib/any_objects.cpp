@@ -127,14 +127,6 @@ std::vector<std::string> any_objects::spaces(node const& n) {
 }
 
 namespace {
-/// Returns the type, even if only the schema knows it. If the type is unknown, returns null and sets `ec`.
-object_type* known_type(space_body& in, std::string const& name, boost::system::error_code& ec) {
-    auto& types = in.types().registry;
-    if (types.find(name) || types.kinds().knows(name)) return &types.named(name);
-    ec = explained(node_errc::unknown_type, "'" + printable(name) + "'", explained_by_others);
-    return nullptr;
-}
-
 /// Returns the names of all object types. Leaves out structs of the schema that are only elements of maps.
 std::vector<std::string> names_of(type_registry const& types) {
     std::set<std::string> names, elements;
@@ -146,14 +138,6 @@ std::vector<std::string> names_of(type_registry const& types) {
     for (auto& name : elements) names.erase(name);
     for (auto& [name, type] : types) names.insert(name);
     return {names.begin(), names.end()};
-}
-
-/// Calls f on the executor of the space when the space is synced or the deadline has passed. If the node cannot start,
-/// f receives the error.
-template <class F> void when_ready(dunlin::space const& s, F f) {
-    s.when_synced([to = s.executor(), f = std::move(f)](boost::system::error_code failed) {
-        boost::asio::post(to, [f, failed] { f(failed); });
-    });
 }
 } // namespace
 

@@ -16,6 +16,7 @@
 //          subject_of(error) in net/explain.hpp returns the message as readable text.
 #pragma once
 #include "../crdt/type/operation.hpp"
+#include "key_query.hpp"
 #include "node.hpp"
 
 namespace dunlin {
@@ -158,6 +159,8 @@ public:
         return wait_for<void(boost::system::error_code, listed_keys)>(
             std::forward<Token>(token), ranking(std::move(type), std::move(field), greatest_first, cursor, limit));
     }
+    /// The keys of a type in their own order, by prefix, with their objects, or counted.
+    key_query keys(std::string type) const { return {space_, std::move(type)}; }
     /// The names of all types that this program or another one has declared.
     template <class Token = default_token> auto types(Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, std::vector<std::string>)>(std::forward<Token>(token),

@@ -75,6 +75,11 @@ constexpr std::pair<node_errc, char const*> messages[] = {
      "call may still take effect, and is safe to repeat"},
     {node_errc::not_owner,
      "dunlin.node.not_owner: this ownership has ended, and nothing was stored; stop the work, and call own() again"},
+    {node_errc::backup_failed,
+     "dunlin.node.backup_failed: there is no whole backup; check the path and the free space, "
+     "and try again, perhaps at another member"},
+    {node_errc::purge_failed, "dunlin.node.purge_failed: erased data may still be in the files; `dunlin purge` names "
+                              "the members that it waits for"},
 };
 
 class category final : public boost::system::error_category {

@@ -37,6 +37,8 @@ enum class node_errc {
     last_copy,        // drop(): too few other nodes have confirmed that they keep the space
     no_majority,      // too few voters answer, so nothing can be decided; the text names them
     not_owner,        // store(): the ownership has ended
+    backup_failed,    // no backup was made, or a file is no whole backup; the text says why
+    purge_failed,     // purge() cannot begin, or has not ended in time; the text says why
 };
 
 /// The category of node errors. Errors of values have crdt_category().

@@ -178,6 +178,8 @@ probe_answer ready_answer(readiness r) {
         return {false, "the node must be restarted; its alarms say why\n"};
     case readiness::repairing:
         return {false, "the node is being repaired\n"};
+    case readiness::wrong_key:
+        return {false, "the node has no link, and its cluster key is refused; its alarms say by whom\n"};
     case readiness::stopped:
         break;
     }

@@ -90,6 +90,20 @@ public:
         return wait_for<void(boost::system::error_code, std::int64_t)>(std::forward<Token>(token), releasing());
     }
 
+    /// Writes a backup of the data file to `path`, with all changes so far, while the node goes on. It replaces an
+    /// older backup, but no other file. `dunlin restore` reads it. Fails with backup_failed, and then leaves no file.
+    template <class Token = default_token> auto backup(std::string path, Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code)>(std::forward<Token>(token), backing_up(std::move(path)));
+    }
+    /// Removes all that was erased or overwritten so far from the files of all members (docs/operating.md). Completes
+    /// with one sentence for each thing that it could not reach. Fails with purge_failed; after the deadline, the purge
+    /// goes on.
+    template <class Token = default_token>
+    auto purge(time_span<std::chrono::nanoseconds> deadline, Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code, std::vector<std::string>)>(std::forward<Token>(token),
+                                                                                   purging(deadline));
+    }
+
     // ---- what needs one winner. decisions.hpp says how these calls fail. A name has 1 to 250 bytes of UTF-8
 
     /// Claims `name` for `holder`, and returns true if that holder has it now. At most one holder has a name of a
@@ -149,6 +163,8 @@ public:
     template <class T> ref<T> local(std::string_view key) const { return main_.local<T>(key); }
     template <class T, class... A> auto list(A&&... a) const { return main_.list<T>(std::forward<A>(a)...); }
     template <class T> objects_of<T> all() const;
+    template <class T, class... A> auto count(A&&... a) const { return main_.count<T>(std::forward<A>(a)...); }
+    template <class... T> void declare() const { main_.declare<T...>(); }
     template <class F> receipt atomic(F&& f) const { return main_.atomic(std::forward<F>(f)); }
     template <class F> awaitable<receipt> spend(time_span<std::chrono::nanoseconds> deadline, F f) const {
         return main_.spend(deadline, std::move(f));
@@ -189,6 +205,8 @@ private:
     call_start<nothing> stopping() const;
     call_start<nothing> removing(std::string member) const;
     call_start<std::int64_t> releasing() const;
+    call_start<nothing> backing_up(std::string path) const;
+    call_start<std::vector<std::string>> purging(std::chrono::nanoseconds deadline) const;
     call_start<bool> claiming(std::string_view kind, std::string_view name, std::string_view holder,
                               std::chrono::nanoseconds deadline) const;
     call_start<nothing> unclaiming(std::string_view kind, std::string_view name, std::string_view holder,

@@ -22,8 +22,8 @@ std::shared_ptr<page_handler> asked_by(page_handler handler, any_io_executor to)
 }
 } // namespace
 
-query_body::query_body(dunlin::space s, struct_ops const& type, indexed_field const& field)
-    : space_(std::move(s)), index_(&body().features().indexes.of(body().type_of(type), field)) {}
+query_body::query_body(dunlin::space s, struct_ops const& type, indexed_fields const& fields)
+    : space_(std::move(s)), index_(&body().features().indexes.of(body().type_of(type), fields)) {}
 
 std::optional<index_page> query_body::local() const { return body().features().indexes.page(*index_, range_); }
 std::optional<std::size_t> query_body::rank(std::string_view key) const {

@@ -7,6 +7,10 @@
 //   auto changes = top.watch();
 //   while (auto rows = co_await changes.next()) ...       returns the ten rows now, and again whenever they change
 //
+// where() selects the objects with one value of a field. Together with order_by(), it uses an index over both fields:
+//
+//   node.all<order>().where(&order::user, "ada").order_by(&order::placed, dunlin::descending)
+//
 // A query object is cheap to create and to copy. The first read for a field reads all objects of the type, also those
 // that are only in the file. Then an index in memory follows every change, made here or at peers (indexes.hpp). Objects
 // with equal values are ordered by their keys; descending is the exact reverse of ascending. A row contains the key and
@@ -20,6 +24,7 @@
 #pragma once
 #include "../crdt/indexed.hpp"
 #include "index/index_page.hpp"
+#include "key_query.hpp"
 #include "node.hpp"
 
 namespace dunlin {
@@ -81,8 +86,9 @@ class query_body {
     index_range range_;
 
 public:
-    query_body(space s, struct_ops const& type, indexed_field const& field);
+    query_body(space s, struct_ops const& type, indexed_fields const& fields);
     index_range& range() { return range_; }
+    index_range const& range() const { return range_; }
     std::optional<index_page> local() const;
     std::optional<std::size_t> rank(std::string_view key) const;
     call_start<index_page> reading() const;
@@ -175,23 +181,37 @@ private:
     }
 };
 
-/// The objects of a type in a space.
-template <class T> class objects_of {
+/// Describes an indexed field for the code that does not know its type.
+template <class T, class F> indexed_field indexed_field_of(indexed<F> T::*member) {
+    alignas(T) static char place[sizeof(T)];
+    auto at = std::size_t(reinterpret_cast<char*>(&(reinterpret_cast<T*>(place)->*member)) - place);
+    auto& known = struct_of<T>().at_offset(at);
+    auto put = [](void const* field, encoder& out) {
+        indexed<F>::put_value(static_cast<indexed<F> const*>(field)->value(), out);
+    };
+    return {at, known.number, known.type, put};
+}
+
+template <class T, class F> class selection;
+
+/// The objects of a type that have given values in some of their fields.
+template <class T> class object_group {
+    template <class, class> friend class selection;
+    indexed_fields fields_;
+    std::string values_; // see index_range::group
+
+protected:
     space space_;
+    explicit object_group(space s) : space_(std::move(s)) {}
 
 public:
-    explicit objects_of(space s) : space_(std::move(s)) {}
-
     ///@{
-    /// All objects of the type, in the order of an indexed field.
+    /// These objects in the order of an indexed field.
     template <class F> query<T, F> order_by(indexed<F> T::* member, order by = ascending) const {
-        alignas(T) static char place[sizeof(T)];
-        auto at = std::size_t(reinterpret_cast<char*>(&(reinterpret_cast<T*>(place)->*member)) - place);
-        auto& known = struct_of<T>().at_offset(at);
-        auto put = [](void const* field, encoder& out) {
-            indexed<F>::put_value(static_cast<indexed<F> const*>(field)->value(), out);
-        };
-        query_body what(space_, struct_of<T>(), indexed_field{at, known.number, known.type, put});
+        auto fields = fields_;
+        fields.push_back(indexed_field_of(member));
+        query_body what(space_, struct_of<T>(), fields);
+        what.range().group = values_;
         what.range().descending = by == descending;
         return query<T, F>(std::move(what));
     }
@@ -201,6 +221,41 @@ public:
             "order_by needs an indexed field: declare it as dunlin::indexed<...>; its bytes stay as they are");
     }
     ///@}
+    ///@{
+    /// Those of them whose indexed field has this value.
+    template <class F>
+    selection<T, F> where(indexed<F> T::*member, typename indexed<F>::value_type const& value) const {
+        return selection<T, F>(*this, member, value);
+    }
+    template <class M, class V> void where(M T::*, V const&) const requires(!requires { &M::put_value; }) {
+        static_assert(!std::is_same_v<M, M>,
+                      "where needs an indexed field: declare it as dunlin::indexed<...>; its bytes stay as they are");
+    }
+    ///@}
+};
+
+/// The result of where(). Read it as a query, whose rows are in the order of their keys. Or go on with another where(),
+/// or with order_by().
+template <class T, class F> class selection : public query<T, F>, public object_group<T> {
+public:
+    /// object_group::where() calls this.
+    selection(object_group<T> const& of, indexed<F> T::*member, typename indexed<F>::value_type const& value)
+        : query<T, F>(of.order_by(member).at_least(value).at_most(value)), object_group<T>(of) {
+        encoder one, all;
+        indexed<F>::put_value(value, one);
+        all.bytes(one.view());
+        this->fields_.push_back(indexed_field_of(member));
+        this->values_ += all.view();
+    }
+};
+
+/// The objects of a type in a space.
+template <class T> class objects_of : public object_group<T> {
+public:
+    explicit objects_of(space s) : object_group<T>(std::move(s)) {}
+
+    /// Their keys in order, see key_query.hpp. It needs no indexed field.
+    key_query keys() const { return key_query(this->space_, struct_of<T>()); }
 };
 
 template <class T> objects_of<T> space::all() const { return objects_of<T>(*this); }

@@ -29,6 +29,7 @@ dot space::atomic_scope::commit() {
     return body_->waits().take_receipt(body_->turns().commit_atomic());
 }
 
+void space::declare(struct_ops const& type) const { body()->type_of(type); }
 pinned space::find(struct_ops const& type, std::string_view key) const {
     return {body_, body()->objects().local(body()->type_of(type), key)};
 }

@@ -62,6 +62,12 @@ public:
 
     /// The objects of a type, for queries that sort them by a field: see query.hpp.
     template <class T> objects_of<T> all() const;
+    /// How many objects of the type exist, see key_query::count().
+    template <class T, class Token = default_token> auto count(Token&& token = Token()) const {
+        return all<T>().keys().count(std::forward<Token>(token));
+    }
+    /// Makes these types known before the program first uses them, so that tools can import objects of them.
+    template <class... T> void declare() const { (declare(struct_of<T>()), ...); }
 
     /// Runs f now. Either all of its changes are made, here and on every peer, or none. If f throws, its changes are
     /// undone and the exception propagates. If f returns false, they are undone, and the receipt converts to false. f
@@ -156,6 +162,7 @@ private:
     call_start<nothing> reaching(std::string token, std::chrono::nanoseconds deadline) const;
     call_start<std::string> digesting() const;
     call_start<nothing> ending(std::optional<drop_options> drop) const;
+    void declare(struct_ops const& type) const;
     pinned find(struct_ops const& type, std::string_view key) const;
     std::unique_ptr<object_watch> watching(struct_ops const& type, object_watch::when w) const;
 };

@@ -23,6 +23,7 @@ enum class readiness : std::uint8_t {
     stopped,
     needs_restart, // only a restart can help, for example because the data file is outdated; an alarm says why
     repairing,     // `dunlin repair` is replacing the state of the node
+    wrong_key,     // the node has no link, and a node that it dials has another cluster key
 };
 
 /// Counts events by the time that they took.

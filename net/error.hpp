@@ -22,8 +22,8 @@
     X(not_dunlin, "the program at this address does not speak dunlin; check the address and the port")                 \
     X(wrong_version, "the two nodes have no protocol version in common; update the older one")                         \
     X(wrong_key, "the other node has another cluster key; give both the same key file")                                \
-    X(refused, "the other node ended the connection before the link was made; its own errors say why: another "        \
-               "cluster key, or too many connections")                                                                 \
+    X(refused, "the connection ended before the link was made; check that a node runs at this address, and read its "  \
+               "alarms")                                                                                               \
     X(handshake_failed,                                                                                                \
       "the first messages were damaged or forged; if it happens again, somebody may be changing them on the way")      \
     X(peer_without_key, "this node has a cluster key and the other has none; give the other the same key file")        \
@@ -58,7 +58,9 @@
     X(cluster_full, "the cluster has its greatest number of nodes, and takes no further one; `dunlin remove` members " \
                     "that never return, or use a second cluster")                                                      \
     X(too_many_spaces, "the other node names more than 65,536 spaces, and the further ones are not replicated with "   \
-                       "it; close or drop spaces there")
+                       "it; close or drop spaces there")                                                               \
+    X(other_cluster, "the other node belongs to another cluster, because one of the two comes from `dunlin restore "   \
+                     "--new-cluster`; correct DUNLIN_JOIN, or start a node that should join with an empty folder")
 
 namespace dunlin {
 

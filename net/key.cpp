@@ -102,6 +102,25 @@ template <class Parse> auto parse_file(std::string const& file, std::string& tex
     }
 }
 
+std::vector<cluster_key> parse_keys(bytes_view text) {
+    constexpr std::size_t keys_max = 8;
+    if (trimmed(text).find('\n') == text.npos) return {cluster_key::parse(text)};
+    std::vector<cluster_key> all;
+    for (std::size_t number = 1; !text.empty(); ++number) {
+        auto const line = text.substr(0, text.find('\n'));
+        text.remove_prefix(std::min(line.size() + 1, text.size()));
+        if (trimmed(line).empty()) continue;
+        try {
+            auto const key = cluster_key::parse(line);
+            if (std::ranges::find(all, key) == all.end()) all.push_back(key);
+        } catch (boost::system::system_error const& e) {
+            fail(net_error::key_malformed, "line " + std::to_string(number) + ": " + subject_of(e));
+        }
+    }
+    if (all.size() > keys_max) fail(net_error::key_malformed, "there are more than 8 keys");
+    return all;
+}
+
 void sync_folder_of(std::string const& file) {
     auto slash = file.rfind('/');
     auto folder = slash == file.npos ? std::string(".") : file.substr(0, slash + 1);
@@ -145,12 +164,16 @@ cluster_key cluster_key::parse(bytes_view text) {
 }
 
 cluster_key cluster_key::read_file(std::string const& file, bool* exposed, bool restrict) {
+    return read_all(file, exposed, restrict).front();
+}
+
+std::vector<cluster_key> cluster_key::read_all(std::string const& file, bool* exposed, bool restrict) {
     std::string text;
     bool is_exposed = false;
     if (!read_private(file, text, net_error::key_unreadable, is_exposed, restrict))
         fail(net_error::key_unreadable, file + path_problem(file, file_use::read));
     if (exposed) *exposed = is_exposed;
-    return parse_file(file, text, [](bytes_view t) { return cluster_key::parse(t); });
+    return parse_file(file, text, parse_keys);
 }
 
 void cluster_key::write_file(std::string const& file, chance& source) const {

@@ -23,6 +23,7 @@
 #pragma once
 #include "../crdt/causal/writer.hpp"
 #include "system/crypto.hpp"
+#include <vector>
 
 namespace dunlin {
 
@@ -37,6 +38,8 @@ public:
     /// Reads the key from a file. With `restrict`, if this user owns the file, it removes the permissions of all users
     /// outside the file's group. Sets `*exposed` if such users still have permissions.
     static cluster_key read_file(std::string const& file, bool* exposed = nullptr, bool restrict = true);
+    /// A file may have up to 8 keys, one on each line. read_file() returns the first, and this returns all.
+    static std::vector<cluster_key> read_all(std::string const& file, bool* exposed = nullptr, bool restrict = true);
     /// Makes a file that no other user may read. Fails if it exists already.
     void write_file(std::string const& file, chance& source) const;
 
@@ -44,6 +47,7 @@ public:
     secret32 psk() const { return derive(secret_, "dunlin-1", 1); }
     secret32 mac_key() const { return derive(secret_, "dunlin-1", 2); }
     octets<4> id() const;
+    bool operator==(cluster_key const& other) const { return same_bytes(secret_.view(), other.secret_.view()); }
 };
 
 struct identity {

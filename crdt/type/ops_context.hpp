@@ -220,6 +220,7 @@ struct folded_runs {
 struct tombstone_walk {
     slot_set const* seen_by = nullptr; // the writers that have seen the marked tombstones; null in the first walk
     std::size_t found = 0;             // how many tombstones were marked or freed
+    std::size_t kept = 0;              // how many marked ones the second walk could not free
 };
 
 } // namespace dunlin

@@ -61,6 +61,7 @@ struct value_access {
     bool (*holds)(bytes_view bytes) = nullptr;
     void (*join)(void* v, bytes_view bytes) = nullptr; // for `joined`: joins a value to the present one
     bool is_declared = true;                           // false: a raw_value, of a type that this program does not know
+    bool is_time = false;                              // the program's type is a time point
 };
 std::unique_ptr<type_ops const> make_register_ops(value_access const& access, register_view view);
 
@@ -172,13 +173,16 @@ protected:
     }
     /// Makes the value_access for Face, a derived class that has a member `value_` and a function reset().
     template <class Face, class T> static value_access access_of(char kind) {
-        return {kind,
-                sizeof(Face),
-                [](void* at) { new (at) Face; },
-                [](void* v) { static_cast<Face*>(v)->~Face(); },
-                [](void const* v, encoder& out) { value_codec<T>::put(out, static_cast<Face const*>(v)->value_); },
-                [](void* v, bytes_view b) { return value_codec<T>::get(b, static_cast<Face*>(v)->value_); },
-                [](void* v) { static_cast<Face*>(v)->reset(); }};
+        value_access all{
+            kind,
+            sizeof(Face),
+            [](void* at) { new (at) Face; },
+            [](void* v) { static_cast<Face*>(v)->~Face(); },
+            [](void const* v, encoder& out) { value_codec<T>::put(out, static_cast<Face const*>(v)->value_); },
+            [](void* v, bytes_view b) { return value_codec<T>::get(b, static_cast<Face*>(v)->value_); },
+            [](void* v) { static_cast<Face*>(v)->reset(); }};
+        all.is_time = requires(T const& t) { t.time_since_epoch(); };
+        return all;
     }
 };
 

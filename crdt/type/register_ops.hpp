@@ -101,6 +101,7 @@ public:
     void encode(void const* v, state_writer& s) const override;
     void decode(void* v, state_reader& l) const override;
 
+    bool is_time() const override { return access_.is_time; }
     void to_json(void const* v, boost::json::value& out) const override;
     void apply(applying& a) const override;
     std::size_t heap_bytes(void const* v) const override;

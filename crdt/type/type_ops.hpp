@@ -96,6 +96,9 @@ public:
     /// map or a list contains at any depth. Null if there is no such struct.
     virtual struct_ops const* nested() const { return nullptr; }
 
+    /// True if the program has declared the value as a time point. Its kind is that of any other whole number.
+    virtual bool is_time() const { return false; }
+
     ephemerals_in ephemerals() const { return ephemerals_in_; }
     /// True for a struct that has only ephemerals. Ephemerals alone do not make a struct exist.
     virtual bool is_ephemeral_alone() const { return false; }

@@ -1,6 +1,8 @@
 // Shop: accounts, carts, stock, order numbers and mails, without a database or a queue. docs/shop.md explains it.
 //
 //   shop [HOST:PORT [SECONDS]]     default 127.0.0.1:8080; a checkout that is unfinished after SECONDS (60) is ended
+//
+// With SHOP_HOST=shop.example.org, it serves that name behind a proxy that speaks TLS.
 #include "../sign_in.hpp"
 #include "page.hpp"
 #include "password.hpp"
@@ -74,6 +76,12 @@ std::string describe(std::vector<item> const& items) {
     std::string text;
     for (item const& i : items) text += (text.empty() ? "" : ", ") + std::to_string(i.amount) + " " + i.good;
     return text;
+}
+
+dunlin::gateway_options web_options(std::string const& address) {
+    auto o = dunlin::gateway_options().listen(address);
+    if (char const* host = std::getenv("SHOP_HOST")) o.host(host).behind_tls_proxy().anonymous();
+    return o;
 }
 
 class service {
@@ -247,12 +255,13 @@ class service {
 
 public:
     service(asio::io_context& io, dunlin::options const& o, std::string const& address, std::chrono::seconds patience)
-        : node_(io.get_executor(), o), web_(node_, dunlin::gateway_options().listen(address)), alone_(o.join().empty()),
+        : node_(io.get_executor(), o), web_(node_, web_options(address)), alone_(o.join().empty()),
           patience_(patience) {}
 
     awaitable<void> run() {
         asio::signal_set stop(node_.executor(), SIGINT, SIGTERM);
         node_.on_alarm([](std::string const& text) { std::cerr << text + "\n"; });
+        node_.declare<customer, checkout>(); // for `dunlin import`
         co_await node_.start();
         node_.queue("mails").work(send_mail);
         node_.every("book deliveries", 1h, [this] { return book_deliveries(); });

@@ -1,5 +1,6 @@
 #include "duty.hpp"
 #include "decisions_body.hpp"
+#include "pause.hpp"
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/co_spawn.hpp>
 
@@ -29,9 +30,34 @@ void duty::begin() {
         if (failed || is_halted_) return;
         tenure_ = std::move(t);
         tenure_->when_ended(ended);
-        took_over();
+        take_over_unless_paused();
     };
     alive->own(key_, std::chrono::nanoseconds::max(), while_alive(weak_from_this(), granted));
+}
+
+/// A node that has not caught up may lack the pause. Only a cluster that was restored can have one.
+void duty::take_over_unless_paused() {
+    is_unpaused_ = is_unpaused_ || !context().setup.is_restored();
+    if (is_unpaused_) return took_over();
+    if (!look_again_) look_again_ = context().make_timer();
+    auto const wait = [this] {
+        look_again_->expires_after(std::chrono::milliseconds(500), while_owning([this] { take_over_unless_paused(); }));
+    };
+    if (!main_->synced()) return wait();
+    main_->objects().visit(main_->type_of(struct_of<pause_entry>(), true), pause_key,
+                           while_owning([this, wait](object const* pause, bool) {
+                               if (pause) tell_of_pause(pause->live());
+                               is_unpaused_ = pause && !pause->live();
+                               is_unpaused_ ? context().post(while_owning([this] { took_over(); })) : wait();
+                           }));
+}
+
+void duty::tell_of_pause(bool lasts) {
+    if (std::exchange(has_told_of_pause_, lasts) == lasts) return;
+    node_alarm a{alarm_kind::job, "jobs and periodic work are paused, because this cluster was restored from a backup; "
+                                  "`dunlin jobs start` starts them"};
+    a.has_ended = !lasts;
+    context().setup.alarm(a);
 }
 
 void duty::cancel() {

@@ -37,7 +37,7 @@ protected:
     virtual void took_over() = 0;
     virtual void lost() = 0;
 
-    bool may_run() const { return !is_halted_ && tenure_ && tenure_->is_valid(); }
+    bool may_run() const { return !is_halted_ && is_unpaused_ && tenure_ && tenure_->is_valid(); }
     std::shared_ptr<tenure> const& held() const { return tenure_; }
     std::shared_ptr<decisions_body> body() const { return body_.lock(); }
     std::shared_ptr<space_body> const& main() const { return main_; }
@@ -64,6 +64,11 @@ private:
     std::map<std::uint64_t, task> running_;
     std::uint64_t tasks_ = 0;
     bool is_halted_ = false;
+    bool is_unpaused_ = false, has_told_of_pause_ = false; // see pause.hpp
+    std::unique_ptr<timer> look_again_;
+
+    void take_over_unless_paused();
+    void tell_of_pause(bool lasts);
 };
 
 /// The pause after so many failures in a row. It doubles each time.

@@ -18,11 +18,15 @@ template <class Machine, class F> void comparison_runner::run(Machine& machine, 
     step(out);
     if (before != std::pair(asking_.compared_objects(), asking_.complete_rounds())) context_.figures.changed();
     for (auto& m : out.messages) context_.setup.send(m.to, std::move(m.content));
+    auto const cause_of = [this](node_id const& peer) {
+        return "difference " + hex_of(peer) + " " + context_.setup.name;
+    };
     for (auto& r : out.alarms) {
         node_alarm a{alarm_kind::difference, r.found.alarm_text(context_.setup.name, r.peer), severity::error};
-        a.cause = "difference " + hex_of(r.peer) + " " + context_.setup.name;
+        a.cause = cause_of(r.peer);
         context_.setup.alarm(a);
     }
+    for (auto const& peer : out.equal_again) context_.setup.alarm(end_of_alarm(alarm_kind::difference, cause_of(peer)));
     if (!out.messages.empty() || out.read_from) gossip_.schedule();
     if (out.read_from) context_.post([this, &machine, from = *out.read_from] { read(machine, from); });
 }

@@ -18,7 +18,8 @@ struct index_question {
 
 struct field_index {
     indexed_type& of;
-    indexed_field field;
+    indexed_fields fields;
+    std::uint64_t members; // the bits of these fields
     object_index rows{};
     enum { none, reading, whole } is = none;
     bool wanted = false;     // read() was called at least once, so page() and rank() may rebuild the index

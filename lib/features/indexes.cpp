@@ -2,6 +2,7 @@
 #include "../error.hpp"
 #include "../object/deadlines.hpp"
 #include "indexed_type.hpp"
+#include <algorithm>
 
 namespace dunlin {
 
@@ -10,21 +11,23 @@ indexes::indexes(space_parts const& parts)
       bytes_max_(context_.setup.memory_bytes / 2), timer_(context_.make_timer()), timer_at_ms_(never_ms) {}
 indexes::~indexes() = default;
 
-field_index& indexes::of(object_type& type, indexed_field const& field) {
+field_index& indexes::of(object_type& type, indexed_fields const& fields) {
     if (!type.indexes) {
         all_.push_back(std::unique_ptr<indexed_type>(new indexed_type{type, {}}));
         type.indexes = all_.back().get();
     }
     for (auto& x : type.indexes->all)
-        if (x->field.offset == field.offset) return *x;
-    type.indexes->all.push_back(std::unique_ptr<field_index>(new field_index{*type.indexes, field}));
+        if (std::ranges::equal(x->fields, fields, {}, &indexed_field::offset, &indexed_field::offset)) return *x;
+    std::uint64_t members = 0;
+    for (auto const& field : fields) members |= struct_ops::bit(field.number);
+    type.indexes->all.push_back(std::unique_ptr<field_index>(new field_index{*type.indexes, fields, members}));
     return *type.indexes->all.back();
 }
 
 field_index* indexes::find(object_type const& type, std::string_view field) const {
     if (type.indexes)
         for (auto& x : type.indexes->all)
-            if (type.ops->at_offset(x->field.offset).name == field) return x.get();
+            if (x->fields.size() == 1 && type.ops->at_offset(x->fields[0].offset).name == field) return x.get();
     return nullptr;
 }
 
@@ -63,10 +66,19 @@ bool indexes::put(field_index& x, object const& o) {
         if (o.live()) x.hidden_ms = std::max(x.hidden_ms, std::min(o.fields().deadline_ms(o.value()), o.now_ms()));
         return x.rows.erase(o.key);
     }
-    auto field = static_cast<char const*>(o.value()) + x.field.offset;
     encoder value(std::move(scratch_));
-    x.field.put(field, value);
-    bool held = x.field.type->live(field);
+    bool held = false;
+    for (auto const& one : x.fields) {
+        auto const* const field = static_cast<char const*>(o.value()) + one.offset;
+        held = held || one.type->live(field);
+        if (&one == &x.fields.back()) {
+            one.put(field, value);
+        } else {
+            encoder part;
+            one.put(field, part);
+            value.bytes(part.view());
+        }
+    }
     bool surely = held || !o.type->may_end_below;
     auto ends = surely ? o.fields().deadline_ms(o.value()) : next_end_ms(o);
     bool moved = x.rows.put(o.key, value.view(), ends, surely, held);
@@ -79,13 +91,16 @@ void indexes::take(field_index& x, object const& o) {
     if (bytes_ > bytes_max_) give_up_memory(x);
 }
 
-/// Drops one index, because the memory limit is exceeded. Prefers an index that is still being built, because the
-/// complete ones are in use. If there is none, drops `x`.
+/// Drops one index, because the memory limit is exceeded. Prefers one that only counts, because a count can do without
+/// it. Then it prefers one that is still being built, because the complete ones are in use. Otherwise it drops `x`.
 void indexes::give_up_memory(field_index& x) {
+    auto const need_of = [](field_index const& i) {
+        return i.fields.empty() && i.rows.size() ? 0 : i.is == field_index::reading ? 1 : 2;
+    };
     auto victim = &x;
     for (auto& t : all_)
         for (auto& other : t->all)
-            if (x.is != field_index::reading && other->is == field_index::reading) victim = other.get();
+            if (need_of(*other) < need_of(*victim)) victim = other.get();
     victim->is = field_index::none;
     ++victim->round;
     clear(*victim);
@@ -210,9 +225,8 @@ void indexes::cold_object_changed(object_type& type, std::string_view key, objec
     auto& t = *type.indexes;
     bool wanted = false;
     for (auto& x : t.all)
-        wanted =
-            wanted || (x->is != field_index::none &&
-                       (type.may_end || (change.members & struct_ops::bit(x->field.number)) || !x->rows.is_held(key)));
+        wanted = wanted || (x->is != field_index::none &&
+                            (type.may_end || (change.members & x->members) || !x->rows.is_held(key)));
     if (wanted) load(t, key);
 }
 

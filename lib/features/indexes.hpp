@@ -32,7 +32,7 @@ public:
     explicit indexes(space_parts const& parts);
     ~indexes();
 
-    field_index& of(object_type& type, indexed_field const& field);
+    field_index& of(object_type& type, indexed_fields const& fields);
     /// The index on the field with this name; null: no query has asked for this index.
     field_index* find(object_type const& type, std::string_view field) const;
     /// The rows in the range, without waiting. Returns nothing if objects must first be read from the file. In that

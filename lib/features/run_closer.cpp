@@ -71,6 +71,13 @@ void run_closer::look() {
     if (what == closing::step::withdraw || what == closing::step::go_on) call_after_ = now + 10 * look_again;
 }
 
+void run_closer::request() {
+    turns_.seal();
+    if (!object_ || !may_step()) return;
+    steps_.take(closing::step::request, view(), agreement(), context_.setup.chance->next());
+    turns_.seal_and_hold();
+}
+
 /// An earlier run of this node may have a higher number than this one, if the clock was ahead then, or after a restore.
 /// The next run must get a number above it, and our next entry must depend on the other runs of this node.
 void run_closer::look_at_own_runs(closing_view const& seen) {

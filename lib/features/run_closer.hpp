@@ -25,6 +25,8 @@ public:
     }
     /// Takes the next step if it is time for one.
     void look();
+    /// Asks for a closing of the runs that have ended so far.
+    void request();
 
     void cluster_is(cluster_view view);
     cluster_view const& cluster() const { return context_.cluster; }

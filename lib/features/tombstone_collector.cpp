@@ -8,9 +8,14 @@ constexpr std::size_t marked_max = 65'536;
 constexpr std::chrono::seconds collection_pause{30}, poll_time{30};
 
 /// Walks over the tombstones of the object. Returns true if it finds any, or if the object is unpinned and empty.
-bool has_garbage(object& o, tombstone_walk walk) {
+bool has_garbage(object& o, tombstone_walk& walk) {
     o.fields().sweep(o.value(), walk);
     return walk.found || (!o.pins && o.fields().vacant(o.value()));
+}
+
+bool mark_garbage(object& o) {
+    tombstone_walk first;
+    return has_garbage(o, first);
 }
 } // namespace
 
@@ -59,12 +64,19 @@ bool tombstone_collector::is_checkpointed() {
     return false;
 }
 
+bool tombstone_collector::is_busy() {
+    look();
+    if (stage_ == stage::idle && std::exchange(is_requested_, false)) has_left_some_ = true;
+    return stage_ != stage::idle && stage_ != stage::stopped;
+}
+
 void tombstone_collector::look() {
     if (stage_ != stage::idle) return;
     auto const time = now();
     bool is_worth_it = new_bytes_ > std::min(objects_.cache().bytes() + cold_bytes_, setup_.memory_bytes) / 8 &&
                        (new_bytes_ >= setup_.thresholds.collection_bytes || time >= not_before_);
-    if ((!is_worth_it && time < due_) || !may_free()) return;
+    if ((!is_worth_it && time < due_ && !is_requested_) || !may_free()) return;
+    is_requested_ = has_left_some_ = false;
     stage_ = stage::marking;
     new_bytes_ = cold_bytes_ = 0;
     after_ = -1;
@@ -89,7 +101,7 @@ void tombstone_collector::read_page() {
 void tombstone_collector::mark(object& listed) {
     bool const is_copy = objects_.find(*listed.type, listed.key) != &listed;
     if (is_copy) cold_bytes_ += listed.bytes();
-    if (!has_garbage(listed, {})) return;
+    if (!mark_garbage(listed)) return;
     marked_.push_back({listed.type, listed.key});
     if (!is_copy) return;
     loaded_bytes_ += listed.bytes();
@@ -98,7 +110,7 @@ void tombstone_collector::mark(object& listed) {
     auto loaded = [this](boost::system::error_code, object* o) {
         if (o) {
             turns_.seal();
-            has_garbage(*o, {});
+            mark_garbage(*o);
             objects_.unpin(*o);
         }
         context_.post([this] { load_has_ended(); });
@@ -146,7 +158,10 @@ void tombstone_collector::sweep() {
     for (std::size_t n = 0; n < setup_.thresholds.collection_step_objects && !marked_.empty(); ++n) {
         auto o = objects_.find(*marked_.back().type, marked_.back().key);
         marked_.pop_back();
-        if (o && !o->in_turn && has_garbage(*o, {&informed_})) freed(*o);
+        tombstone_walk walk{&informed_};
+        bool const can_walk = o && !o->in_turn;
+        if (can_walk && has_garbage(*o, walk)) freed(*o);
+        has_left_some_ = has_left_some_ || !can_walk || walk.kept;
     }
     if (!marked_.empty()) return context_.post([this] { sweep(); });
     loaded_bytes_ = 0;

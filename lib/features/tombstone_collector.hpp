@@ -27,6 +27,12 @@ class tombstone_collector final : public space_observer {
 public:
     tombstone_collector(space_parts const& parts, run_closer const& closer);
 
+    /// Asks for a collection that begins after this call. It is left out if none is possible when is_busy() is called.
+    void request() { is_requested_ = true; }
+    bool is_busy();
+    /// True if the last collection was left out, or could not free all that it had marked.
+    bool has_left_some() const { return has_left_some_; }
+
     // ---- events. An idle collector sets no timer, because a timer would keep the executor running
     void changes_ended() override {
         if (turns_.tombstones() != counted_) count_new();
@@ -56,6 +62,7 @@ private:
     progress_poll poll_;
     std::unique_ptr<timer> timer_;
     stage stage_ = stage::idle;
+    bool is_requested_ = false, has_left_some_ = false;
     /// The next periodic collection begins at due_. Before not_before_, only many new tombstones start an extra one.
     instant due_, not_before_;
     /// new_bytes_ is the size of the tombstones made since the last collection began. cold_bytes_ is the size of the
@@ -82,7 +89,10 @@ private:
     void wait(std::chrono::milliseconds waited);
     void sweep();
     void end();
-    void give_up() { rest(setup_.closing.every / 24); }
+    void give_up() {
+        has_left_some_ = true;
+        rest(setup_.closing.every / 24);
+    }
     void rest(instant at_most);
 };
 

@@ -38,6 +38,7 @@ struct node_alarm {
     std::chrono::seconds patience{0}; // the alarm is not written before its cause has lasted so long
     alarm_kind kind = alarm_kind::file;
     log_fields fields = {}; // names and values that describe an event, for the on_log handler
+    bool has_ended = false; // no new alarm: those of this kind and cause are over
 
     node_alarm() = default;
     node_alarm(std::string t, dunlin::severity s = dunlin::severity::warning, std::string c = {},
@@ -48,6 +49,13 @@ struct node_alarm {
         : text(std::move(t)), severity(s), kind(k) {}
     operator std::string const&() const { return text; } // for a handler that takes only the text
 };
+
+/// Reports that the alarms of this kind and cause are over.
+inline node_alarm end_of_alarm(alarm_kind kind, std::string cause) {
+    node_alarm a{kind, std::move(cause)};
+    a.has_ended = true;
+    return a;
+}
 
 /// Formats a time like this: 2026-12-18T19:32:07Z
 std::string time_text(std::chrono::milliseconds since_1970);

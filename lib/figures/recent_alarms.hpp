@@ -7,6 +7,7 @@
 #include "../log.hpp"
 #include <algorithm>
 #include <chrono>
+#include <optional>
 
 namespace dunlin {
 
@@ -16,6 +17,7 @@ struct recent_alarm {
     std::string cause;
     std::chrono::milliseconds first{}, last{}; // when the alarm was first and last raised, since 1970
     std::uint64_t times = 0;
+    std::optional<std::chrono::milliseconds> ended{}; // when the node saw that the cause is gone
 };
 
 class recent_alarms {
@@ -42,8 +44,21 @@ public:
             a.times = it->times + 1;
             all_.erase(it);
         }
-        if (all_.size() == most) all_.erase(all_.begin());
+        if (all_.size() == most) {
+            auto const over = std::ranges::find_if(all_, [](recent_alarm const& other) { return bool(other.ended); });
+            all_.erase(over == all_.end() ? all_.begin() : over);
+        }
         all_.push_back(std::move(a));
+    }
+    /// Marks the alarm as ended, and returns its text. Returns nothing if no such alarm lasts.
+    std::optional<std::string> end(std::string const& kind, std::string cause, std::chrono::milliseconds now) {
+        cut(cause);
+        for (auto& a : all_) {
+            if (a.ended || a.kind != kind || a.cause != cause) continue;
+            a.ended = now;
+            return a.text;
+        }
+        return std::nullopt;
     }
     auto begin() const { return all_.rbegin(); } // the latest one first
     auto end() const { return all_.rend(); }

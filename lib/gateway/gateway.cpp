@@ -59,9 +59,8 @@ void gateway::authorize(authorize_function decides) const { server_->router().au
 
 void gateway::add_type(struct_ops const& type) const { server_->router().declare(type); }
 
-void gateway::add_index(struct_ops const& type, std::size_t at, void (*put)(void const*, encoder&), char kind) const {
-    auto& known = type.at_offset(at);
-    server_->router().add(web::served_index{&type, {at, known.number, known.type, put}, kind});
+void gateway::add_index(struct_ops const& type, indexed_fields fields, std::string kinds) const {
+    server_->router().add(web::served_index{&type, std::move(fields), std::move(kinds)});
 }
 
 awaitable<gateway::response> gateway::handle(request q, asio::ip::tcp::endpoint client) const {

@@ -12,8 +12,8 @@
 // Folder lib/gateway/: the objects of a node over HTTP. Read next: connection.hpp (bytes become requests), router.hpp
 // (who answers them), and objects.hpp (reads, changes and watches of objects).
 #pragma once
-#include "../../crdt/indexed.hpp"
 #include "../node.hpp"
+#include "../query.hpp"
 #include "access.hpp"
 #include "options.hpp"
 #include "own_page.hpp"
@@ -32,7 +32,7 @@ class gateway {
     std::shared_ptr<web::server> server_;
     call_start<nothing> stopping() const;
     void add_type(struct_ops const& type) const;
-    void add_index(struct_ops const& type, std::size_t at, void (*put)(void const*, encoder&), char kind) const;
+    void add_index(struct_ops const& type, indexed_fields fields, std::string kinds) const;
 
 public:
     using request = boost::beast::http::request<boost::beast::http::string_body>;
@@ -72,14 +72,12 @@ public:
     /// Lets clients use these types in the space `main`, also before the program has opened an object of them.
     template <class... T> void declare() const { (add_type(struct_of<T>()), ...); }
     /// Lets clients order the objects of a type by this field: GET /v1/SPACE/player?order=score. The node keeps an
-    /// index from the first such request on.
-    template <class T, class F> void order_by(indexed<F> T::*member) const {
-        alignas(T) static char place[sizeof(T)];
-        auto at = std::size_t(reinterpret_cast<char*>(&(reinterpret_cast<T*>(place)->*member)) - place);
-        auto put = [](void const* field, encoder& out) {
-            indexed<F>::put_value(static_cast<indexed<F> const*>(field)->value(), out);
-        };
-        add_index(struct_of<T>(), at, put, value_codec<typename indexed<F>::value_type>::kind);
+    /// index from the first such request on. They can also select by it: ?where.score=5. With several fields, they give
+    /// a value for each but the last: order_by(&order::user, &order::placed) allows ?where.user=ada&order=placed.
+    template <class T, class F, class... More> void order_by(indexed<F> T::*member, indexed<More> T::*... more) const {
+        add_index(struct_of<T>(), {indexed_field_of(member), indexed_field_of(more)...},
+                  {value_codec<typename indexed<F>::value_type>::kind,
+                   value_codec<typename indexed<More>::value_type>::kind...});
     }
 
     /// Answers a request that a server of your own has received from `client`. For ?watch and WebSockets use serve().

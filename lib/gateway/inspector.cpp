@@ -3,7 +3,7 @@
 #include "../../crdt/json/json_text.hpp"
 #include "../../net/explain.hpp"
 #include "../node/decision_report.hpp"
-#include "../node/node_body.hpp"
+#include "../node/node_links.hpp"
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 
@@ -48,6 +48,8 @@ char const* name_of_state(readiness r) {
         return "needs_restart";
     case readiness::repairing:
         return "repairing";
+    case readiness::wrong_key:
+        return "wrong_key";
     case readiness::stopped:
         return "stopped";
     }
@@ -65,20 +67,18 @@ json::object space_json(space_stats const& s) {
             {"memory_bytes", s.memory_bytes}};
 }
 
-json::object peer_json(peer_stats const& p) {
+/// `links` names the nodes to which the peer is linked, as it has last told. It is null if that is not known.
+json::object peer_json(peer_stats const& p, std::vector<link_status> const& links) {
+    json::value its_links;
+    if (auto const l = std::ranges::find(links, p.node, &link_status::node); l != links.end() && l->remote_links) {
+        auto& all = its_links.emplace_array();
+        for (auto const& n : *l->remote_links) all.emplace_back(hex_of(n).substr(0, 8));
+    }
     return {{"node", hex_of(p.node)},          {"name", json_name(p.name)},
             {"address", json_name(p.address)}, {"linked", p.linked},
             {"lag_changes", p.lag_changes},    {"lag_seconds", p.lag_seconds},
-            {"unsent_bytes", p.unsent_bytes},  {"suspected", p.suspected}};
-}
-
-json::object alarm_json(recent_alarm const& a) {
-    return {{"severity", a.severity == severity::error ? "error" : "warning"},
-            {"kind", a.kind},
-            {"text", json_name(a.text)},
-            {"first", a.first.count()},
-            {"last", a.last.count()},
-            {"times", a.times}};
+            {"unsent_bytes", p.unsent_bytes},  {"suspected", p.suspected},
+            {"links", std::move(its_links)}};
 }
 
 void write_node(node_body& node, response& a) {
@@ -98,9 +98,10 @@ void write_node(node_body& node, response& a) {
     auto& spaces = out["spaces"].emplace_array();
     for (auto& s : stats.spaces) spaces.push_back(space_json(s));
     auto& peers = out["peers"].emplace_array();
-    for (auto& p : stats.peers) peers.push_back(peer_json(p));
-    auto& alarms = out["alarms"].emplace_array();
-    for (auto& one : node.alarms()) alarms.push_back(alarm_json(one));
+    auto const links = node.links() ? node.links()->links() : std::vector<link_status>();
+    for (auto& p : stats.peers) peers.push_back(peer_json(p, links));
+    if (node.links()) node.links()->ask_for_links(); // for the next request
+    out["alarms"] = alarms_json(node.alarms());
     a.body += json_text(std::move(out));
     a.body += '\n';
 }

@@ -5,6 +5,7 @@
 #include "inspector.hpp"
 #include "run_on.hpp"
 #include "text_requests.hpp"
+#include "type_requests.hpp"
 #include <boost/asio/use_awaitable.hpp>
 
 namespace dunlin::web {
@@ -161,15 +162,6 @@ awaitable<void> objects::answer(call& c) const {
     co_await std::move(work);
 }
 
-/// Returns the index for this field. If the program allows none, returns null and sets t.why().
-served_index const* objects::index_of(target& t, std::string const& field) const {
-    for (auto& one : indexes_)
-        if (one.type->name() == t[2] && one.name() == field) return &one;
-    t.refuse("Objects cannot be ordered by " + in_quotes(field) +
-             ": the program allows that with gateway::order_by().");
-    return nullptr;
-}
-
 awaitable<void> objects::name_spaces(target& t, std::shared_ptr<permit> asks, response& a) const {
     t.finish("");
     if (t.why()) co_return a.problem(t.why());
@@ -213,17 +205,18 @@ awaitable<void> objects::read(call& c) {
 awaitable<void> objects::list(call& c) const {
     auto& t = c.t;
     auto& a = c.a;
-    if (auto field = t.take("order")) {
-        auto index = index_of(t, *field);
+    if (asks_for_index(t)) {
+        auto index = index_for(t, indexes_);
         if (t.why()) co_return a.problem(t.why());
         ordered_list rows(c.s.all.space(), *index, t, c.asks);
         if (t.why()) co_return a.problem(t.why());
         co_return co_await rows.read(a);
     }
+    if (is_type_request(t)) co_return co_await answer_type_request(c.s.all, t, c.asks, a);
     page_cursor cursor;
     if (auto after = t.take_number("cursor", 0, std::uint64_t(INT64_MAX))) cursor.after = std::int64_t(*after);
     auto limit = t.take_number("limit", 1, page_max).value_or(page_usual);
-    t.finish("cursor, limit, order, watch, reach, deadline");
+    t.finish("cursor, limit, prefix, after, objects, count, fields, usage, order, where.FIELD, watch, reach, deadline");
     if (t.why()) co_return a.problem(t.why());
     std::string type(t[2]);
     auto [keys, next] = co_await c.s.all.list(type, cursor, limit, asio::use_awaitable);
@@ -249,10 +242,10 @@ std::unique_ptr<feed> objects::feed_for(served_space& s, target& t, earlier_chan
     if (is_inspected(t)) return inspect(s.all, type, key);
     if (t.size() == 4 && t.has("text")) return feed_of_text(s.all, t, text_query(t), earlier.deadline());
     if (t.size() == 4) return std::make_unique<object_feed>(s.all, type, key);
-    auto field = t.take("order");
-    if (!field) return feed_of(s.all, type, t.take_switch("listed"), asks);
+    if (!asks_for_index(t)) return feed_of(s.all, type, t.take_switch("listed"), asks);
     if (!s.is_here) return t.refuse("The order of a space with an executor of its own cannot be watched."), nullptr;
-    auto index = index_of(t, *field);
+    if (t.has("objects")) return t.refuse("A watch of an order has no objects. Watch those that you show."), nullptr;
+    auto index = index_for(t, indexes_);
     return index ? ordered_list(s.all.space(), *index, t, asks).watch() : nullptr;
 }
 

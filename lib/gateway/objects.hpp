@@ -3,7 +3,7 @@
 //
 //   GET    /v1                  returns the names of the spaces
 //   GET    /v1/SPACE            returns the names of the types in the space
-//   GET    /v1/SPACE/TYPE       returns a page of keys, in any order
+//   GET    /v1/SPACE/TYPE       returns a page of keys; see also ordered.hpp and type_requests.hpp
 //   GET    /v1/SPACE/TYPE/KEY   returns an object
 //   PATCH  /v1/SPACE/TYPE/KEY   changes the object in one atomic
 //   DELETE /v1/SPACE/TYPE/KEY   erases the object
@@ -70,7 +70,6 @@ private:
     std::shared_ptr<served_space> find(std::string_view space);
     bool check(request const& q, target const& t, response& a) const;
     bool read_now(served_space& s, target const& t, response& a) const;
-    served_index const* index_of(target& t, std::string const& field) const;
     outcome change_now(served_space& s, request const& q, target& t, response& a) const;
     std::unique_ptr<feed> feed_for(served_space& s, target& t, earlier_changes const& earlier,
                                    std::shared_ptr<permit> const& asks) const;

@@ -4,6 +4,7 @@
 #include "../../net/explain.hpp"
 #include "../call/change_token.hpp"
 #include <boost/asio/use_awaitable.hpp>
+#include <set>
 
 namespace dunlin::web {
 
@@ -59,19 +60,54 @@ public:
 };
 } // namespace
 
+bool asks_for_index(target const& t) {
+    return std::ranges::any_of(t.parameters(),
+                               [](auto const& p) { return p.first == "order" || p.first.starts_with("where."); });
+}
+
+served_index const* index_for(target& t, std::deque<served_index> const& allowed) {
+    auto const order = t.take("order");
+    std::set<std::string> wanted;
+    for (auto const& [name, value] : t.parameters())
+        if (name.starts_with("where.")) wanted.insert(name.substr(name.find('.') + 1));
+    if (order) wanted.insert(*order);
+    for (auto const& one : allowed) {
+        std::set<std::string> fields;
+        for (std::size_t k = 0; k < one.fields.size(); ++k) fields.insert(one.name(k));
+        if (one.type->name() == t[2] && fields == wanted && (!order || one.name() == *order)) return &one;
+    }
+    std::string names;
+    for (auto const& name : wanted) names += (names.empty() ? "'" : " and '") + printable(name) + "'";
+    t.refuse("Objects cannot be " + std::string(order ? "ordered" : "selected") + " by " + names +
+             ": the program allows that with gateway::order_by().");
+    return nullptr;
+}
+
+/// Also adds the parameter to the link.
+std::optional<std::string> ordered_list::take_value(target& t, std::string const& parameter, char kind) {
+    auto const text = t.take(parameter);
+    if (!text) return std::nullopt;
+    std::string problem;
+    auto value = value_from_key(kind, *text, problem);
+    if (!value) t.refuse("'" + printable(parameter) + "' is a value of the field, not " + printable(*text) + ".");
+    link_ += "&" + percent_encoded(parameter) + "=" + percent_encoded(*text);
+    return value;
+}
+
 ordered_list::ordered_list(space const& in, served_index const& index, target& t, std::shared_ptr<permit> only)
-    : index_(index), what_(in, *index.type, index.field), only_(std::move(only)) {
+    : index_(index), in_(in), what_(in, *index.type, index.fields), only_(std::move(only)) {
     link_ = "/v1/" + percent_encoded(t[1]) + "/" + percent_encoded(t[2]) + "?order=" + percent_encoded(index.name());
     auto& range = what_.range();
     if ((range.descending = t.take_switch("descending"))) link_ += "&descending";
-    for (char const* name : {"from", "to"}) {
-        auto text = t.take(name);
-        if (!text) continue;
-        std::string problem;
-        auto value = value_from_key(index.kind, *text, problem);
-        if (!value) t.refuse("'" + std::string(name) + "' is a value of the field, not " + printable(*text) + ".");
-        (*name == 'f' ? range.from : range.to) = value;
-        link_ += "&" + std::string(name) + "=" + percent_encoded(*text);
+    if ((with_objects_ = t.take_switch("objects"))) link_ += "&objects";
+    encoder group;
+    for (std::size_t k = 0; k + 1 < index.fields.size(); ++k)
+        group.bytes(take_value(t, "where." + index.name(k), index.kinds[k]).value_or(""));
+    range.group = group.take();
+    range.from = range.to = take_value(t, "where." + index.name(), index.kinds.back());
+    if (!range.from) {
+        range.from = take_value(t, "from", index.kinds.back());
+        range.to = take_value(t, "to", index.kinds.back());
     }
     range.limit = t.take_number("limit", 1, rows_max).value_or(rows_usual);
     range.skip = t.take_number("cursor", 0, std::uint64_t(INT64_MAX)).value_or(0);
@@ -79,7 +115,7 @@ ordered_list::ordered_list(space const& in, served_index const& index, target& t
     auto after = t.take("after");
     if (after) range.after = row_of_cursor(*after, index.name());
     if (after && !range.after) t.refuse("'after' is not from a page in this order. Use `next` as it is.");
-    t.finish("order, descending, from, to, limit, after, cursor, watch, reach, deadline");
+    t.finish("order, where.FIELD, descending, from, to, objects, limit, after, cursor, watch, reach, deadline");
 }
 
 /// The link to the page that begins `skipped` rows behind `row`. If there is no row to name, it begins at `position`.
@@ -90,19 +126,32 @@ std::string ordered_list::link_behind(index_row const* row, std::size_t skipped,
            (skipped ? "&cursor=" + std::to_string(skipped) : "");
 }
 
-std::string ordered_list::json_of(std::vector<index_row> const& rows, std::size_t total,
-                                  std::string const& next) const {
+/// An object is null if the client may not read it, or if it was erased meanwhile. A large page ends early.
+awaitable<std::string> ordered_list::json_of(std::vector<index_row> rows, std::size_t total, std::string next) const {
+    constexpr std::size_t bytes_max = 4 << 20;
     std::string out = "{\"rows\":[";
     for (auto& row : rows) {
+        if (out.size() > bytes_max && with_objects_) {
+            next = link_behind(&row - 1, 0, what_.range().skip + std::size_t(&row - rows.data()));
+            break;
+        }
         if (&row != &rows.front()) out += ',';
         out += "{\"key\":";
         append_json(row.key, out);
         boost::json::value value;
-        value_to_json(index_.kind, row.value, value);
-        out.append(",\"value\":").append(json_text(value)).append("}");
+        value_to_json(index_.kinds.back(), row.value, value);
+        out.append(",\"value\":").append(json_text(value));
+        if (with_objects_) {
+            bool is_allowed = true;
+            if (only_) is_allowed = co_await only_->allows_reading(row.key);
+            any_ref found;
+            if (is_allowed) found = co_await in_.open(index_.type->name(), row.key, asio::use_awaitable);
+            out.append(",\"object\":").append(found && found.exists() ? found.json() : "null");
+        }
+        out += '}';
     }
-    return out + "],\"total\":" + std::to_string(total) + ",\"next\":" + (next.empty() ? "null" : '"' + next + '"') +
-           "}";
+    co_return out + "],\"total\":" + std::to_string(total) + ",\"next\":" + (next.empty() ? "null" : '"' + next + '"') +
+        "}";
 }
 
 awaitable<void> ordered_list::drop_forbidden(std::vector<index_row>& rows) const {
@@ -114,17 +163,17 @@ awaitable<void> ordered_list::drop_forbidden(std::vector<index_row>& rows) const
 }
 
 awaitable<std::string> ordered_list::report(index_page page) const {
-    if (only_) {
-        co_await drop_forbidden(page.rows);
-        co_return json_of(page.rows, page.rows.size(), "");
-    }
     auto const end = page.first + page.rows.size();
-    co_return json_of(page.rows, page.total, end < page.total ? link_behind(&page.rows.back(), 0, end) : "");
+    auto const next = !only_ && end < page.total ? link_behind(&page.rows.back(), 0, end) : "";
+    if (only_) co_await drop_forbidden(page.rows);
+    auto const total = only_ ? page.rows.size() : page.total;
+    auto json = json_of(std::move(page.rows), total, next);
+    co_return co_await std::move(json);
 }
 
 /// Reads on until the page is full and one more row is allowed, so that neither the page nor its link shows that rows
 /// are hidden. A link never names a hidden row.
-awaitable<std::string> ordered_list::read_allowed() const {
+awaitable<ordered_list::page_of> ordered_list::read_allowed() const {
     auto rest = what_;
     auto const limit = rest.range().limit++;
     std::vector<index_row> shown;
@@ -135,16 +184,16 @@ awaitable<std::string> ordered_list::read_allowed() const {
             bool is_allowed = co_await only_->allows_key(row.key);
             ++position;
             if (!is_allowed) continue;
-            if (shown.size() == limit) co_return json_of(shown, limit, link_behind(&shown.back(), 0, behind_shown));
+            if (shown.size() == limit) co_return page_of{shown, link_behind(&shown.back(), 0, behind_shown)};
             shown.push_back(row);
             behind_shown = position;
         }
         auto const end = page.first + page.rows.size();
-        if (end >= page.total) co_return json_of(shown, shown.size(), "");
+        if (end >= page.total) co_return page_of{shown, ""};
         looked += page.rows.size();
         if (looked >= rows_looked_max) {
             auto last = shown.empty() ? nullptr : &shown.back();
-            co_return json_of(shown, shown.size(), link_behind(last, end - std::min(end, behind_shown), end));
+            co_return page_of{shown, link_behind(last, end - std::min(end, behind_shown), end)};
         }
         rest.range().after = page.rows.back();
         rest.range().skip = 0;
@@ -154,7 +203,8 @@ awaitable<std::string> ordered_list::read_allowed() const {
 
 awaitable<void> ordered_list::read(response& a) const {
     if (only_) {
-        a.body = co_await read_allowed();
+        auto const allowed = co_await read_allowed();
+        a.body = co_await json_of(allowed.first, allowed.first.size(), allowed.second);
     } else {
         auto page =
             co_await wait_for<void(boost::system::error_code, index_page)>(asio::use_awaitable, what_.reading());

@@ -5,28 +5,41 @@
 #include "feed.hpp"
 #include "response.hpp"
 #include "target.hpp"
+#include <deque>
 
 namespace dunlin::web {
 
-/// A field by which clients may order the objects of a type.
+/// Fields by which clients may select and order the objects of a type.
 struct served_index {
     struct_ops const* type;
-    indexed_field field;
-    char kind; // the kind of the field's values, see crdt/bytes/value.hpp
-    std::string const& name() const { return type->at_offset(field.offset).name; }
+    indexed_fields fields;
+    std::string kinds; // the kinds of their values, see crdt/bytes/value.hpp
+
+    std::string const& name(std::size_t field) const { return type->at_offset(fields[field].offset).name; }
+    /// The field that gives the order.
+    std::string const& name() const { return name(fields.size() - 1); }
 };
+
+/// True if the query has `order`, or a parameter such as `where.email`.
+bool asks_for_index(target const& t);
+/// Returns the index for such a query. If the program allows none, returns null and sets t.why().
+served_index const* index_for(target& t, std::deque<served_index> const& allowed);
 
 /// The rows that a client asks for in its URL query. The constructor sets t.why() if the query is invalid.
 class ordered_list {
     served_index const& index_;
+    any_objects in_;
     query_body what_;
+    bool with_objects_ = false;
     std::string link_; // the URL of the next page, without the cursor
     std::shared_ptr<permit> only_; // if set, the client sees only the rows that it allows
 
     std::string link_behind(index_row const* row, std::size_t skipped, std::size_t position) const;
-    std::string json_of(std::vector<index_row> const& rows, std::size_t total, std::string const& next) const;
+    std::optional<std::string> take_value(target& t, std::string const& parameter, char kind);
+    awaitable<std::string> json_of(std::vector<index_row> rows, std::size_t total, std::string next) const;
     awaitable<void> drop_forbidden(std::vector<index_row>& rows) const;
-    awaitable<std::string> read_allowed() const;
+    using page_of = std::pair<std::vector<index_row>, std::string>; // the rows, and the link to the next page
+    awaitable<page_of> read_allowed() const;
 
 public:
     ordered_list(space const& in, served_index const& index, target& t, std::shared_ptr<permit> only);

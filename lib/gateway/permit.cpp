@@ -67,6 +67,10 @@ awaitable<bool> permit::allows_key(std::string key) const {
     return ask({what.space, what.type, std::move(key), what.action, {}, what.has_token});
 }
 
+awaitable<bool> permit::allows_reading(std::string key) const {
+    return ask({what.space, what.type, std::move(key), access::read, {}, what.has_token});
+}
+
 bool permit::is_old() const { return who_->judge->time.steady_now() - granted_ >= permit_lasts; }
 
 awaitable<void> permit::until_refused() {

@@ -41,6 +41,7 @@ public:
     /// Asks for the same object with another action, or for the same action with another key.
     awaitable<bool> allows(access::action_type action) const;
     awaitable<bool> allows_key(std::string key) const;
+    awaitable<bool> allows_reading(std::string key) const;
 
     /// For a watch: asks again twice a minute, and returns when the program refuses.
     awaitable<void> until_refused();

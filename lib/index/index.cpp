@@ -61,18 +61,30 @@ struct object_index::rows {
 
     auto const& ranked() const { return all.get<1>(); }
     auto find(bytes_view key) const { return all.find(key, hash_of_key(), same_key()); }
+    /// The least bytes that come after all that begin with `prefix`. Empty if there are none.
+    static std::string behind_all_with(std::string prefix) {
+        while (prefix.ends_with('\xFF')) prefix.pop_back();
+        if (!prefix.empty()) prefix.back() = char(std::uint8_t(prefix.back()) + 1);
+        return prefix;
+    }
     /// The ranks of the first row in the range and of the row behind its last one.
     std::pair<std::size_t, std::size_t> between(index_range const& r) const {
         auto& order = ranked();
-        auto low = r.from ? order.lower_bound_rank(place_in_order{*r.from, false}) : 0;
-        auto high = r.to ? order.lower_bound_rank(place_in_order{*r.to, true}) : order.size();
+        auto const rank_of = [&](std::string const& value, bool behind) {
+            return order.lower_bound_rank(place_in_order{value, behind});
+        };
+        auto const next_group = behind_all_with(r.group);
+        auto low = rank_of(r.group + r.from.value_or(""), false);
+        auto high = r.to                 ? rank_of(r.group + *r.to, true)
+                    : next_group.empty() ? order.size()
+                                         : rank_of(next_group, false);
         return {low, std::max(low, high)};
     }
     /// How many rows of the range come before its page. `low` and `high` are from between().
     std::size_t before_page(index_range const& r, std::size_t low, std::size_t high) const {
         std::size_t passed = 0;
         if (r.after) {
-            placed_row const last{r.after->value, r.after->key, never_ms, false, false};
+            placed_row const last{r.group + r.after->value, r.after->key, never_ms, false, false};
             passed = r.descending ? high - std::clamp(ranked().lower_bound_rank(last), low, high)
                                   : std::clamp(ranked().upper_bound_rank(last), low, high) - low;
         }
@@ -162,7 +174,7 @@ index_page object_index::page(index_range const& range) const {
     auto n = std::min(range.limit, p.total - p.first);
     p.rows.reserve(n);
     auto& order = rows_->ranked();
-    auto take = [&](rows::placed_row const& r) { p.rows.push_back({r.key, r.value}); };
+    auto take = [&](rows::placed_row const& r) { p.rows.push_back({r.key, r.value.substr(range.group.size())}); };
     if (n && range.descending)
         for (auto it = order.nth(high - p.first - 1);; --it) {
             take(*it);

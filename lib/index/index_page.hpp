@@ -23,6 +23,10 @@ struct indexed_field {
     void (*put)(void const* field, encoder& out);
 };
 
+/// The fields of an index. The rows are sorted by the last one, within each group that has equal values in the others.
+/// An index without fields only counts the objects.
+using indexed_fields = std::vector<indexed_field>;
+
 struct index_row {
     std::string key, value;
     friend bool operator==(index_row const&, index_row const&) = default;
@@ -34,6 +38,8 @@ struct index_range {
     bool descending = false;
     std::size_t skip = 0, limit = 100;
     std::optional<index_row> after{}; // `skip` counts from the place behind this row, which need not exist
+    /// The values of all fields but the last, each with its length. The values above, and those of a page, lack them.
+    std::string group{};
 };
 
 struct index_page {

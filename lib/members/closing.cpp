@@ -149,6 +149,18 @@ std::set<node_id> not_answered(closing_call const& c, closing_object const& o) {
     return all;
 }
 
+constexpr char request_key[] = "requested"; // among the answers, so that the next proposal erases it
+
+bool is_requested(closing_object const& o) { return o.answers.contains(request_key); }
+
+/// True if an earlier run of this node is open, and the present one has not written yet.
+bool hides_an_end(closing_view const& v) {
+    bool has_earlier = false;
+    v.known.table().each_run(v.own.node,
+                             [&](std::uint32_t s) { has_earlier |= v.known[s].number && !v.known.is_closed(s); });
+    return has_earlier && !v.known.of(v.own).number;
+}
+
 /// Erases an old closing, unless common_entries.hpp needs it.
 void drop_closing(closing_object& o, std::string const& number) {
     closing_call c;
@@ -195,7 +207,8 @@ bool closing_call::read(bytes_view text) {
 
 /// True if enough runs have ended, or enough time has passed, for a closing. If a node without a file is not linked, it
 /// may just be cut off and come back. Then many ended runs are not enough: `pace_.every` (a day) must pass.
-bool closing::has_enough(closing_view const& v, id_vector const& ended) const {
+bool closing::has_enough(closing_view const& v, closing_object const& o, id_vector const& ended) const {
+    if (is_requested(o) && !ended.empty() && all_guests_linked(v)) return true;
     if (ended.empty() && !v.has_markers) return false;
     auto& closed = v.known.closed();
     bool long_ago = closed.at() + pace_.every <= v.now;
@@ -242,23 +255,25 @@ std::uint64_t closing::own_end(closing_view const& v, closing_object const& o) {
 bool closing::is_due(closing_view const& v, closing_object const& o) const {
     if (!v.cluster.is_known || !v.is_level || !away(v).empty() || caller(v) != v.own.node) return false;
     auto ended = ended_runs(v);
-    return has_enough(v, ended) && !is_too_early(v, o, ended);
+    return has_enough(v, o, ended) && !is_too_early(v, o, ended);
 }
 
 /// True if the first closing was announced for a time that has not come yet.
 bool closing::is_too_early(closing_view const& v, closing_object const& o, id_vector const& ended) const {
     bool by_a_wrong_clock = o.begins_ms.value() > (v.now + 2 * pace_.every).count();
     bool announced = o.begins_ms.value() && (o.begins_ms.value() <= v.now.count() || by_a_wrong_clock);
-    return !v.known.closed().closing() && o.begins_ms.value() && !announced && ended.size() < pace_.hurry;
+    return !v.known.closed().closing() && o.begins_ms.value() && !announced && ended.size() < pace_.hurry &&
+           !is_requested(o);
 }
 
 closing::step closing::next(closing_view const& v, closing_object const& o) const {
     if (seems_ended(v)) return v.is_level && is_wanted(v, o) ? step::go_on : step::none;
     auto open = open_call(v, o);
     if (!open) {
+        if (is_requested(o) && v.is_level && hides_an_end(v)) return step::request;
         if (!is_due(v, o)) return step::none;
         bool first = !v.known.closed().closing() && !o.begins_ms.value() && ended_runs(v).size() < pace_.hurry;
-        return first ? step::announce : step::call;
+        return first && !is_requested(o) ? step::announce : step::call;
     }
     if (open->caller != v.own.node) {
         auto missing = not_answered(*open, o);
@@ -285,6 +300,9 @@ void closing::take(step what, closing_view const& v, closing_object& o, std::uin
         // Only the dependencies of this entry matter. No node reads the value, and the next proposal erases it.
         rare_path<"closing: a run with a low number says that it goes on">();
         o.answers[hex_of(v.own.node) + " goes on"] = std::to_string(id);
+        return;
+    case step::request:
+        o.answers[request_key] = std::to_string(id);
         return;
     case step::withdraw:
         o.call = std::string();
@@ -313,7 +331,7 @@ void closing::take(step what, closing_view const& v, closing_object& o, std::uin
 }
 
 bool closing::is_wanted(closing_view const& v, closing_object const& o) const {
-    return open_call(v, o) || has_enough(v, ended_runs(v));
+    return open_call(v, o) || (is_requested(o) && hides_an_end(v)) || has_enough(v, o, ended_runs(v));
 }
 
 closed_runs closing::promised(closing_view const& v, closing_object const& o) {
@@ -326,7 +344,7 @@ std::set<node_id> closing::waits_for(closing_view const& v, closing_object const
     if (auto open = open_call(v, o)) {
         all = not_answered(*open, o);
         if (all.empty() || !v.linked.contains(open->caller)) all.insert(open->caller);
-    } else if (auto ended = ended_runs(v); has_enough(v, ended)) {
+    } else if (auto ended = ended_runs(v); has_enough(v, o, ended)) {
         all = away(v);
         if (all.empty() && v.cluster.is_known && !is_too_early(v, o, ended)) all.insert(caller(v));
     }

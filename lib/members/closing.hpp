@@ -37,6 +37,9 @@
 // alone delays its first closing until it has many runs. For the same reason, the first closing of a space that only
 // some nodes hold needs links to all members of the cluster.
 //
+// A purge can *request* a closing, which then waits neither for a day nor for more runs. A node that has not written
+// since its start repeats the request, because only that shows that its earlier runs have ended.
+//
 // A node may answer, drop the space, and take it again with an older state. So a proposal also names the stays of the
 // holders. It is answered only by nodes that know the same stays, and is withdrawn when they change.
 // Size     A proposal takes 27 bytes for each run that was not closed before.
@@ -122,7 +125,7 @@ struct closing_view {
 
 class closing {
 public:
-    enum class step { none, announce, call, withdraw, answer, close, go_on };
+    enum class step { none, announce, call, withdraw, answer, close, go_on, request };
 
     explicit closing(closing_pace const& pace) : pace_(pace) {}
     step next(closing_view const& v, closing_object const& o) const;
@@ -151,7 +154,7 @@ private:
     static node_id caller(closing_view const& v);
     bool is_due(closing_view const& v, closing_object const& o) const;
     bool is_too_early(closing_view const& v, closing_object const& o, id_vector const& ended) const;
-    bool has_enough(closing_view const& v, id_vector const& ended) const;
+    bool has_enough(closing_view const& v, closing_object const& o, id_vector const& ended) const;
 };
 
 } // namespace dunlin

@@ -19,6 +19,7 @@ void file_content::on_name(name_kind kind, std::uint32_t number, bytes_view byte
 
 void file_content::on_meta(std::uint32_t key, bytes_view value) {
     if (key == meta_run) run = std::uint32_t(decoder(value).u());
+    if (key == meta_cluster) cluster = decoder(value).u();
     if (key > meta_file_runs && key < meta_closed_space) spaces_[key - meta_file_runs].file_runs = value;
     if (key > meta_closed_space && !value.empty()) closed_at_[key - meta_closed_space] = decoder(value).u();
     is_removed = is_removed || key == meta_removed;

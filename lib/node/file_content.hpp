@@ -12,6 +12,7 @@ namespace dunlin {
 constexpr std::uint32_t meta_run = 16;      // the number of this node's latest run, written with encoder::u
 constexpr std::uint32_t meta_removed = 17;  // present if this node was removed from the cluster
 constexpr std::uint32_t meta_outdated = 18; // this file is outdated: no other node accepts its changes
+constexpr std::uint32_t meta_cluster = 19;  // the id of a cluster that was restored as a new one, with encoder::u
 /// This key plus the number of a space has the file_runs of that space.
 constexpr std::uint32_t meta_file_runs = 1024;
 /// This key plus the number of a closed space has the last log row at its close, written with encoder::u.
@@ -28,6 +29,7 @@ public:
     std::map<std::uint32_t, std::string> names;   // the name of each space, by its number
     std::map<std::uint32_t, std::string> dropped; // the same for dropped spaces
     std::uint32_t run = 0;
+    std::uint64_t cluster = 0;
     bool is_removed = false, is_outdated = false;
     std::vector<store_damage> damage;
     std::uint64_t checkpoint_row = 0; // must be set before take() is called

@@ -8,6 +8,7 @@
 #pragma once
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <map>
 #include <string>
 
@@ -37,10 +38,23 @@ public:
         if (t.reported || now - t.first < patience) return false;
         return t.reported = true;
     }
-    void over(std::string const& cause) { all_.erase(cause); }
+    void over(std::string const& cause) {
+        over_if([&](std::string const& other) { return other == cause; });
+    }
     /// Forgets the errors of this host: all causes whose text begins with its name.
     void over_at(std::string const& host) {
-        std::erase_if(all_, [&](auto& t) { return t.first.starts_with(host + " "); });
+        over_if([&](std::string const& cause) { return cause.starts_with(host + " "); });
+    }
+    /// Gets each cause that has raised an alarm, when it is over.
+    std::function<void(std::string const& cause)> on_end = [](auto const&) {};
+
+private:
+    template <class F> void over_if(F is_over) {
+        std::erase_if(all_, [&](auto const& t) {
+            bool const is = is_over(t.first);
+            if (is && t.second.reported) on_end(t.first);
+            return is;
+        });
     }
 };
 

@@ -3,6 +3,7 @@
 #include "../../net/error.hpp"
 #include "../../net/explain.hpp"
 #include "../../net/system/address.hpp"
+#include "../backup/backup_file.hpp"
 #include "../call/while_alive.hpp"
 #include "environment.hpp"
 #include "node_links.hpp"
@@ -27,6 +28,12 @@ void node_body::needs_restart(node_alarm why) {
 }
 
 void node_body::report(node_alarm const& a) {
+    if (a.has_ended) {
+        auto const& cause = a.cause.empty() ? a.text : a.cause;
+        if (auto const was = figures_.recent.end(name_of(a.kind), cause, seams_->clock.wall_now()))
+            alarm({alarm_kind::event, "this alarm has ended: " + *was, severity::note});
+        return;
+    }
     bool is_alarm = a.kind != alarm_kind::event;
     bool is_for_lines = is_alarm && !alarm_ && write_line_;
     auto text = with_addresses(a.text);
@@ -49,8 +56,9 @@ void node_body::report(node_alarm const& a) {
 node_alarm link_alarm(std::string const& address, std::string const& setting, boost::system::error_code ec,
                       std::string const& text) {
     constexpr net_error lasting[] = {
-        net_error::not_dunlin,  net_error::wrong_version,         net_error::wrong_key,    net_error::peer_without_key,
-        net_error::key_missing, net_error::insecure_not_loopback, net_error::cluster_full, net_error::too_many_spaces};
+        net_error::not_dunlin,       net_error::wrong_version,   net_error::wrong_key,
+        net_error::peer_without_key, net_error::key_missing,     net_error::insecure_not_loopback,
+        net_error::cluster_full,     net_error::too_many_spaces, net_error::other_cluster};
     node_alarm a;
     a.kind = alarm_kind::link;
     a.cause = "link " + address;
@@ -130,6 +138,8 @@ std::string node_body::data_text() const { return setting_text("data", options_.
 /// that something failed.
 boost::system::error_code node_body::about_data(boost::system::error_code ec) const {
     bool in_files = !outside_ || outside_->vfs.empty();
+    if (in_files && ec == store_errc::not_a_database && is_backup(data_path_))
+        return reworded(ec, data_text() + " is a backup; make a data file of it with `dunlin restore`");
     bool may_be_seen = in_files && (ec == store_errc::unwritable || ec == store_errc::reopen_needed);
     auto problem = may_be_seen ? path_problem(options_.data(), file_use::write) : std::string();
     return explained(problem.empty() ? ec : make_error_code(store_errc::unwritable), data_text() + problem);
@@ -167,16 +177,19 @@ void node_body::check_settings() const {
 void node_body::read_keys() {
     auto& file = options_.key_file();
     if (outside_ && !outside_->cluster_key.empty())
-        key_ = cluster_key::parse(outside_->cluster_key);
+        keys_ = {cluster_key::parse(outside_->cluster_key)};
     else if (!file.empty())
         about_setting(setting_text("key_file", file), file, [&] {
             bool exposed = false;
-            key_ = cluster_key::read_file(file, &exposed);
+            keys_ = cluster_key::read_all(file, &exposed);
+            std::error_code failed; // the path then stays relative
+            auto const whole = std::filesystem::absolute(file, failed);
+            key_path_ = failed ? file : whole.string();
             if (exposed)
                 alarm(
                     {alarm_kind::setting, explained(net_error::key_exposed, setting_text("key_file", file)).message()});
         });
-    if (!options_.listen().empty() && !key_ && !is_loopback(options_.listen()))
+    if (!options_.listen().empty() && keys_.empty() && !is_loopback(options_.listen()))
         refuse(node_errc::refused_listen, setting_text("listen", options_.listen()));
     if (store_) read_identity();
 }

@@ -36,6 +36,7 @@ node_body::node_body(any_io_executor executor, options const& o, std::optional<s
     } else {
         identity_.emplace(identity::make(seams_->chance));
         id_ = identity_->node();
+        began_empty_ = true;
         writer_ = {id_, 1, std::uint32_t(seams_->chance.next())};
     }
 }
@@ -49,6 +50,9 @@ void node_body::drop() {
     reopen_timer_.reset();
     stop_timer_.reset();
     divide_timer_.reset();
+    key_timer_.reset();
+    backup_.reset();
+    purge_.reset();
     repair_.stop();
     drop_decisions();
     drop_links();
@@ -123,6 +127,10 @@ void node_body::route_to_node(space_setup& setup) {
         setup.node_memory_setting = setting_text("node_memory", std::to_string(limit));
     }
     setup.needs_detector = [this, on_node, name](bool is) { on_node([this, name, is] { use_detector(name, is); }); };
+    setup.is_restored = [weak = weak_from_this()] {
+        auto const node = weak.lock();
+        return node && node->cluster_id_.value_or(0) != 0;
+    };
     setup.needs_restart = [this, on_node] { on_node([this] { needs_restart_ = true; }); };
     setup.alarm = [this, on_node](node_alarm a) { on_node([this, a = std::move(a)] { report(a); }); };
     setup.on_long_log = [this, on_node] {

@@ -28,7 +28,12 @@
 
 namespace dunlin {
 
+class node_backup;
 class node_links;
+class node_purge;
+
+/// The alarms for the status and the inspector, the latest first.
+boost::json::array alarms_json(recent_alarms const& alarms);
 
 class node_body : public std::enable_shared_from_this<node_body> {
 public:
@@ -49,6 +54,8 @@ public:
     /// Called if the directory lists this node for a space that it does not hold. Opens it, unless it was dropped.
     void take_up(std::string const& space);
     std::map<std::string, stored_space> const& closed_spaces() const { return ended_.closed; }
+    /// True while the file has rows of a dropped space.
+    bool is_clearing() const { return !ended_.uncleared.empty() || !ended_.unlisted_soon.empty(); }
     std::size_t cluster_nodes_max() const { return (outside_ ? outside_->thresholds : usual_thresholds).cluster_nodes; }
     node_id const& id() const { return id_; }
     writer_id const& writer() const { return writer_; }
@@ -81,7 +88,8 @@ public:
     thread_check& threads() { return *threads_; }
     dunlin::seams& seams() { return *seams_; }
     std::optional<dunlin::identity> const& own() const { return identity_; }
-    std::optional<cluster_key> const& key() const { return key_; }
+    /// The first is used for dialling. Empty without a key.
+    std::vector<cluster_key> const& keys() const { return keys_; }
     bool has_file() const { return !options_.data().empty(); }
     /// Calls `then` when all changes made so far are on disk, or when writing has failed. Without a file, calls it at
     /// once.
@@ -95,6 +103,28 @@ public:
     bool is_forked() const { return (store_ || links_) && forks() != forks_; }
     /// True if the node neither listens nor joins.
     bool is_unlinked() const { return options_.listen().empty() && options_.join().empty(); }
+
+    /// Who is in the cluster. Null, or not `is_known`, until the roster was read.
+    cluster_view const* members() const;
+    node_links* links() const { return links_.get(); }
+    store* file() const { return store_.get(); }
+    /// Empty if the file is on a simulated disk.
+    std::string real_path() const { return outside_ && !outside_->vfs.empty() ? std::string() : data_path_; }
+
+    // node_network.cpp
+    /// See cluster_id in net/link/link.hpp.
+    std::optional<std::uint64_t> cluster_id() const;
+    void join_cluster(std::uint64_t id);
+
+    // node_backup.cpp
+    /// Holds the file for a backup, with all changes so far. Fails with backup_failed.
+    void snapshot(std::function<void(boost::system::error_code, store::snapshot_handle)> done);
+    void backup(std::string const& path, done_handler handler);
+
+    /// Made by the first call (node_purge.cpp).
+    node_purge& purge();
+    /// Called when the roster or the members may have changed.
+    void tell_purge();
 
     // node_decisions.cpp
     /// Made by the first call.
@@ -117,7 +147,14 @@ private:
     std::shared_ptr<machine> machine_;
     std::optional<dunlin::seams> seams_;
     std::optional<dunlin::identity> identity_;
-    std::optional<cluster_key> key_;
+    std::vector<cluster_key> keys_, next_keys_; // next_keys_: what the last look has found in the key file
+    std::string key_path_;                      // empty if the keys are not from a file
+    std::uint64_t looks_at_same_keys_ = 0;
+    std::unique_ptr<timer> key_timer_;
+    std::optional<std::uint64_t> cluster_id_; // empty until the file or a peer has named it
+    bool began_empty_ = false;                // no earlier run has used the file
+    std::shared_ptr<node_backup> backup_;     // null unless backup() runs
+    std::shared_ptr<node_purge> purge_;
     node_id id_{};
     /// The nodes in the roster. Set only if this node has no links; otherwise node_links reads the roster.
     std::optional<cluster_view> cluster_;
@@ -226,6 +263,8 @@ private:
     // node_network.cpp
     void start_links();
     void count_members();
+    void watch_key_file();
+    void read_keys_again();
     void leave_roster(std::function<void()> done);
     void stop_links(std::function<void()> done);
     void renew_links(std::chrono::nanoseconds older_than);

@@ -71,6 +71,7 @@ void node_body::open_file() {
     store_->on_state(while_alive(weak_from_this(), [this](store_state s, boost::system::error_code ec) {
         if (s == store_state::disk_full || s == store_state::broken)
             alarm({"the file: " + about_data(ec).message(), severity::error, "the file failed"});
+        if (s == store_state::open) alarm(end_of_alarm(alarm_kind::file, "the file failed"));
         if (s == store_state::open && ec) file_was_deleted(ec);
         if (s == store_state::broken) file_moved_ |= ec == store_errc::replaced_file;
         if (s == store_state::broken) needs_restart_ |= ec == store_errc::replaced_file;
@@ -145,6 +146,8 @@ void node_body::opened(std::shared_ptr<file_content> const& found, boost::system
         for (auto& name : order->spaces) make_space(name, executor_);
     }
     make_stored_spaces(*found);
+    began_empty_ = !found->run;
+    if (found->cluster) cluster_id_ = found->cluster;
     auto run_number = outside_ && outside_->run
                           ? outside_->run
                           : number_after(std::max(found->run, run_before_), seams_->clock.wall_now());
@@ -283,6 +286,7 @@ void node_body::reopened(file_content& found, boost::system::error_code ec, stor
         run.u(highest_run());
         store_->write(meta_write{meta_run, run.take()});
     }
+    if (cluster_id_.value_or(0) != found.cluster) join_cluster(cluster_id_.value_or(0));
     reopen_delay_ = std::chrono::seconds(1);
     file_is_doubtful_ = false;
     resume_ended();

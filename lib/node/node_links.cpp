@@ -52,7 +52,10 @@ public:
 
 mesh_options options_of(node_body& node) {
     mesh_options o(*node.own());
-    o.key = node.key();
+    if (auto const& keys = node.keys(); !keys.empty()) {
+        o.key = keys.front();
+        o.other_keys.assign(keys.begin() + 1, keys.end());
+    }
     o.name = node.settings().name();
     o.listen = node.settings().listen();
     o.announce = node.settings().announce();
@@ -74,10 +77,16 @@ node_links::node_links(node_body& node)
     : node_(node), mesh_(node.seams(), node.executor(), options_of(node)),
       refresh_(node.seams().clock.make_timer(node.executor())),
       forget_pages_(node.seams().clock.make_timer(node.executor())) {
+    troubles_.on_end = [this](std::string const& cause) { node_.alarm(end_of_alarm(alarm_kind::link, cause)); };
+    mesh_.identify_cluster([this] { return node_.cluster_id(); }, [this](std::uint64_t id) { node_.join_cluster(id); });
     mesh_.on_fault([this](std::string const& address, boost::system::error_code ec, std::string const& text) {
+        refusing_.erase(address);
         if (!ec) return troubles_.over("link " + address);
         auto& joined = node_.settings().join();
         bool was_set = std::find(joined.begin(), joined.end(), address) != joined.end();
+        bool const is_about_keys =
+            ec == net_error::wrong_key || ec == net_error::key_missing || ec == net_error::peer_without_key;
+        if (is_about_keys && (was_set || node_at(address))) refusing_.insert(address);
         auto a = link_alarm(address, was_set ? setting_name("join", address) : std::string(), ec, text);
         // Find the node at this address, so that failures at all its addresses raise only one alarm.
         auto gone = a.patience.count() ? node_at(address) : std::nullopt;
@@ -90,6 +99,7 @@ node_links::node_links(node_body& node)
     mesh_.on_peer([this](known_peer const& p, bool up) {
         if (up) {
             linked_[p.node] = p;
+            refusing_.clear();
             troubles_.over(hex_of(p.node));
             for (auto& a : p.addresses) {
                 troubles_.over_at(std::string(host_of(a)));

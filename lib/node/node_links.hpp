@@ -8,6 +8,7 @@
 #include "link_troubles.hpp"
 #include "node_body.hpp"
 #include "space_directory.hpp"
+#include "tool_backup.hpp"
 #include "tool_objects.hpp"
 #include <set>
 
@@ -70,6 +71,10 @@ public:
     /// Called when this node was removed. Closes its spaces on all links: peers that do not know of the removal yet
     /// must receive nothing more.
     void fall_silent();
+    void use_keys(std::vector<cluster_key> const& keys) { mesh_.use_keys(keys); }
+    /// True if the node has no link, and a node that it dials has refused its key.
+    bool is_locked_out() const { return linked_.empty() && !refusing_.empty(); }
+    void ask_for_links() { mesh_.ask_for_links(); }
     void keep(std::shared_ptr<void const> what) { mesh_.keep(std::move(what)); }
     std::string address() const { return mesh_.local_address(); }
     std::string announced_address() const {
@@ -129,6 +134,7 @@ private:
     std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 
     link_troubles troubles_;
+    std::set<std::string> refusing_; // the addresses whose last answer was that they have another key
     std::optional<node_id> node_at(std::string const& address) const;
     void open_space(std::shared_ptr<space_body> const& s);
     bool has_room_for(node_id const& n) const;
@@ -168,13 +174,17 @@ private:
     void erase_own(std::vector<object_type*> types, std::function<void()> then);
     // node_asked.cpp
     std::map<link_number, tool_reply> pages_; // answers that tools fetch page by page
+    std::map<link_number, std::string> pieces_; // of questions that tools send piece by piece
     std::unique_ptr<timer> forget_pages_;
+    void forget_pages_later();
+    void on_piece(tool_question const& q);
     void on_tool(tool_question const& q);
     void on_page(tool_question const& q);
     void send_page(link_number to, std::uint64_t id, std::size_t from);
-    void answer(std::vector<std::string> const& words, std::function<void(tool_reply)> reply);
+    void answer(link_number tool, std::vector<std::string> const& words, std::function<void(tool_reply)> reply);
     tool_reply repair(std::string const& source); // repair.cpp
     tool_objects objects_{space(node_.spaces().at("main"), node_.weak_from_this()), node_.seams().clock};
+    tool_backup backup_{node_};
 };
 
 } // namespace dunlin

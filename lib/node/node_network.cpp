@@ -26,6 +26,7 @@ void node_body::count_members() {
                 s->features().closer.cluster_is(view);
             });
         tell_decisions();
+        tell_purge();
     });
     read_all<roster_entry>(
         roster, [](roster_entry const& e) { return bool(e.member); }, counted);
@@ -43,12 +44,82 @@ void node_body::start_links() {
         links_->keep(machine_);
         links_->start();
         use_detector({}, false);
+        watch_key_file();
     } catch (boost::system::system_error const& e) {
         // The port could not be opened. No other setting can be the cause, because those were checked earlier.
         links_.reset();
         return finish_start(explained(e.code(), setting_text("listen", options_.listen())));
     }
     finish_start({});
+}
+
+cluster_view const* node_body::members() const { return links_ ? &links_->cluster() : cluster_ ? &*cluster_ : nullptr; }
+
+// ---- which cluster this is
+
+/// A node belongs to an ordinary cluster once it has both a roster and data. So new nodes that meet each other first
+/// can still join a restored cluster.
+std::optional<std::uint64_t> node_body::cluster_id() const {
+    auto const roster = spaces_.find("dunlin");
+    if (cluster_id_ || roster == spaces_.end()) return cluster_id_;
+    auto const has_entries = [](heads const& h) { return h.size() || h.closed().closing(); };
+    auto const has_data = [&](auto const& one) {
+        auto const& [name, s] = one;
+        if (name.starts_with("dunlin")) return false;
+        if (s->executor() == executor_) return has_entries(s->known());
+        auto const it = figures_.elsewhere.find(name);
+        return !began_empty_ || (it != figures_.elsewhere.end() &&
+                                 it->second.shown.changes_made + it->second.shown.changes_received > 0);
+    };
+    auto const decided = decision_figures();
+    bool const is_in_use =
+        !ended_.closed.empty() || (decided && !decided->voters.empty()) || std::ranges::any_of(spaces_, has_data);
+    return is_in_use && has_entries(roster->second->known()) ? std::optional<std::uint64_t>(0) : std::nullopt;
+}
+
+/// The id is queued before any entry of that cluster.
+void node_body::join_cluster(std::uint64_t id) {
+    cluster_id_ = id;
+    encoder bytes;
+    bytes.u(id);
+    if (id && store_) store_->write(meta_write{meta_cluster, bytes.take()});
+}
+
+// ---- the key file
+
+void node_body::watch_key_file() {
+    if (key_path_.empty()) return;
+    if (!key_timer_) key_timer_ = seams_->clock.make_timer(executor_);
+    key_timer_->expires_after(std::chrono::seconds(1), [this] {
+        read_keys_again();
+        watch_key_file();
+    });
+}
+
+/// A change counts when two looks in a row find the same, because the file may be half written.
+void node_body::read_keys_again() {
+    constexpr char const* cause = "the key file";
+    auto const setting = setting_text("key_file", options_.key_file());
+    std::vector<cluster_key> found; // empty: the file cannot be used
+    std::string problem;
+    try {
+        found = cluster_key::read_all(key_path_);
+    } catch (boost::system::system_error const& e) {
+        problem = explained(e.code(), setting + remark_on(key_path_, e), explained_by_others).message();
+    }
+    bool const is_new = std::exchange(next_keys_, found) != found;
+    looks_at_same_keys_ = is_new ? 1 : looks_at_same_keys_ + 1;
+    if (looks_at_same_keys_ != 2) return;
+    if (found.empty()) {
+        node_alarm a{"the node keeps the cluster keys that it has: " + problem, severity::warning, cause};
+        a.kind = alarm_kind::setting;
+        return alarm(std::move(a));
+    }
+    alarm(end_of_alarm(alarm_kind::setting, cause));
+    if (found == keys_) return;
+    keys_ = std::move(found);
+    links_->use_keys(keys_);
+    alarm({alarm_kind::event, "the node uses the changed keys of " + setting, severity::note});
 }
 
 void node_body::leave_roster(std::function<void()> done) {

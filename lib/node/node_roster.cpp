@@ -312,6 +312,7 @@ void node_links::tell_cluster() {
             boost::asio::post(l->second.side->executor(), [side = l->second.side, view] { side->cluster_is(view); });
     view_ = std::move(view);
     node_.tell_decisions();
+    node_.tell_purge();
     tell_holders();
 }
 

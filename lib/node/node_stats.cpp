@@ -13,6 +13,7 @@ readiness node_body::readiness() const {
     auto file = store_ ? store_->state() : store_state::open;
     if (file != store_state::open && file != store_state::disk_full) return is::file_failed;
     if (repair_.keeps_from_serving()) return is::repairing;
+    if (links_ && links_->is_locked_out()) return is::wrong_key;
     bool waited = seams_->clock.steady_now() - figures_.started >= sync_deadline();
     return waited || spaces_.at("main")->synced() ? is::ready : is::awaiting_cluster;
 }

@@ -43,6 +43,9 @@ void node_body::stop(done_handler handler) {
     if (stopping) return;
     stopped_ = true;
     repair_.stop();
+    key_timer_.reset();
+    backup_.reset();
+    purge_.reset();
     stop_decisions(while_alive(weak_from_this(), [this] {
         leave_silent_spaces([this, end_them = later(&node_body::end_changes), weak = weak_from_this()] {
             leave_roster(while_alive(weak, [this, end_them] { mend_file(end_them); }));

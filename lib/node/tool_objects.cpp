@@ -1,22 +1,36 @@
 #include "tool_objects.hpp"
+#include "../../crdt/json/parse_json.hpp"
 #include "../../net/explain.hpp"
 #include "../../net/system/crypto.hpp"
 #include "../call/while_alive.hpp"
 #include <boost/asio/bind_executor.hpp>
+#include <boost/json/array.hpp>
 
 namespace dunlin {
 
 namespace {
-/// Returns the message for the user. For a bad operation it says what is wrong, otherwise it names the error.
-std::string text_of(boost::system::system_error const& e) {
+std::string json_of(any_ref const& o) { return o.exists() ? o.json() : "null"; }
+
+/// If the operation does not take its value, tries `word` as a string. The first error is the more useful one.
+void change_or_take_word(any_ref const& o, operation one, boost::json::value const* word) {
+    try {
+        o.change(one);
+    } catch (boost::system::system_error const& first) {
+        if (first.code() != crdt_errc::bad_operation || !word || !word->is_string()) throw;
+        one.argument = *word;
+        try {
+            o.change(one);
+        } catch (boost::system::system_error const&) { throw first; }
+    }
+}
+} // namespace
+
+std::string tool_objects::text_of(boost::system::system_error const& e) {
     auto subject = subject_of(e);
     bool is_about_operation = e.code() == crdt_errc::bad_operation || e.code() == crdt_errc::too_few_rights;
     if (is_about_operation && !subject.empty()) return subject;
     return e.code().message() + (subject.empty() ? "" : ": " + subject);
 }
-
-std::string json_of(any_ref const& o) { return o.exists() ? o.json() : "null"; }
-} // namespace
 
 std::string tool_objects::mark_of(std::string_view json) { return std::to_string(hash64(json)); }
 
@@ -25,12 +39,19 @@ template <class F> auto tool_objects::on_space(F f) {
     return boost::asio::bind_executor(all_.space().executor(), while_alive(std::weak_ptr(alive_), std::move(f)));
 }
 
-void tool_objects::set(std::string const& type, std::string const& key, std::string const& operations, reply done) {
-    all_.open(type, key, on_space([this, operations, done](boost::system::error_code ec, any_ref const& o) {
+void tool_objects::set(std::string const& type, std::string const& key, std::string const& operations,
+                       std::string const& words, reply done) {
+    all_.open(type, key, on_space([this, operations, words, done](boost::system::error_code ec, any_ref const& o) {
                   if (ec) return done({true, ec.message()});
                   receipt made;
                   try {
-                      made = o.apply(read_operations(operations));
+                      auto const all = read_operations(operations);
+                      auto const typed = parse_json(words, ec);
+                      made = all_.space().atomic([&] {
+                          for (std::size_t k = 0; k < all.size(); ++k)
+                              change_or_take_word(o, all[k],
+                                                  typed.is_array() ? typed.get_array().if_contains(k) : nullptr);
+                      });
                   } catch (boost::system::system_error const& e) { return done({true, text_of(e)}); }
                   made.saved(on_space([o, done](boost::system::error_code failed) {
                       done(failed ? tool_reply{true, failed.message()} : tool_reply{false, json_of(o)});

@@ -25,6 +25,7 @@ namespace dunlin {
 class hash_order;
 class object;
 struct indexed_type;
+struct key_order;
 
 /// What an object needs from its space.
 class object_host {
@@ -75,6 +76,7 @@ struct object_type {
     bool may_end = false, may_end_below = false;
     indexed_type* indexes = nullptr;     // the indexes of this type (indexes.hpp); null: none
     std::shared_ptr<hash_order> by_hash; // the objects of this type that are in memory
+    std::shared_ptr<key_order> by_key;   // the same; null until the type is listed by key
 };
 
 /// Names one object, in memory or not. Ordered by name, never by address, so that the order is reproducible.

@@ -1,4 +1,5 @@
 #include "listing.hpp"
+#include "../../net/explain.hpp"
 #include <boost/asio/post.hpp>
 
 namespace dunlin {
@@ -21,6 +22,13 @@ void digest_after(std::shared_ptr<space_body> const& from, std::int64_t after, s
     from->lister().list(nullptr, after, 1024, add);
 }
 } // namespace
+
+object_type* known_type(space_body& in, std::string const& name, boost::system::error_code& ec) {
+    auto& types = in.types().registry;
+    if (types.find(name) || types.kinds().knows(name)) return &types.named(name);
+    ec = explained(node_errc::unknown_type, "'" + printable(name) + "'", explained_by_others);
+    return nullptr;
+}
 
 // If the space has a file, list_keys() and digest_objects() post their handlers instead of calling them. The reason:
 // copies of cold objects still exist while the lister calls back. A handler might be the first code to use their

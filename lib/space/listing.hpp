@@ -1,9 +1,21 @@
 // Listing: functions that read all objects of a space or of a type, a page at a time.
 // Threads  Used only on the executor of the space.
 #pragma once
+#include "../space.hpp"
 #include "space_body.hpp"
 
 namespace dunlin {
+
+/// Returns the type, even if only the schema knows it. If the type is unknown, returns null and sets `ec`.
+object_type* known_type(space_body& in, std::string const& name, boost::system::error_code& ec);
+
+/// Calls f on the executor of the space when the space is synced or the deadline has passed. If the node cannot start,
+/// f receives the error.
+template <class F> void when_ready(space const& s, F f) {
+    s.when_synced([to = s.executor(), f = std::move(f)](boost::system::error_code failed) {
+        boost::asio::post(to, [f, failed] { f(failed); });
+    });
+}
 
 using keys_page =
     std::function<void(boost::system::error_code, std::vector<std::string> keys, std::int64_t last, bool end)>;

@@ -82,6 +82,30 @@ void store::read_rows(std::uint64_t row, std::size_t bytes_max,
         });
 }
 
+void store::snapshot(std::function<void(error_code, snapshot_handle)> done) {
+    core_->submit([core = core_.get(), done = std::move(done)](store_file* file, error_code error) -> core::completion {
+        auto made = file ? core->hold_file(error) : nullptr;
+        return [done, error, made = std::move(made)]() mutable { done(error, std::move(made)); };
+    });
+}
+
+void store::read_snapshot(snapshot_handle of, std::uint64_t offset, std::function<void(error_code, std::string)> done) {
+    core_->submit([of = *of, offset, done = std::move(done)](store_file* file, error_code error) -> core::completion {
+        std::string bytes(std::min<std::uint64_t>(snapshot_piece_bytes, of.bytes - std::min(offset, of.bytes)), '\0');
+        if (file && file->version() != of.version) error = store_errc::busy;
+        if (!error && !file->read_bytes(offset, bytes)) error = store_errc::damaged_file;
+        return [done, error, bytes = std::move(bytes)]() mutable { done(error, std::move(bytes)); };
+    });
+}
+
+void store::scrub(std::uint64_t row, std::function<void(error_code)> done) {
+    core_->submit(
+        [core = core_.get(), row, done = std::move(done)](store_file* file, error_code error) -> core::completion {
+            if (file) error = core->scrub(row);
+            return [done, error] { done(error); };
+        });
+}
+
 std::uint32_t store::intern(name_kind kind, bytes_view bytes) { return core_->intern(kind, bytes); }
 std::uint32_t store::find(name_kind kind, bytes_view bytes) const { return core_->find(kind, bytes); }
 std::string store::name(name_kind kind, std::uint32_t number) const { return core_->name(kind, number); }

@@ -56,7 +56,8 @@ public:
     static constexpr std::size_t delayed_bytes_max = 256 << 10;
     static constexpr std::size_t loads_max = 64;
     static constexpr std::chrono::nanoseconds loads_time_max = std::chrono::milliseconds(1);
-    static constexpr int wal_frames_max = 1000;
+    static constexpr int wal_frames_max = 1000, held_frames_max = 1 << 18; // 4 MiB and 1 GiB
+    static constexpr std::size_t snapshot_piece_bytes = 512 << 10;
     static constexpr std::chrono::nanoseconds idle_before_checkpoint = std::chrono::seconds(1);
     static constexpr std::chrono::nanoseconds full_retry = std::chrono::seconds(1);
     static constexpr std::chrono::nanoseconds look_every = std::chrono::seconds(5); // between checks for a deleted file
@@ -90,6 +91,16 @@ public:
     /// Reads log rows, beginning at `row`. Returns at least one row if any exists, even if it exceeds `bytes_max`.
     void read_rows(std::uint64_t row, std::size_t bytes_max,
                    std::function<void(error_code, std::vector<log_row>)> done);
+
+    // ---- the file as a whole
+    using snapshot_handle = std::shared_ptr<store_snapshot const>;
+    /// Holds the database file as it is after all writes that were answered. Fails with busy if it is held already.
+    void snapshot(std::function<void(error_code, snapshot_handle)> done);
+    /// Reads the next bytes of it. Fails with busy if the store had to give it up, because the WAL has reached
+    /// held_frames_max or the disk is full.
+    void read_snapshot(snapshot_handle of, std::uint64_t offset, std::function<void(error_code, std::string)> done);
+    /// See store_file::scrub(). Nothing is read or written meanwhile. Fails with busy while a snapshot exists.
+    void scrub(std::uint64_t row, std::function<void(error_code)> done);
 
     std::uint32_t intern(name_kind kind, bytes_view bytes) override;
     std::string name(name_kind kind, std::uint32_t number) const override;

@@ -101,7 +101,8 @@ store::core::nanoseconds store::core::run_writes() {
         stopping = bool(stopping_);
         more = !reads_.empty();
     }
-    bool due = file_.wal_frames() >= wal_frames_max && now >= checkpoint_at_ && state_ == store_state::open;
+    bool due = file_.wal_frames() >= (is_held() ? held_frames_max : wal_frames_max) && now >= checkpoint_at_ &&
+               state_ == store_state::open;
     if (due) {
         checkpoint();
         return nanoseconds(0);
@@ -129,6 +130,7 @@ store::core::nanoseconds store::core::run_writes() {
     if (read_in_background()) return nanoseconds(0);
     if (delay.count()) return delay;
     if (!file_.wal_frames()) return rest(now);
+    if (is_held()) return idle_before_checkpoint;
     if (now < last_commit_ + idle_before_checkpoint) return last_commit_ + idle_before_checkpoint - now;
     checkpoint(true);
     // Restart the idle time, so that a failed checkpoint is not tried again at once.
@@ -240,6 +242,29 @@ void store::core::note_sizes() {
     checkpoint_row_ = file_.checkpoint_row();
     file_bytes_ = file_.bytes();
     log_bytes_ = file_.log_bytes();
+}
+
+bool store::core::is_held() const {
+    auto const held = snapshot_.lock();
+    return held && held->version == file_.version();
+}
+
+store::snapshot_handle store::core::hold_file(error_code& error) {
+    if (is_held()) return error = store_errc::busy, nullptr;
+    auto const whole = keep_place() ? file_.snapshot() : std::nullopt;
+    if (!whole) return error = file_.broken() ? file_.broken_reason() : store_errc::disk_full, nullptr;
+    auto made = std::make_shared<store_snapshot const>(*whole);
+    snapshot_ = made;
+    return made;
+}
+
+boost::system::error_code store::core::scrub(std::uint64_t row) {
+    if (is_held()) return store_errc::busy;
+    if (!keep_place()) return store_errc::reopen_needed;
+    auto const error = file_.scrub(row);
+    first_row_ = file_.first_row();
+    note_sizes();
+    return error;
 }
 
 /// Tries to free room on a full disk. A checkpoint lets SQLite overwrite the WAL, and cutting the log frees pages.

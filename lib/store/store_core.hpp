@@ -58,6 +58,9 @@ public:
 
     /// Does one piece of work. Returns how long the runner may wait before the next step.
     nanoseconds step();
+    /// For read jobs that have got the file.
+    snapshot_handle hold_file(error_code& error);
+    error_code scrub(std::uint64_t row);
 
     store_runner* runner = nullptr;
     std::function<void(store_state, error_code)> on_state;
@@ -82,6 +85,7 @@ private:
     bool keep_place();
     nanoseconds rest(nanoseconds now);
     void after_commit(commit_result const& result, std::size_t count);
+    bool is_held() const;
     void make_room();
     void checkpoint(bool resting = false);
     bool read_in_background();
@@ -125,6 +129,7 @@ private:
     store_file file_;
     store_opener opener_{file_};
     name_collector collector_;
+    std::weak_ptr<store_snapshot const> snapshot_;
     int last_pages_ = 64; // how many more pages the name collector may read while the store stops
     std::deque<queued> waiting_;
     std::vector<write_result> results_;

@@ -30,6 +30,7 @@
 //   - Listings by type use an index on `type` alone, and are in the order of the hashes. SQLite appends the rowid h to
 //     the index, so finding (type, h > x) takes one B-tree search. The index costs about 12 bytes and one more leaf for
 //     each *created* object, and nothing for later writes.
+//   - An index on the keys costs more. So a type gets one only when it is first listed in the order of its keys.
 //
 // Use      Call begin(), then add() for each write, then commit(). Do not read between begin() and commit(). If
 //          broken() is true, you may only close or destroy the store_file.
@@ -127,6 +128,17 @@ public:
     /// Runs SQLite's integrity_check, for tools and tests. Reads the whole file. Returns "ok", or the problems found.
     std::string integrity_check();
 
+    // ---- the file as a whole (store_file_whole.cpp)
+    /// Changes whenever the database file may have changed. Commits do not change it, because they go to the WAL.
+    std::uint64_t version() const { return version_; }
+    /// Moves all commits into the database file. Returns nothing if the disk is full, or the file is broken().
+    std::optional<store_snapshot> snapshot();
+    /// Returns false if these bytes of the database file cannot be read.
+    bool read_bytes(std::uint64_t offset, std::string& into) const;
+    /// Cuts the log up to `row`, which must not be above the checkpoint row. Then writes the whole file anew, so that
+    /// no deleted byte is left in it or in its WAL.
+    boost::system::error_code scrub(std::uint64_t row);
+
     // ---- the path of the file (store_place.cpp)
     /// Checks that the path still leads to this file. Call it before a commit is reported as saved. If the file was
     /// deleted, everything is written to a new file at the path, and `wrote_anew` is set. If another file is at the
@@ -178,6 +190,7 @@ private:
         std::int64_t changed_ns = 0, size = 0;
         std::uint64_t first_page = 0;
     } content_;
+    std::uint64_t version_ = 0;
     std::uint64_t first_page() const;
     void note_content();
     bool was_written_to();
@@ -219,6 +232,10 @@ private:
     std::vector<log_row> read_log(std::uint64_t id, std::size_t bytes_max, std::vector<std::uint64_t>& damaged);
     object_state read_object(std::int64_t window, std::uint32_t type, bytes_view key,
                              std::vector<object_copy>& damaged);
+    list_page list_keys(list_query const& query);
+    bool has_key_index(list_query const& query);
+    list_page read_keys(list_query const& query, bool is_indexed, std::vector<object_copy>& damaged);
+    void mark_or_quarantine(std::vector<object_copy> const& damaged);
     list_page list_type(list_query const& query, std::vector<object_copy>& damaged);
     list_page list_index(list_query const& query, std::vector<object_copy>& damaged, bool& is_sure);
     list_page list_all(list_query const& query, std::vector<object_copy>& damaged);

@@ -73,6 +73,7 @@ bool store_file::list_row(list_query const& query, object_row const& row, bool s
 
 list_page store_file::list(list_query const& query) {
     BOOST_ASSERT(connection_ && !in_batch_);
+    if (query.by_key) return list_keys(query);
     std::vector<object_copy> damaged;
     auto read = [&] {
         damaged.clear();
@@ -81,14 +82,17 @@ list_page store_file::list(list_query const& query) {
     auto page = read();
     if (!damaged.empty() && forget_pages()) page = read();
     if (broken_) return {};
-    // If the disk is too full to move the damaged rows to quarantine, note them in memory. Otherwise their objects
-    // would seem absent.
-    if (!damaged.empty() && !quarantine(damaged)) {
-        for (auto& row : damaged) quarantined_[row.h & ~std::int64_t(3)].push_back({0, row.type, row.key});
-    }
+    mark_or_quarantine(damaged);
     if (!quarantined_.empty())
         add_marks(query, page.end ? hash_max : page.items.empty() ? 0 : page.items.back().hash, page);
     return page;
+}
+
+/// If the disk is too full to move the damaged rows to quarantine, notes them in memory. Otherwise their objects would
+/// seem absent.
+void store_file::mark_or_quarantine(std::vector<object_copy> const& damaged) {
+    if (damaged.empty() || quarantine(damaged)) return;
+    for (auto& row : damaged) quarantined_[row.h & ~std::int64_t(3)].push_back({0, row.type, row.key});
 }
 
 /// Lists one page of objects of one type. If the index may have hidden some, the page is taken from the table.

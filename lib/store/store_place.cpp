@@ -91,6 +91,7 @@ std::uint64_t store_file::first_page() const {
 }
 
 void store_file::note_content() {
+    ++version_;
     struct stat now;
     if (name_.empty() || !connection_ || ::stat(name_.c_str(), &now) != 0) return;
     content_ = {changed_ns(now), now.st_size, first_page()};

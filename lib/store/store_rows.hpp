@@ -21,6 +21,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -164,6 +165,14 @@ struct object_state {
     std::string deltas; // to be applied after state, in order
 };
 
+/// The keys that begin with `prefix`, and come after the key `after`.
+struct key_range {
+    std::string prefix, after;
+
+    std::string least() const { return after.empty() ? prefix : std::max(prefix, after + '\0'); }
+    bool contains(bytes_view key) const { return key.starts_with(prefix) && key > after; }
+};
+
 struct list_query {
     std::uint32_t space = 0;
     std::uint32_t type = 0;  // the type to list; 0: all types
@@ -171,6 +180,8 @@ struct list_query {
     std::size_t count_max = 256;
     std::size_t bytes_max = 1 << 20; // limit for keys and states together; a single object may exceed the limit
     bool states = false;
+    /// If set, the rows of `type` come in the order of their keys. Its damaged rows follow them, whatever their keys.
+    std::optional<key_range> by_key{};
 };
 struct list_item {
     std::uint32_t type = 0; // 0 and no key: a damaged row whose type and key cannot be read
@@ -201,6 +212,12 @@ struct due_item {
     due_place at;
     std::uint32_t type = 0;
     std::string key;
+};
+
+/// The database file at one moment. While this object exists, the store leaves that file alone, and the WAL grows.
+struct store_snapshot {
+    std::uint64_t bytes = 0;
+    std::uint64_t version = 0; // see store_file::version()
 };
 
 struct log_row {

@@ -34,6 +34,7 @@ struct thresholds {
     std::size_t part_bytes = 1 << 20;          // the size of these parts
     std::size_t tail_bytes = 2 << 10;          // more deltas behind a state in parts become a part too
     std::size_t deltas_in_row_bytes = 4096;    // fewer deltas in a row are no reason to write the whole state
+    std::size_t key_index_rows = 1000;         // a type with more rows gets an index when it is listed by key
 
     // ---- whole states
     std::size_t piece_objects = 512;  // objects in each piece of a state that is sent to a peer

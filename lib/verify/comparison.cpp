@@ -85,6 +85,8 @@ void comparison::end_round(peer& p, obstacle why, comparison_actions& out) {
     if (std::exchange(p.is_hurried, false)) hurried_.push_back(result);
     if (why != obstacle::none) return;
     ++complete_rounds_;
+    if (auto const it = differing_.find(result.peer); it != differing_.end() && it->second && !result.found.count)
+        out.equal_again.push_back(result.peer);
     p.compared_at = p.heads_at_start;
     p.round = {p.node, {}};
     if (!result.found.count)

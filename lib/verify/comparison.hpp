@@ -46,6 +46,7 @@ struct comparison_actions {
     /// Read the page that begins at this hash, and pass it to page_read(). Pass null if it cannot be read.
     std::optional<std::uint64_t> read_from;
     std::vector<comparison_result> alarms;
+    std::vector<node_id> equal_again; // peers that differed before, and no longer do
 };
 
 std::uint64_t sum_of(std::vector<object_digest> const& objects);

@@ -61,11 +61,11 @@ octets<16> mac1_of(cluster_key const& key, bytes_view header, bytes_view message
     return h.finish();
 }
 
-noise::handshake noise_of(noise::role role, link_options const& o) {
+noise::handshake noise_of(noise::role role, link_options const& o, cluster_key const& key) {
     noise::keys keys(make_key_pair(o.chance));
     keys.own = o.own.keys;
-    keys.psk = o.key->psk();
-    auto prologue = std::string("dunlin/1").append(pattern_name).append(view_of(o.key->id()));
+    keys.psk = key.psk();
+    auto prologue = std::string("dunlin/1").append(pattern_name).append(view_of(key.id()));
     return noise::handshake(*noise::pattern_named(pattern_name), role, prologue, keys);
 }
 
@@ -77,7 +77,17 @@ std::string introduction_of(link_options const& o) {
     auto own = o.own.node();
     if (!o.key) e.raw(view_of(own));
     e.bytes(o.hello);
+    if (o.version_most < 2) return e.take();
+    e.u8(o.cluster ? 1 : 0);
+    if (o.cluster) e.u64(*o.cluster);
     return e.take();
+}
+
+cluster_key const* key_with_id(link_options const& o, bytes_view id) {
+    auto const has_it = [&](cluster_key const& key) { return view_of(key.id()) == id; };
+    if (has_it(*o.key)) return &*o.key;
+    auto const other = std::ranges::find_if(o.other_keys, has_it);
+    return other == o.other_keys.end() ? nullptr : &*other;
 }
 
 bool hung_up(boost::system::error_code const& e) {
@@ -149,8 +159,10 @@ struct greeting {
             std::copy(claimed.begin(), claimed.end(), l.remote_node_.begin());
         }
         l.remote_hello_ = d.bytes(link_bounds::hello_max);
+        if (most >= 2 && d.left()) l.remote_cluster_ = d.u8() ? cluster_id(d.u64()) : std::nullopt;
         // Later versions may append fields: ignore them.
         if (!d.ok() || claims_secure != (h != nullptr)) refuse(net_error::handshake_failed);
+        if (!may_link(o.cluster, l.remote_cluster_)) refuse(net_error::other_cluster);
         auto version = std::min<std::uint64_t>(most, o.version_most);
         if (version < std::max<std::uint64_t>(least, o.version_least)) refuse(net_error::wrong_version);
         l.version_ = std::uint32_t(version);
@@ -164,7 +176,8 @@ struct greeting {
     }
 
     awaitable<void> call() {
-        auto h = noise_of(noise::role::caller, o);
+        auto h = noise_of(noise::role::caller, o, *o.key);
+        l.key_id_ = o.key->id();
         std::string message1, introduction;
         if (!h.write({}, message1)) refuse(net_error::handshake_failed);
         auto header = header_of(o.key->id());
@@ -218,14 +231,16 @@ struct greeting {
             co_await turn_away(reason::has_no_key);
             refuse(net_error::key_missing);
         }
-        if (key_id != view_of(o.key->id())) {
+        auto const* key = key_with_id(o, key_id);
+        if (!key) {
             co_await turn_away(reason::other_key);
             refuse(net_error::wrong_key);
         }
-        auto right = mac1_of(*o.key, header, message1);
+        auto right = mac1_of(*key, header, message1);
         if (!same_bytes(mac1, view_of(right))) refuse(net_error::wrong_key);
         if (admit && !admit()) refuse(net_error::busy);
-        auto h = noise_of(noise::role::answerer, o);
+        auto h = noise_of(noise::role::answerer, o, *key);
+        l.key_id_ = key->id();
         std::string introduction;
         if (!h.read(message1, introduction)) refuse(net_error::handshake_failed);
         auto message2 = noise_frame(h, introduction_of(o));
@@ -365,13 +380,18 @@ awaitable<std::unique_ptr<link>> dial(transport& by, std::string address, link_o
     std::unique_ptr<link> made;
     boost::system::error_code failed;
     std::exception_ptr why;
-    for (auto& one : all) {
+    for (std::size_t at = 0, keys_tried = 0; at < all.size() && !made;) {
         try {
-            made = co_await dial_one(by, one, options);
-            break;
+            made = co_await dial_one(by, all[at], options);
         } catch (system_error const& e) {
             if (e.code() == asio::error::operation_aborted) throw;
             if (tells_more(e.code(), failed)) failed = e.code(), why = std::current_exception();
+            if (e.code() == net_error::wrong_key && keys_tried < options.other_keys.size()) {
+                std::swap(*options.key, options.other_keys[keys_tried++]);
+            } else {
+                ++at;
+                keys_tried = 0;
+            }
         }
     }
     if (!made && why) std::rethrow_exception(why);

@@ -6,7 +6,8 @@
 //   caller -> answerer   u16 length | noise message 3, which contains the caller's introduction
 //   caller <- answerer   a frame of kind `ready`, which shows the caller that the answerer has the key
 // In its introduction, a node says which versions it supports, and sends its hello:
-//   introduction := u least version | u greatest version | secure 1 | node id 16 if not secure | bytes hello
+//   introduction := u least version | u greatest version | secure 1 | node id 16 if not secure | bytes hello | cluster
+//   cluster      := nothing if the greatest version is 1 | 0, for none yet | 1, u64 id
 // A node may refuse the link. Anybody can forge the unencrypted refusal, so it only decides the text of the error:
 //   refusal := u16 0 | reason 1
 // After the handshake, both nodes send frames:
@@ -51,6 +52,11 @@ constexpr std::size_t frame_max = noise::message_max_bytes;
 constexpr std::uint64_t frames_per_key = 1u << 16;
 } // namespace link_bounds
 
+/// Tells apart clusters that may have the same key. A cluster that was restored as a new one has a random id, and all
+/// others have 0. It is empty for a tool, and for a new node that may still join any cluster.
+using cluster_id = std::optional<std::uint64_t>;
+inline bool may_link(cluster_id a, cluster_id b) { return !a || !b || a == b; }
+
 struct link_options {
     dunlin::clock& clock;
     dunlin::chance& chance;
@@ -58,6 +64,8 @@ struct link_options {
     std::optional<cluster_key> key; // without a key, links are not encrypted and work on loopback only
     std::string hello;              // any bytes; the handshake sends them to the other node's remote_hello()
     std::uint32_t version_least = 1, version_most = 1;
+    std::vector<cluster_key> other_keys;                       // accepted too; dial() tries them if `key` is refused
+    cluster_id cluster = 0;                                    // set it with belong_to()
     std::optional<node_id> expected;                           // if set, any other node is refused
     std::size_t message_max_bytes = (4u << 20) + (256u << 10); // the largest entry, plus the framing around it
     std::size_t queue_max_bytes = 8u << 20;
@@ -65,6 +73,13 @@ struct link_options {
     std::chrono::nanoseconds close_time = std::chrono::seconds(1);
 
     link_options(dunlin::clock& c, dunlin::chance& r, identity const& i) : clock(c), chance(r), own(i) {}
+    /// Version 2 adds the id to the introduction. Older releases would ignore it, so a cluster with an id offers only
+    /// that version. Then they refuse the link too.
+    void belong_to(cluster_id id) {
+        cluster = id;
+        version_least = id.value_or(0) ? 2 : 1;
+        version_most = id == 0u ? 1 : 2;
+    }
 };
 
 class link {
@@ -102,6 +117,9 @@ public:
     bool secure() const { return send_.keyed(); }
     node_id const& remote_node() const { return remote_node_; }
     std::string const& remote_hello() const { return remote_hello_; }
+    cluster_id remote_cluster() const { return remote_cluster_; }
+    /// The id of the cluster key that was used; zero if not secure.
+    octets<4> const& key_id() const { return key_id_; }
     std::string remote_address() const { return stream_->remote_address(); }
     /// The greatest protocol version that both nodes support.
     std::uint32_t version() const { return version_; }
@@ -133,6 +151,8 @@ private:
 
     node_id remote_node_{};
     std::string remote_hello_;
+    cluster_id remote_cluster_ = 0;
+    octets<4> key_id_{};
     std::uint32_t version_ = 0;
     octets<32> handshake_hash_{};
 

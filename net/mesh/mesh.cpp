@@ -5,7 +5,7 @@ namespace dunlin {
 void mesh::inside::drop() {
     stopping = true;
     on_tool = nullptr, on_peer = nullptr, on_fault_of_peer = nullptr, on_removed = nullptr, is_refused = nullptr;
-    has_room = nullptr;
+    has_room = nullptr, own_cluster = nullptr, adopt_cluster = nullptr;
     dial_again->cancel(), accept_again->cancel(), copies.stop();
     next_beat.reset();
     if (door) door->close();
@@ -33,15 +33,59 @@ hello mesh::inside::own_hello() const {
     hello h;
     h.name = options.name.substr(0, wire_bounds::name_max / 2);
     if (door) h.addresses.push_back(options.announce.empty() ? door->local_address() : options.announce);
+    if (!options.other_keys.empty()) h.keys = view_of(options.key->id());
+    for (auto const& key : options.other_keys) h.keys += view_of(key.id());
     return h;
 }
 
 link_options mesh::inside::link_terms() const {
     link_options o(world.clock, world.chance, options.own);
     o.key = options.key, o.hello = own_hello().write();
+    o.other_keys = options.other_keys;
+    o.belong_to(cluster());
     o.message_max_bytes = wire_bounds::frame_max, o.queue_max_bytes = 2 * wire_bounds::frame_max;
     o.close_time = std::chrono::seconds(3); // the last messages must have time to arrive
     return o;
+}
+
+std::shared_ptr<link_options const> const& mesh::inside::answering_terms() {
+    if (!answering || answering->cluster != cluster()) answering = std::make_shared<link_options const>(link_terms());
+    return answering;
+}
+
+/// The keys and the id of the cluster may have changed during the handshake.
+bool mesh::inside::still_fits(link const& made) const {
+    auto const was_used = [&](cluster_key const& key) { return key.id() == made.key_id(); };
+    return may_link(cluster(), made.remote_cluster()) &&
+           (!options.key || was_used(*options.key) || std::ranges::any_of(options.other_keys, was_used));
+}
+
+/// Peers without an id learn a new one from their next handshake.
+void mesh::inside::join_cluster_of(link const& made) {
+    auto const theirs = made.remote_cluster();
+    if (cluster() || !theirs) return;
+    adopt_cluster(*theirs);
+    if (*theirs) renew(nanoseconds::max());
+}
+
+void mesh::inside::renew(nanoseconds older_than) {
+    auto all = links;
+    for (auto& [number, c] : all)
+        if (!c->remote.tool && c->since < older_than) end(c);
+}
+
+void mesh::inside::tell_links(connection& to, std::uint64_t id) {
+    std::string ids;
+    for (auto& [number, c] : links)
+        if (!c->remote.tool) ids += view_of(c->over->remote_node());
+    if (!to.congested) send(to, word::tool_answer{id, std::move(ids)});
+}
+
+void mesh::inside::note_links(connection& of, bytes_view ids) {
+    constexpr std::size_t id_bytes = sizeof(node_id);
+    if (ids.size() % id_bytes || ids.size() > id_bytes * wire_bounds::peers_max) return;
+    auto& all = of.remote_links.emplace();
+    for (; !ids.empty(); ids.remove_prefix(id_bytes)) std::copy_n(ids.begin(), id_bytes, all.emplace_back().begin());
 }
 
 struct space_line::inside {
@@ -90,7 +134,6 @@ void mesh::start() {
         in.whom.own_address(in.door->local_address());
         if (!in.options.announce.empty())
             in.whom.own_address((parse_address(in.options.announce), in.options.announce));
-        in.answering = std::make_shared<link_options const>(in.link_terms());
         in.go(in.meetings, in.accept_all());
     }
     in.poke();
@@ -180,10 +223,30 @@ void mesh::turn_away(node_id const& n) {
 }
 void mesh::on_removed(std::function<void(node_id const&)> handler) { in_->on_removed = std::move(handler); }
 
-void mesh::renew(std::chrono::nanoseconds older_than) {
-    auto all = in_->links;
-    for (auto& [number, c] : all)
-        if (!c->remote.tool && c->since < older_than) in_->end(c);
+void mesh::renew(std::chrono::nanoseconds older_than) { in_->renew(older_than); }
+
+void mesh::use_keys(std::vector<cluster_key> const& keys) {
+    in_->options.key = keys.front();
+    in_->options.other_keys.assign(keys.begin() + 1, keys.end());
+    in_->answering = nullptr;
+    in_->renew(nanoseconds::max());
+    for (auto& [number, c] : std::map(in_->links))
+        if (!in_->still_fits(*c->over)) in_->end(c);
+    in_->whom.try_again(in_->now());
+    in_->poke();
+}
+
+void mesh::identify_cluster(std::function<cluster_id()> own, std::function<void(std::uint64_t)> adopt) {
+    in_->own_cluster = std::move(own);
+    in_->adopt_cluster = std::move(adopt);
+}
+
+void mesh::ask_for_links() {
+    constexpr std::chrono::milliseconds pause{900};
+    if (in_->now() < in_->ask_links_at) return;
+    in_->ask_links_at = in_->now() + pause;
+    for (auto& [number, c] : in_->links)
+        if (!c->remote.tool && !c->congested) in_->send(*c, word::tool_request{0, inside::links_question});
 }
 
 void mesh::learn(known_peer const& p, peers::source from) {
@@ -200,6 +263,9 @@ std::vector<link_status> mesh::links() const {
         s.dialled = c->dialled, s.tool = c->remote.tool, s.secure = c->over->secure(), s.congested = c->congested;
         s.unsent_bytes = c->over->queued_bytes(), s.messages_in = c->messages_in, s.messages_out = c->messages_out;
         s.suspected = c->detector.suspects();
+        if (s.secure) s.key = view_of(c->over->key_id());
+        s.remote_keys = c->remote.keys.empty() ? s.key : c->remote.keys;
+        s.remote_links = c->remote_links;
         list.push_back(std::move(s));
     }
     return list;

@@ -58,6 +58,7 @@ enum class space_access : std::uint8_t {
 struct mesh_options {
     identity own;
     std::optional<cluster_key> key;
+    std::vector<cluster_key> other_keys; // accepted too
     std::string name;
     std::string listen;   // empty: nobody can connect
     std::string announce; // the address that other nodes are told, instead of `listen`
@@ -79,6 +80,8 @@ struct link_status {
     bool dialled = false, tool = false, secure = false, congested = false, suspected = false;
     std::size_t unsent_bytes = 0;
     std::uint64_t messages_in = 0, messages_out = 0;
+    std::string key, remote_keys; // the id of the cluster key of the link, and those of all keys of the other node
+    std::optional<std::vector<node_id>> remote_links; // its last answer to ask_for_links()
 };
 
 struct tool_question {
@@ -148,6 +151,14 @@ public:
     /// Ends the links that were made before `older_than`, a time of steady_now(). The nodes then link again, and tell
     /// each other their spaces and known peers anew.
     void renew(std::chrono::nanoseconds older_than);
+
+    /// Replaces the cluster keys, and renews all links. The first key is used for dialling.
+    void use_keys(std::vector<cluster_key> const& keys);
+    /// `own` is asked before each link. If it has no id yet and a peer has one, `adopt` gets that. Without this call,
+    /// the id is 0.
+    void identify_cluster(std::function<cluster_id()> own, std::function<void(std::uint64_t)> adopt);
+    /// Asks each peer which nodes it is linked to, but at most once a second. Older releases do not answer.
+    void ask_for_links();
 
     void learn(known_peer const& p, peers::source from);
     void forget(node_id const& n);

@@ -35,9 +35,9 @@ public:
     local_spaces spaces;
     std::set<node_id> registered;
     std::shared_ptr<void const> owner_of_world;    // keeps the clock, chance and transport of `world` alive
-    std::shared_ptr<link_options const> answering; // options for incoming connections; set by start()
+    std::shared_ptr<link_options const> answering; // see answering_terms()
     link_number last_link = 0;
-    nanoseconds strange_again{};
+    nanoseconds strange_again{}, ask_links_at{};
     nanoseconds last_heard{}; // when the most recently ended link last received something
     twin_watch copies;
     bool stopping = false;
@@ -46,6 +46,9 @@ public:
     std::function<void(std::string const&, error_code, std::string const&)> on_fault_of_peer;
     std::function<bool(node_id const&)> is_refused, has_room;
     std::function<void(node_id const&)> on_removed;
+    std::function<cluster_id()> own_cluster;
+    std::function<void(std::uint64_t)> adopt_cluster;
+    static constexpr char const* links_question = "links"; // the only question that a peer may ask
 
     inside(seams const& w, any_io_executor e, mesh_options o)
         : world(w), executor(e), options(std::move(o)), whom(options.own.node(), options.peers),
@@ -60,7 +63,14 @@ public:
     void drop();
 
     hello own_hello() const;
+    cluster_id cluster() const { return own_cluster ? own_cluster() : cluster_id(0); }
     link_options link_terms() const;
+    std::shared_ptr<link_options const> const& answering_terms();
+    bool still_fits(link const& made) const;
+    void join_cluster_of(link const& made);
+    void renew(nanoseconds older_than);
+    void tell_links(connection& to, std::uint64_t id);
+    void note_links(connection& of, bytes_view ids);
     void fault(std::string const& address, error_code e, std::string const& text) {
         if (on_fault_of_peer && !stopping) on_fault_of_peer(address, e, text);
     }
@@ -100,7 +110,8 @@ public:
             if (whom.is_reached(address)) fault(address, {}, {});
         } else {
             whom.failed(address, now(), world.chance,
-                        failed == net_error::not_dunlin || failed == net_error::wrong_key);
+                        failed == net_error::not_dunlin || failed == net_error::wrong_key ||
+                            failed == net_error::other_cluster);
             // Report only if no address of the host name works, or if a known node was lost at this address.
             auto name = whom.name_of(address);
             if (own)
@@ -143,7 +154,7 @@ public:
         auto address = came->remote_address();
         try {
             auto admit = [this, &pass] { return pass.shows_key(now()); };
-            made = co_await respond(std::move(came), answering, admit);
+            made = co_await respond(std::move(came), answering_terms(), admit);
             pass.completed();
         } catch (met_itself const& e) { met_own(e, address); } catch (...) {
             auto [failed, text] = caught_error();
@@ -178,7 +189,10 @@ public:
         c->heard = c->since = now();
         c->address = dialled.empty() ? c->over->remote_address() : dialled;
         bool keep = c->remote.read(c->over->remote_hello());
-        if (keep && c->remote.tool) {
+        if (!still_fits(*c->over)) {
+            if (c->dialled) whom.failed(dialled, now(), world.chance, false);
+            keep = false;
+        } else if (keep && c->remote.tool) {
             auto tools = std::count_if(links.begin(), links.end(), [](auto& l) { return l.second->remote.tool; });
             keep = std::size_t(tools) < options.tools;
         } else if (keep && is_refused && is_refused(c->over->remote_node())) {
@@ -190,6 +204,7 @@ public:
             send(*c, word::close{word::reason::refused, error_code(net_error::cluster_full).message()});
             keep = false;
         } else if (keep) {
+            join_cluster_of(*c->over);
             if (!c->dialled) strangers.knows(host_of(c->address), c->over->remote_node());
             std::optional<link_number> replaced;
             auto verdict = whom.linked(c->number, c->over->remote_node(), dialled, now(), replaced);
@@ -354,13 +369,14 @@ public:
         return true;
     }
     bool on(connection& c, word::tool_request& w) {
+        if (!c.remote.tool && w.text == links_question) tell_links(c, w.id);
         if (!c.remote.tool || !on_tool) return true;
         if (++c.questions > options.questions)
             return send(c, word::close{word::reason::too_many, "too many questions at a time"}), false;
         on_tool({c.number, w.id, std::move(w.text)});
         return true;
     }
-    bool on(connection&, word::tool_answer&) { return true; }
+    bool on(connection& c, word::tool_answer& w) { return note_links(c, w.json), true; }
 
     // ---- sending
 

@@ -208,6 +208,13 @@ peers::verdict peers::linked(link_number link, node_id const& node, std::string 
     return verdict::keep;
 }
 
+void peers::try_again(nanoseconds now) {
+    for (auto& [address, p] : places_) {
+        p.failures = 0;
+        p.due = std::min(p.due, now);
+    }
+}
+
 void peers::unlinked(link_number link, nanoseconds now, chance& random) {
     for (auto it = links_.begin(); it != links_.end(); ++it) {
         if (it->second.link != link) continue;

@@ -70,6 +70,8 @@ public:
     std::chrono::nanoseconds next_due(std::chrono::nanoseconds now) const;
     /// Reports that a dial has failed. `hopeless` means that another program, or a node with another key, has answered.
     void failed(std::string const& address, std::chrono::nanoseconds now, chance& random, bool hopeless = false);
+    /// Ends the pauses after failed dials, because what made them fail may have changed.
+    void try_again(std::chrono::nanoseconds now);
     /// Reports that the lookup of this name is slow. Another address may then be dialled in its place.
     void takes_long(std::string const& name);
     /// Reports that the host name resolves to these addresses. They are then dialled instead of the name.

@@ -11,10 +11,6 @@
 
 namespace dunlin {
 
-namespace {
-
-constexpr bytes_view answer_word = "answer ", error_word = "error ";
-
 /// Asks one question after the other over a link.
 struct questioner {
     std::unique_ptr<link> over;
@@ -39,16 +35,23 @@ struct questioner {
     }
 };
 
-awaitable<std::unique_ptr<questioner>> connect_tool(seams const& world, std::string address, identity const& own,
+awaitable<std::shared_ptr<questioner>> connect_tool(seams const& world, std::string address, identity const& own,
                                                     std::optional<cluster_key> const& key) {
     link_options terms(world.clock, world.chance, own);
     hello h;
     h.tool = true;
     terms.key = key, terms.hello = h.write(), terms.message_max_bytes = wire_bounds::frame_max;
-    auto tool = std::make_unique<questioner>();
+    terms.belong_to(std::nullopt);
+    auto tool = std::make_shared<questioner>();
     tool->over = co_await dial(world.transport, std::move(address), terms);
     co_return tool;
 }
+
+awaitable<void> close_tool(questioner& tool) { return tool.over->close(); }
+
+namespace {
+
+constexpr bytes_view answer_word = "answer ", error_word = "error ";
 
 std::string question_text(std::vector<std::string> const& words, std::size_t from) {
     boost::json::object out;
@@ -95,13 +98,25 @@ bool read_page(bytes_view answer, tool_reply& page, std::size_t& whole_bytes) {
     return true;
 }
 
-static awaitable<tool_reply> whole_answer(questioner& tool, std::vector<std::string> words) {
+awaitable<tool_reply> whole_answer(questioner& tool, std::vector<std::string> words) {
     tool_reply all, page;
     for (std::size_t whole = 1; all.text.size() < whole;) {
         auto question = question_text(words, all.text.size());
-        if (question.size() > wire_bounds::text_max)
-            co_return tool_reply{true, "the question has " + std::to_string(question.size()) +
-                                           " bytes, and a node reads at most " + std::to_string(wire_bounds::text_max)};
+        auto const too_long = [size = question.size()](std::size_t most) {
+            return tool_reply{true, "the question has " + std::to_string(size) +
+                                        " bytes, and this node reads at most " + std::to_string(most)};
+        };
+        if (question.size() > tool_bounds::question_bytes) co_return too_long(tool_bounds::question_bytes);
+        if (question.size() > wire_bounds::text_max) {
+            constexpr std::size_t piece = wire_bounds::text_max - 1;
+            std::size_t sent = 0;
+            for (; question.size() - sent > piece; sent += piece) {
+                auto const part = "+" + question.substr(sent, piece);
+                auto const taken = co_await tool.ask(part);
+                if (taken != "+") co_return too_long(wire_bounds::text_max);
+            }
+            question = "=" + question.substr(sent);
+        }
         auto answer = co_await tool.ask(question);
         if (!read_page(answer, page, whole)) {
             auto old = old_question(words);

@@ -34,6 +34,7 @@ constexpr std::size_t cursor_max = 1024;
 constexpr std::size_t name_max = 512;
 constexpr std::size_t address_max = 256;
 constexpr std::size_t addresses_max = 8;
+constexpr std::size_t key_ids_max = 32;
 constexpr std::size_t peers_max = 1024;
 constexpr std::size_t text_max = 1u << 16;
 constexpr std::size_t json_max = 4u << 20;
@@ -61,6 +62,7 @@ struct hello {
     std::string name;
     std::vector<std::string> addresses; // where the sender listens
     std::uint64_t kinds = kinds_known;  // which kinds of fields the sender can read
+    std::string keys{}; // the ids of the sender's cluster keys, 4 bytes each; empty unless it has several
     bool operator==(hello const&) const = default;
     std::string write() const;
     [[nodiscard]] bool read(bytes_view bytes);

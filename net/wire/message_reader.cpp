@@ -380,6 +380,9 @@ bool hello::read(bytes_view bytes) {
     name = text_of(in, wire_bounds::name_max);
     addresses = read_addresses(in);
     kinds = in.left() ? in.u() : 0;
+    decoder later = in;
+    keys = later.left() ? later.bytes(wire_bounds::key_ids_max) : bytes_view();
+    if (!later.ok() || keys.size() % 4 || !kinds) keys.clear(); // only people read them, so they never cost a link
     return in.ok();
 }
 

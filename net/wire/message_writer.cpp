@@ -253,6 +253,7 @@ std::string hello::write() const {
     out.bytes(name);
     write_addresses(out, addresses);
     if (kinds) out.u(kinds);
+    if (kinds && !keys.empty()) out.bytes(keys);
     return out.take();
 }
 

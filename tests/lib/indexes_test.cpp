@@ -21,7 +21,7 @@ struct kept_indexes : testing::Test {
     real::space s{{.file = true, .adjust = [](space_setup& setup) { setup.memory_bytes = 200'000; }}};
     real::space peer{{.node = 2}};
     indexes& all = s->features().indexes;
-    field_index& by_laps = all.of(s.type<ranked_runner>(), laps());
+    field_index& by_laps = all.of(s.type<ranked_runner>(), {laps()});
     index_range const first_two{{}, {}, false, 0, 2};
 
     static indexed_field laps() {

@@ -240,6 +240,57 @@ TEST_P(upgrade, node_after_node_with_its_file) {
     }
 }
 
+/// The steps of docs/deploy.md. The other nodes have work to do while each is away, and while it catches up.
+TEST_P(upgrade, under_load) {
+    for (auto const* name : {"a", "b", "c"}) add(name, old_);
+    change_all("0");
+    for (auto& m : members_) {
+        std::vector<std::pair<member*, std::string>> asked;
+        auto const give_work = [&] {
+            for (int k = 0; k < 40; ++k) {
+                auto& other = members_[std::size_t(k) % members_.size()];
+                if (&other == &m) continue;
+                auto const by = "load-" + std::to_string(changes_.size());
+                other.runs->say("change " + by + " 1 2");
+                asked.emplace_back(&other, by);
+                changes_[by] = 1, balance_ += 90;
+            }
+        };
+        give_work();
+        m.runs->quit(), m.runs.reset();
+        give_work();
+        start(m, today_);
+        give_work();
+        for (auto const& [other, by] : asked) EXPECT_EQ(other->runs->line(), "changed " + by);
+        change_all("-after-" + m.name);
+    }
+    expect_equal();
+}
+
+TEST_P(upgrade, a_restored_cluster_and_an_old_node_refuse_each_other) {
+    add("a", today_);
+    change_all("0");
+    auto const tool = [&](std::string const& words) {
+        auto const command = "DUNLIN_KEY_FILE='" + folder_.file("key") + "' '" + (built() / "dunlin").string() + "' ";
+        return std::system((command + words).c_str());
+    };
+    ASSERT_EQ(tool("backup " + members_[0].port.address() + " '" + folder_.file("backup") + "'"), 0);
+    ASSERT_EQ(tool("restore '" + folder_.file("backup") + "' '" + folder_.file("new.db") + "' --new-cluster"), 0);
+    members_.clear();
+    members_.emplace_back("new");
+    add("old", old_);
+    start(members_[0], today_);
+    EXPECT_EQ(members_[0].runs->ask("change staging 1 1"), "changed staging");
+    auto const is_refused = [&](char const* log) {
+        return text_of(folder_.file(log)).find("dunlin.net.") != std::string::npos;
+    };
+    for (auto const until = crash::now() + std::chrono::minutes(1); !is_refused("new.log") && crash::now() < until;)
+        members_[1].runs->report();
+    EXPECT_NE(text_of(folder_.file("new.log")).find("other_cluster"), std::string::npos);
+    EXPECT_FALSE(members_[1].runs->report().as_object().contains("main note of staging"));
+    EXPECT_TRUE(members_[0].runs->report().as_object().contains("main note of a0"));
+}
+
 TEST_P(upgrade, nodes_of_both_join_a_cluster_of_the_other) {
     add("a", old_);
     EXPECT_EQ(members_[0].runs->ask("fill 400"), "filled 400");

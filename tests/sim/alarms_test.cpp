@@ -55,6 +55,30 @@ TEST(alarms, of_another_key_are_one_line_at_both_nodes) {
     EXPECT_EQ(lines.size() + g.lines.size(), 2u);
 }
 
+TEST(alarms, of_another_key_make_the_dialling_node_unready) {
+    cluster c(1, seed(1));
+    guest g(c, true);
+    c.advance(1min);
+    EXPECT_EQ(g.node->body()->readiness(), dunlin::readiness::wrong_key);
+    EXPECT_EQ(c.node(0).body()->readiness(), dunlin::readiness::ready);
+}
+
+TEST(alarms, of_a_peer_that_was_away_end_when_it_returns) {
+    cluster c(2, seed(1));
+    auto const lasting = [&] {
+        return std::ranges::count_if(c.node(1).body()->alarms(), [](auto const& a) { return !a.ended; });
+    };
+    c.advance(2s);
+    c.kill(0);
+    c.advance(5min);
+    EXPECT_EQ(lasting(), 1);
+    auto const raised = c.alarms(1).size();
+    c.restart(0);
+    c.advance(1min);
+    EXPECT_EQ(lasting(), 0);
+    EXPECT_EQ(c.alarms(1).size(), raised) << "on_alarm gets only alarms";
+}
+
 TEST(alarms, of_a_missing_key_are_one_line_at_both_nodes) {
     cluster c(1, seed(2));
     words lines;

@@ -64,6 +64,15 @@ TEST(claims, can_be_repeated_read_and_released) {
     EXPECT_TRUE(value_of(call<bool>(c, 0, [](dunlin::node& n, auto done) { n.claim("nick", "ada", "3", 10s, done); })));
 }
 
+TEST(claims, wait_until_a_majority_has_them_on_disk) {
+    voting_cluster c(3, seed(31));
+    auto const first = decider(c);
+    for (std::size_t const k : {1, 2}) c.disk((first + k) % 3).timing.sync = 1s;
+    auto const begun = c.time().now();
+    EXPECT_TRUE(claim(c, first, "ada", "1"));
+    EXPECT_GE(c.time().now() - begun, 1s);
+}
+
 TEST(claims, leave_no_name_in_any_file) {
     voting_cluster c(3, seed(3));
     EXPECT_TRUE(claim(c, 1, "ada@example.org", "user 4711"));

@@ -1,6 +1,7 @@
 // Removing members that never return: what the others can do without them, and what happens if one returns after all.
 #include "cluster_fixture.hpp"
 #include <boost/asio/as_tuple.hpp>
+#include <boost/json.hpp>
 #include <dunlin/crdt/bounded_counter.hpp>
 #include <dunlin/lib/members/roster.hpp>
 #include <dunlin/lib/node/node_body.hpp>
@@ -319,7 +320,8 @@ TEST(removal, by_silence_is_left_to_the_larger_side_of_a_cut) {
     ASSERT_SETTLES(c);
     c.partition({0, 1}, {2, 3, 4});
     c.advance(2h);
-    auto larger = c.node(2).status(), smaller = c.node(0).status();
+    auto roster = [&](std::size_t i) { return serialize(boost::json::parse(c.node(i).status()).at("roster")); };
+    auto larger = roster(2), smaller = roster(0);
     EXPECT_EQ(larger.find(id_of(c, 0)), std::string::npos) << larger;
     EXPECT_NE(smaller.find(id_of(c, 2)), std::string::npos) << smaller;
 }

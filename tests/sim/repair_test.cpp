@@ -13,7 +13,7 @@ awaitable<dunlin::tool_reply> ask_itself(dunlin::node& n, std::vector<std::strin
     auto& body = *n.body();
     auto tool = dunlin::identity::make(body.seams().chance);
     auto address = body.address();
-    auto reply = co_await dunlin::ask_node(body.seams(), address, tool, body.key(), words);
+    auto reply = co_await dunlin::ask_node(body.seams(), address, tool, body.keys().front(), words);
     co_return reply;
 }
 

@@ -1,6 +1,7 @@
 // Hosts that are not members connect to whole nodes. Whatever they send, the nodes keep their links, accept new links,
 // and converge.
 #include "enemy.hpp"
+#include <boost/json.hpp>
 
 using namespace clusters;
 
@@ -201,7 +202,8 @@ TEST(stranger, that_reflects_a_nodes_words_makes_no_link) {
     for (std::size_t i : {0, 1}) change(c, i, "p", [](player& p) { p.score += 1; });
     EXPECT_SETTLES(c);
     EXPECT_EQ(score(c, 0, "p"), 2);
-    EXPECT_EQ(c.node(1).status().find("mirror"), std::string::npos) << "no link, no member";
+    for (auto const* part : {"links", "roster"})
+        EXPECT_EQ(serialize(boost::json::parse(c.node(1).status()).at(part)).find("mirror"), std::string::npos);
     c.time().kill(process);
 }
 

@@ -2,18 +2,35 @@
 
 namespace dunlin {
 
+/// The page that goes with an error.
+static objects_page last_page(std::int64_t after) {
+    objects_page none;
+    none.last = after;
+    none.end = true;
+    return none;
+}
+
 void object_lister::list(object_type* type, std::int64_t after, std::size_t limit, object_page done) {
+    begin({0, type, after, limit, {}},
+          [done = std::move(done)](auto ec, objects_page const& page) { done(ec, page.objects, page.last, page.end); });
+}
+
+void object_lister::list(object_type& type, key_range range, std::size_t limit, page_taker done) {
+    begin({0, &type, -1, limit, std::move(range)}, std::move(done));
+}
+
+void object_lister::begin(request r, page_taker done) {
     thread_check::scope inside(context_.threads());
     auto& executor = context_.setup.executor;
     // A space that is shut out can still be read.
     if (auto why = context_.ended(); why == node_errc::forked || context_.is_stopped())
-        return boost::asio::post(executor, [done = std::move(done), why] { done(why, {}, -1, true); });
+        return boost::asio::post(executor, [done = std::move(done), why] { done(why, last_page(-1)); });
     if (turns_.in_atomic()) { // a page begins with the end of the running turn
-        auto again = [=, this, done = std::move(done)] { list(type, after, limit, done); };
+        auto again = [this, r, done = std::move(done)] { begin(r, done); };
         return boost::asio::post(executor, while_alive(context_.life(), std::move(again)));
     }
-    waiting_.emplace(++requests_, std::move(done));
-    read({requests_, type, after, limit});
+    waiting_.emplace(r.number = ++requests_, std::move(done));
+    read(r);
 }
 
 void object_lister::read(request const& r) {
@@ -24,7 +41,9 @@ void object_lister::read(request const& r) {
     if (context_.state.is_rebuilding()) return objects_.rows().wait([this, r] { read(r); });
     // Free memory now, because pending deltas cannot be written to rows while a page is being read.
     objects_.make_room();
-    objects_.rows().read_page(pages_.rows_for(r.type, r.after, r.limit), [this, r](auto ec, list_page const& rows) {
+    auto query = pages_.rows_for(r.type, r.after, r.limit);
+    query.by_key = r.by_key;
+    objects_.rows().read_page(std::move(query), [this, r](auto ec, list_page const& rows) {
         if (ec) return fail(r, ec);
         context_.state.is_rebuilding() ? read(r) : complete(r, rows);
     });
@@ -32,21 +51,22 @@ void object_lister::read(request const& r) {
 
 void object_lister::complete(request const& r, list_page const& rows) {
     turns_.seal();
-    auto page = pages_.objects(r.type, r.after, r.limit, rows);
+    auto page =
+        r.by_key ? pages_.objects(*r.type, *r.by_key, r.limit, rows) : pages_.objects(r.type, r.after, r.limit, rows);
     for (auto& name : page.damaged) objects_.set_unknown(*name.type, name.key);
     if (page.has_nameless) gossip_.want_state();
     auto ec = page.whole ? boost::system::error_code() : node_errc::object_unknown;
-    if (auto done = waiting_.extract(r.number)) done.mapped()(ec, page.objects, page.last, page.end);
+    if (auto done = waiting_.extract(r.number)) done.mapped()(ec, page);
 }
 
 void object_lister::fail(request const& r, boost::system::error_code why) {
-    if (auto done = waiting_.extract(r.number)) done.mapped()(why, {}, r.after, true);
+    if (auto done = waiting_.extract(r.number)) done.mapped()(why, last_page(r.after));
 }
 
 void object_lister::stop() {
     for (auto& waiting : std::exchange(waiting_, {}))
         boost::asio::post(context_.setup.executor,
-                          [done = std::move(waiting.second), why = context_.stop_reason] { done(why, {}, -1, true); });
+                          [done = std::move(waiting.second), why = context_.stop_reason] { done(why, last_page(-1)); });
 }
 
 void object_lister::list_states(std::int64_t after, std::size_t limit, std::function<void(state_page&&)> then) {

@@ -24,6 +24,9 @@ public:
     /// Lists the objects with hashes above `after`, of one type, or of all types if `type` is null. Cold objects are
     /// returned as copies. Erased objects are included. Without a file, `done` may be called from here.
     void list(object_type* type, std::int64_t after, std::size_t limit, object_page done);
+    using page_taker = std::function<void(boost::system::error_code, objects_page const&)>;
+    /// Like list(), but in the order of the keys.
+    void list(object_type& type, key_range range, std::size_t limit, page_taker done);
     /// Like list(), but for a peer: returns the states of the objects as bytes.
     void list_states(std::int64_t after, std::size_t limit, std::function<void(state_page&&)> then);
     /// Answers the calls of list() that still wait.
@@ -35,6 +38,7 @@ private:
         object_type* type;
         std::int64_t after;
         std::size_t limit;
+        std::optional<key_range> by_key;
     };
     space_context& context_;
     space_file const& file_;
@@ -42,9 +46,10 @@ private:
     space_objects& objects_;
     space_turns& turns_;
     object_pages pages_;
-    std::map<std::uint64_t, object_page> waiting_;
+    std::map<std::uint64_t, page_taker> waiting_;
     std::uint64_t requests_ = 0;
 
+    void begin(request r, page_taker done);
     void read(request const& r);
     void complete(request const& r, list_page const& rows);
     void fail(request const& r, boost::system::error_code why);

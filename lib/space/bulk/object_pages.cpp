@@ -1,6 +1,8 @@
 #include "object_pages.hpp"
 #include "../../object/hash_order.hpp"
+#include "../../object/key_order.hpp"
 #include <algorithm>
+#include <map>
 #include <set>
 
 namespace dunlin {
@@ -33,16 +35,11 @@ objects_page object_pages::objects(object_type* type, std::int64_t after, std::s
     page.end = rows.end;
     for (auto& name : without_row(type, after, limit, page.last, rows)) add_cold(name, {}, page);
     for (auto& row : rows.items) add_row(row, page);
-    auto add_resident = [&](object& o) {
-        if (cold_.is_unknown(o))
-            page.whole = false;
-        else
-            page.objects.push_back(std::shared_ptr<object>(std::shared_ptr<object>(), &o));
-    };
+    auto const add = [&](object& o) { add_resident(o, page); };
     if (type)
-        each_resident(*type, after, page.last, limit, add_resident);
+        each_resident(*type, after, page.last, limit, add);
     else
-        for (auto& [type_name, t] : types_) each_resident(*t, after, page.last, limit, add_resident);
+        for (auto& [type_name, t] : types_) each_resident(*t, after, page.last, limit, add);
     auto& found = page.objects;
     std::sort(found.begin(), found.end(), [](auto& a, auto& b) { return a->hash < b->hash; });
     if (found.size() > limit) {
@@ -55,6 +52,58 @@ objects_page object_pages::objects(object_type* type, std::int64_t after, std::s
         }
     }
     return page;
+}
+
+objects_page object_pages::objects(object_type& type, key_range const& range, std::size_t limit,
+                                   list_page const& rows) const {
+    objects_page page;
+    std::map<std::string_view, list_item const*> found; // null: the object has no row
+    std::string_view last_row;
+    for (auto const& row : rows.items) {
+        if (row.object.is == row_presence::present) last_row = row.key;
+        if (!codec_.type_of(row))
+            add_row(row, page); // its key is lost, so it may belong to any page
+        else if (range.contains(row.key))
+            found.emplace(row.key, &row);
+    }
+    if (!type.by_key) {
+        type.by_key = std::make_shared<key_order>();
+        for (auto* const o : type.by_hash->all()) type.by_key->insert(o);
+    }
+    // One key more than the limit shows that the page is not the last one.
+    auto const add = [&](std::string_view key) {
+        if (!range.contains(key) || (found.size() > limit && key > found.rbegin()->first)) return false;
+        found.emplace(key, nullptr);
+        if (found.size() > limit + 1) found.erase(std::prev(found.end()));
+        return true;
+    };
+    auto const least = range.least();
+    for (auto it = type.by_key->lower_bound(least); it != type.by_key->end() && add((*it)->key);) ++it;
+    for (auto const* waiting : {&cold_.received, &cold_.replayed})
+        waiting->each_after(-1, [&](std::uint64_t, pending_deltas::place const& where) {
+            if (where.type == type.number) add(where.key);
+            return true;
+        });
+    page.end = rows.end;
+    for (std::size_t taken = 0; auto const& [key, row] : found) {
+        if (taken++ == limit || (!rows.end && key > last_row)) {
+            page.end = false;
+            break;
+        }
+        page.last_key = key;
+        if (auto* const o = objects_.find(type, key))
+            add_resident(*o, page);
+        else
+            add_cold({&type, page.last_key}, row ? row->object : object_state(), page);
+    }
+    return page;
+}
+
+void object_pages::add_resident(object& o, objects_page& to) const {
+    if (cold_.is_unknown(o))
+        to.whole = false;
+    else
+        to.objects.push_back(std::shared_ptr<object>(std::shared_ptr<object>(), &o));
 }
 
 /// Returns the objects with after < hash <= last that have pending deltas but no row. Like each_resident(), it stops

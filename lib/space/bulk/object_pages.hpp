@@ -17,6 +17,7 @@ namespace dunlin {
 struct objects_page {
     std::vector<std::shared_ptr<object>> objects;
     std::int64_t last = 0; // the page covers the hashes up to this one
+    std::string last_key;  // or, in the order of the keys, the keys up to this one
     bool end = false;      // no object follows
     bool whole = true;     // false if some objects of the page cannot be read on this node
     // ---- why the page is not whole
@@ -39,6 +40,8 @@ public:
     /// Returns the objects with hashes above `after`, of one type, or of all types if `type` is null. Erased objects
     /// are included. `rows` is the result of the query from rows_for().
     objects_page objects(object_type* type, std::int64_t after, std::size_t limit, list_page const& rows) const;
+    /// The same in the order of the keys. Its cost also grows with the number of objects that have pending deltas.
+    objects_page objects(object_type& type, key_range const& range, std::size_t limit, list_page const& rows) const;
     state_page states(std::int64_t after, std::size_t limit, list_page const& rows) const;
 
 private:
@@ -51,6 +54,7 @@ private:
     void each_resident(object_type& type, std::int64_t after, std::int64_t last, std::size_t limit, F f) const;
     std::vector<type_and_key> without_row(object_type* type, std::int64_t after, std::size_t limit, std::int64_t last,
                                           list_page const& rows) const;
+    void add_resident(object& o, objects_page& to) const;
     void add_row(list_item const& row, objects_page& to) const;
     void add_cold(type_and_key const& name, object_state const& row, objects_page& to) const;
     bool add_resident_states(std::int64_t after, std::size_t limit, state_page& to) const;

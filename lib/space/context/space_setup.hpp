@@ -45,6 +45,8 @@ struct space_setup {
     std::function<void(peer_number, space_message&&)> send; // sends on a link; called on the space's executor
     /// Asks the node to call idle() when this link has nothing to send. If empty, the space calls idle() at once.
     std::function<void(peer_number)> when_idle;
+    /// True if the cluster comes from `dunlin restore --new-cluster`. Call it only on the node's executor.
+    std::function<bool()> is_restored = [] { return false; };
     std::function<void(node_alarm const&)> alarm = [](auto&) {}; // shows a message to the operator
     /// Sends the statistics of the space to its node. Empty if both share an executor: the node then reads them itself.
     std::function<void(space_figures&&)> on_figures;

@@ -50,7 +50,14 @@ bool delta_saver::load_replayed() {
     pending_deltas::place where;
     std::uint64_t since = 0;
     if (!cold_.replayed.oldest(where, since)) return false;
-    begin_load_(name_of(where));
+    // One load for each commit would take minutes after a large import.
+    auto const most = std::min<std::size_t>(codec_.thresholds().checkpoint_step_objects, 64);
+    std::vector<pending_deltas::place> next{where};
+    cold_.replayed.each_after(-1, [&](auto, pending_deltas::place const& other) {
+        if (next.size() < most && other != where) next.push_back(other);
+        return next.size() < most;
+    });
+    for (auto const& one : next) begin_load_(name_of(one));
     return true;
 }
 

@@ -1,5 +1,6 @@
 #include "object_cache.hpp"
 #include "../../object/hash_order.hpp"
+#include "../../object/key_order.hpp"
 #include "../../store/store_rows.hpp"
 #include <bit>
 
@@ -12,6 +13,7 @@ object& object_cache::make(object_type& type, std::string_view key) {
 object& object_cache::make(object_type& type, std::string_view key, std::uint64_t hash) {
     auto o = object::make(owner_, type, key, hash);
     type.by_hash->insert(*o); // first: if it throws, forget() must not find the object in the table
+    if (type.by_key) type.by_key->insert(o);
     table_.insert(*o);
     measure(*o);
     release(*o);
@@ -25,12 +27,14 @@ void object_cache::forget(object& o) {
     bytes_ -= o.counted_bytes;
     table_.erase(o);
     o.type->by_hash->erase(o);
+    if (o.type->by_key) o.type->by_key->erase(&o);
     object::destroy(&o);
 }
 
 object_cache::~object_cache() {
     for (auto o : table_.all()) {
         o->type->by_hash->clear();
+        o->type->by_key = nullptr;
         object::destroy(o);
     }
 }

@@ -36,7 +36,6 @@ std::map<std::string, std::string> const left_out{
     {"if (!has_room && acceptor_.is_open()) co_await pause();", "the system has room for more connections"},
     {"co_await asio::async_initiate<asio::use_awaitable_t<> const, void()>(", "the same, inside of pause()"},
     {"co_await from->read(c.a.body);", "the feed of a text reads without waiting"},
-    {"a.body = co_await report(std::move(page));", "it waits only for the program, which is not asked here"},
     {"co_await ask_program();", "no list element moves during an edit"},
     {"co_await spare_work_.join();", "there are never too many connections"},
 };

@@ -1,0 +1,160 @@
+// Cluster: the commands about nodes, their keys and their files.
+#include "commands.hpp"
+#include "terminal.hpp"
+#include <boost/json.hpp>
+#include <dunlin/lib/figures/alarm_lines.hpp>
+#include <dunlin/lib/schema/schema.hpp>
+#include <dunlin/lib/schema/shapes.hpp>
+#include <dunlin/net/explain.hpp>
+#include <dunlin/net/system.hpp>
+#include <iostream>
+
+namespace cli {
+
+namespace {
+namespace json = boost::json;
+
+/// Null if an older release lacks it.
+json::value member_of(json::value const& v, char const* name) {
+    auto const* const found = v.as_object().if_contains(name);
+    return found ? *found : json::value();
+}
+
+std::string joined(json::value const& list) {
+    std::string all;
+    for (auto const& one : list.is_array() ? list.get_array() : json::array())
+        all += (all.empty() ? "" : " ") + plain_text(one);
+    return all;
+}
+
+/// An older release has only the status with the digest.
+dunlin::tool_reply ask_status(connection& node, bool is_quick) {
+    auto answer = is_quick ? node.ask({"status", "quick"}) : dunlin::tool_reply{true, dunlin::unknown_question};
+    return answer.failed && answer.text == dunlin::unknown_question ? node.ask({"status"}) : answer;
+}
+
+/// The roster, with what the links say about each node.
+json::array members_in(json::value const& status) {
+    auto all = status.at("roster").as_array();
+    for (auto& one : all) {
+        auto& node = one.as_object();
+        bool const is_asked = node["node"] == status.at("node");
+        node["link"] = is_asked ? "asked" : "none";
+        node["keys"] = is_asked ? member_of(status, "keys") : json::value();
+        for (auto const& link : status.at("links").as_array()) {
+            if (link.at("node") != node["node"]) continue;
+            node["link"] = member_of(link, "suspected") == true ? "silent" : "linked";
+            node["keys"] = member_of(link, "keys");
+        }
+    }
+    std::ranges::sort(all, {},
+                      [](json::value const& n) { return plain_text(n.at("name")) + plain_text(n.at("address")); });
+    return all;
+}
+
+void print_members(json::array const& all) {
+    table nodes({"NODE", "NAME", "ADDRESS", "FILE", "LINK", "KEYS"});
+    for (auto const& n : all)
+        nodes.add({plain_text(n.at("node")).substr(0, 8), plain_text(n.at("name")), plain_text(n.at("address")),
+                   n.at("member") == true ? "yes" : "no", plain_text(n.at("link")), joined(n.at("keys"))});
+    nodes.print();
+}
+
+void print_status(json::value const& s) {
+    for (auto const* name : {"node", "name", "address", "file", "ready", "cluster", "digest"})
+        if (auto const text = plain_text(member_of(s, name)); !text.empty())
+            std::cout << name << ":" << std::string(9 - std::strlen(name), ' ') << shown_text(text) << "\n";
+    std::cout << "\n";
+    print_members(members_in(s));
+    table spaces({"SPACE", "SYNCED", "OBJECTS IN MEMORY", "MEMORY", "WITHHELD RIGHTS"});
+    for (auto const& [name, one] : s.at("spaces").as_object()) {
+        if (one.as_object().empty()) continue; // it has an executor of its own
+        auto const withheld = member_of(one, "withheld");
+        spaces.add({name, one.at("synced") == true ? "yes" : "no", plain_text(one.at("objects_in_memory")),
+                    size_text(one.at("bytes_in_memory").to_number<std::uint64_t>()),
+                    withheld.is_object() ? plain_text(withheld.at("rights")) : ""});
+    }
+    spaces.print();
+    table alarms({"LAST RAISED", "STATE", "ALARM"});
+    for (auto const all = member_of(s, "alarms"); auto const& a : all.is_array() ? all.get_array() : json::array())
+        alarms.add({dunlin::time_text(std::chrono::milliseconds(a.at("last").to_number<std::int64_t>())),
+                    a.at("ended").is_null() ? plain_text(a.at("severity")) : "ended", plain_text(a.at("text"))});
+    alarms.print();
+}
+
+void print_schema(json::value const& spaces) {
+    table fields({"SPACE", "TYPE", "FIELD", "KIND"});
+    for (auto const& [space, types] : spaces.as_object())
+        for (auto const& [type, members] : types.as_object())
+            if (members.is_object() && !type.starts_with("dunlin"))
+                for (auto const& [field, kinds] : members.get_object())
+                    for (auto const& [kind, node] : kinds.as_object())
+                        fields.add({space, type, field, dunlin::kind_name(kind)});
+    fields.print();
+}
+} // namespace
+
+int new_key(call const& c) {
+    auto const file = c.word(0);
+    dunlin::machine_chance chance;
+    auto key = dunlin::cluster_key::make(chance);
+    if (file.empty()) return std::cout << key.text() << std::endl, std::cout ? 0 : 1;
+    try {
+        key.write_file(file, chance);
+    } catch (boost::system::system_error const& e) {
+        throw boost::system::system_error(
+            dunlin::explained(e.code(), "'" + dunlin::printable(file) + "'" + dunlin::remark_on(file, e)));
+    }
+    return 0;
+}
+
+int status(call const& c) {
+    auto node = c.connect();
+    auto const answer = ask_status(node, !c.has("--digest") && (c.has("--quick") || !c.wants_json));
+    if (answer.failed || c.wants_json) return print(answer, node.address());
+    print_status(json::parse(answer.text));
+    return 0;
+}
+
+int members(call const& c) {
+    auto node = c.connect();
+    auto const answer = ask_status(node, true);
+    if (answer.failed) return print(answer, node.address());
+    auto const all = members_in(json::parse(answer.text));
+    return c.wants_json ? print_json(all) : (print_members(all), 0);
+}
+
+int schema(call const& c) {
+    auto const& where = c.words[0];
+    auto const answer =
+        is_file(where) ? dunlin::tool_reply{false, dunlin::schema_of_file(where)} : c.connect().ask({"schema"});
+    if (answer.failed || c.wants_json) return print(answer, where);
+    print_schema(json::parse(answer.text));
+    return 0;
+}
+
+int remove_member(call const& c) { return print(c.connect().ask({"remove", c.words[1]}), c.words[0]); }
+
+int purge(call const& c) {
+    using steady = std::chrono::steady_clock;
+    auto const begun = steady::now();
+    auto const patience = std::chrono::seconds(c.number("--timeout", 600, 0, 1'000'000'000));
+    auto node = c.connect();
+    auto report = node.json({"purge", c.has("--follow") ? "report" : "begin"});
+    for (json::value shown; !report.at("waits_for").as_array().empty(); report = node.json({"purge", "report"})) {
+        if (std::exchange(shown, report.at("waits_for")) != report.at("waits_for"))
+            for (auto const& one : shown.as_array()) std::cerr << "waiting: " << shown_text(plain_text(one)) << "\n";
+        if (steady::now() - begun < patience) continue;
+        std::cerr << "The purge has not ended. It goes on, and `dunlin purge --follow` waits for it.\n";
+        return c.wants_json ? (print_json(report), 1) : 1;
+    }
+    if (report.at("round") == 0) throw std::runtime_error("this cluster was never purged; leave out --follow");
+    auto const& remains = report.at("remains").as_array();
+    for (auto const& one : remains) std::cerr << "remains: " << shown_text(plain_text(one)) << "\n";
+    std::cerr << (remains.empty() ? "All members have purged their files. Backups and exports still have the data.\n"
+                                  : "All members have purged their files, but the things above remain.\n");
+    if (c.wants_json && print_json(report)) return 1;
+    return remains.empty() ? 0 : 3;
+}
+
+} // namespace cli

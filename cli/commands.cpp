@@ -1,0 +1,115 @@
+#include "commands.hpp"
+#include "release.hpp"
+#include "repair.hpp"
+#include "verify.hpp"
+#include <algorithm>
+#include <charconv>
+#include <filesystem>
+
+namespace cli {
+
+std::uint64_t call::number(std::string_view name, std::uint64_t usual, std::uint64_t least, std::uint64_t most) const {
+    if (!has(name)) return usual;
+    auto const text = option(name);
+    std::uint64_t n = 0;
+    auto const [end, error] = std::from_chars(text.data(), text.data() + text.size(), n);
+    if (error == std::errc() && end == text.data() + text.size() && n >= least && n <= most) return n;
+    throw wrong_arguments{std::string(name) + " takes a number from " + std::to_string(least) + " to " +
+                          std::to_string(most) + ", and got '" + text + "'"};
+}
+
+std::string call::choice(std::string_view name, std::vector<std::string> const& possible) const {
+    auto text = option(name);
+    if (!has(name) || std::ranges::count(possible, text)) return text;
+    std::string all;
+    for (auto const& one : possible) all += (all.empty() ? "" : " or ") + one;
+    throw wrong_arguments{std::string(name) + " takes " + all + ", and got '" + text + "'"};
+}
+
+bool is_file(std::string const& word) {
+    std::error_code ignored;
+    if (std::filesystem::exists(word, ignored)) return true;
+    bool const is_uri = word.starts_with("file:");
+    if (!is_uri && word != ":memory:" && word.find(':') != word.npos) return false;
+    throw std::runtime_error("'" + word + "' is neither a file nor an address such as 127.0.0.1:7700" +
+                             (is_uri ? "; name the path alone, without file:" : ""));
+}
+
+std::vector<command> const& commands() {
+    constexpr command_option space{"--space", "NAME", "another space than main"};
+    constexpr command_option type{"--type", "TYPE", "the type of the objects; CSV needs it"};
+    // clang-format off
+    static std::vector<command> const all{
+        {"key new", "[FILE]", "makes a cluster key in FILE, or prints one", 0, 1, new_key, {},
+         "Nobody else can read the file. It is never replaced."},
+        {"status", "ADDRESS", "links, spaces, keys and alarms of a node", 1, 1, status,
+         {{"--quick", nullptr, "without the digest, which reads all objects; the default on a terminal"},
+          {"--digest", nullptr, "with the digest, also on a terminal"}}},
+        {"members", "ADDRESS", "the nodes of the cluster, and the keys that they have", 1, 1, members},
+        {"schema", "ADDRESS or FILE", "the types and fields of each space", 1, 1, schema, {},
+         "FILE is the data file of a node that does not run."},
+        {"ls", "ADDRESS [TYPE [PREFIX]]", "the types, or the keys of a type in their order", 1, 3, list,
+         {space, {"--objects", nullptr, "also the objects; the default on a terminal"},
+          {"--after", "KEY", "begins behind this key"},
+          {"--limit", "N", "at most so many; the default is 100 on a terminal, and all otherwise"}},
+         "It prints a line of JSON for each key."},
+        {"count", "ADDRESS TYPE [PREFIX]", "how many objects there are", 2, 3, count, {space}},
+        {"du", "ADDRESS [TYPE]", "the largest types and objects", 1, 2, sizes,
+         {space, {"--limit", "N", "so many objects, up to 100; the default is 10"}}},
+        {"get", "ADDRESS TYPE KEY", "an object, as that node sees it", 3, 3, get},
+        {"watch", "ADDRESS TYPE KEY", "the same, and again after each change, until Ctrl-C", 3, 3, watch},
+        {"set", "ADDRESS TYPE KEY PATH OPERATION [VALUE]", "changes an object, and prints it when that is saved",
+         4, 10'000, set, {},
+         "PATH is a field, or a field and keys below it: score, bag/sword. VALUE is JSON if the field takes that, and\n"
+         "otherwise a string. After a comma follows the next change: all are made together, or none.\n"
+         "Put options first, because all behind KEY is a change.\n"
+         "    dunlin set 127.0.0.1:7700 player alice score add 5 , bag/sword erase fire , name set Alice"},
+        {"erase", "ADDRESS TYPE KEY", "erases an object", 3, 3, erase, {space},
+         "Its bytes stay in the data files until `dunlin purge`."},
+        {"purge", "ADDRESS", "removes all that was erased from the files of all members", 1, 1, purge,
+         {{"--timeout", "SECONDS", "stops waiting after this time, while the purge goes on; the default is 600"},
+          {"--follow", nullptr, "waits for the last purge, and begins no new one"}},
+         "The exit status is 3 if something remains that a purge cannot reach."},
+        {"backup", "ADDRESS FILE", "copies the data of a running node to FILE on this machine", 2, 2, backup},
+        {"verify", "ADDRESS or FILE", "compares a node with its peers, or checks a backup", 1, 1,
+         [](call const& c) { return is_file(c.words[0]) ? verify_backup(c) : verify(c.words[0], c.key); }, {},
+         "The exit status is 3 if the nodes differ."},
+        {"restore", "BACKUP FILE", "makes a data file of a backup", 2, 2, restore,
+         {{"--member", nullptr, "for a new member of the cluster that the backup is from"},
+          {"--new-cluster", nullptr, "for the first node of a new cluster, whose jobs are paused"}}},
+        {"export", "ADDRESS or BACKUP, and FILE", "writes the objects of one moment as JSON Lines or CSV", 2, 2,
+         export_objects,
+         {type, {"--space", "NAME", "only this space; for CSV the default is main"},
+          {"--format", "FORMAT", "jsonl or csv; the default is csv if FILE ends with .csv"}},
+         "FILE may be - for standard output. The export needs room for a copy of the data file in TMPDIR."},
+        {"import", "ADDRESS FILE", "creates the objects of a file that do not exist yet", 2, 2, import_objects,
+         {type, space, {"--dry-run", nullptr, "checks the file and counts, but changes nothing"},
+          {"--key", "COLUMN", "the column with the keys; the default is key, or else id"},
+          {"--columns", "A,B,C", "the names of the columns, for a file without a header"},
+          {"--ignore", "COLUMN", "leaves this column out; may be repeated"},
+          {"--format", "FORMAT", "jsonl, csv, or copy for the text format of PostgreSQL"},
+          {"--decimal", "SIGN", "point or comma, if the numbers do not show it"},
+          {"--dates", "ORDER", "dmy or mdy, if the dates do not show it"},
+          {"--zone", "ZONE", "for times without an offset: UTC, or a name such as Europe/Berlin"}},
+         "FILE may be - for standard input. All rows are checked before the first is written."},
+        {"remove", "ADDRESS MEMBER", "takes a member that will never return out of the cluster, for good", 2, 2,
+         remove_member, {}, "MEMBER is the id of a node in `dunlin members`, or its beginning."},
+        {"release", "ADDRESS", "lets the cluster spend the rights that this node withholds", 1, 1,
+         [](call const& c) { return release(c.words[0], c.key); }},
+        {"repair", "ADDRESS [SOURCE]", "replaces the state of a node with that of the node at SOURCE", 1, 2,
+         [](call const& c) {
+             return c.words.size() > 1 ? repair(c.words[0], c.words[1], c.key) : follow_repair(c.words[0], c.key);
+         }, {}, "The node must then be restarted. Without SOURCE, it follows the repair until it ends."},
+        {"decisions", "ADDRESS", "the voters, who is missing, and what the node owns", 1, 1, decisions},
+        {"decisions force", "ADDRESS", "chooses the voters anew, when most are gone for good", 1, 1, force_decisions},
+        {"jobs", "ADDRESS QUEUE", "the jobs that were set aside, because they keep failing", 2, 2, jobs},
+        {"jobs retry", "ADDRESS QUEUE ID", "starts such a job again", 3, 3, retry_job},
+        {"jobs start", "ADDRESS", "starts the jobs and the periodic work of a restored cluster", 1, 1, start_jobs},
+        {"completion", "SHELL", "prints a script that completes commands in bash or zsh", 1, 1, completion, {},
+         "Add this line to ~/.bashrc, or with zsh to ~/.zshrc after compinit:\n"
+         "    source <(dunlin completion bash)"}};
+    // clang-format on
+    return all;
+}
+
+} // namespace cli

@@ -1,0 +1,77 @@
+// Commands: what the program `dunlin` can do. Each function gets its checked arguments, and returns the exit status.
+#pragma once
+#include "asking.hpp"
+#include <map>
+
+namespace cli {
+
+struct call {
+    std::vector<std::string> words;
+    std::multimap<std::string, std::string, std::less<>> options; // by their names, such as "--space"
+    key_source key;
+    bool wants_json = true; // standard output is no terminal, or the user has said --json
+
+    bool has(std::string_view option) const { return options.contains(option); }
+    std::string option(std::string_view name, std::string usual = {}) const {
+        auto const [first, end] = options.equal_range(name);
+        return first == end ? std::move(usual) : std::prev(end)->second;
+    }
+    std::uint64_t number(std::string_view name, std::uint64_t usual, std::uint64_t least, std::uint64_t most) const;
+    /// The value of an option that has a few possible values. Empty if it was not given.
+    std::string choice(std::string_view name, std::vector<std::string> const& possible) const;
+    std::string word(std::size_t k) const { return k < words.size() ? words[k] : std::string(); }
+    std::string space() const { return option("--space", "main"); }
+    connection connect() const { return {words.at(0), key}; }
+};
+
+struct command_option {
+    char const *name, *value, *help; // `value` is null for a switch
+};
+
+struct command {
+    std::string name; // one word, or two
+    char const *arguments, *summary;
+    std::size_t least, most; // arguments, with the address
+    int (*run)(call const&);
+    std::vector<command_option> options{};
+    char const* more = ""; // for its own help
+
+    bool takes_address() const { return std::string_view(arguments).starts_with("ADDRESS"); }
+};
+std::vector<command> const& commands();
+
+/// True if the word names a file, and not a node. Throws if it looks like neither.
+bool is_file(std::string const& word);
+
+// cluster.cpp
+int new_key(call const& c);
+int status(call const& c);
+int members(call const& c);
+int schema(call const& c);
+int remove_member(call const& c);
+int purge(call const& c);
+// decisions.cpp
+int decisions(call const& c);
+int force_decisions(call const& c);
+int jobs(call const& c);
+int retry_job(call const& c);
+int start_jobs(call const& c);
+// objects.cpp
+int get(call const& c);
+int set(call const& c);
+int watch(call const& c);
+int erase(call const& c);
+// listings.cpp
+int list(call const& c);
+int count(call const& c);
+int sizes(call const& c);
+// backup.cpp, restore.cpp, export.cpp, import.cpp
+int backup(call const& c);
+int verify_backup(call const& c);
+int restore(call const& c);
+int export_objects(call const& c);
+int import_objects(call const& c);
+// completion.cpp
+int completion(call const& c);
+
+} // namespace cli

@@ -1,0 +1,162 @@
+#include "copy.hpp"
+#include <boost/json.hpp>
+#include <dunlin/lib/store/store_aside.hpp>
+#include <dunlin/net/link/tcp.hpp>
+#include <dunlin/net/system.hpp>
+#include <fcntl.h>
+#include <fstream>
+#include <unistd.h>
+
+namespace cli {
+
+namespace {
+template <class Read> dunlin::backup_head write_database(std::string const& to, Read read) {
+    std::ofstream out(to, std::ios::binary);
+    progress shown;
+    std::uint64_t written = 0;
+    auto const require_written = [&] {
+        if (out) return;
+        throw std::runtime_error("'" + to + "' cannot be written: " + std::generic_category().message(errno) +
+                                 "; that folder needs room for the whole data file");
+    };
+    auto const head = read([&](dunlin::bytes_view piece, dunlin::backup_head const& of) {
+        out.write(piece.data(), std::streamsize(piece.size()));
+        require_written();
+        shown.show("copying the data file", double(written += piece.size()) / double(of.bytes));
+    });
+    out.close();
+    require_written();
+    std::filesystem::permissions(to, std::filesystem::perms::owner_read | std::filesystem::perms::owner_write);
+    return head;
+}
+} // namespace
+
+dunlin::backup_head fetch_snapshot(connection& node, piece_taker const& take) {
+    auto const made = node.json({"backup"});
+    dunlin::backup_head const head{made.at("bytes").to_number<std::uint64_t>(),
+                                   std::chrono::milliseconds(made.at("time").to_number<std::int64_t>())};
+    for (std::uint64_t got = 0; got < head.bytes;) {
+        auto const piece = node.text({"backup", plain_text(made.at("id")), std::to_string(got)});
+        if (piece.empty()) throw std::runtime_error(node.address() + ": the node has sent less than it had announced");
+        take(piece, head);
+        got += piece.size();
+    }
+    return head;
+}
+
+private_folder::private_folder()
+    : private_folder([] {
+          auto const* const set = std::getenv("TMPDIR");
+          return std::string(set && *set ? set : "/tmp") + "/dunlin-";
+      }()) {}
+
+private_folder::private_folder(std::string const& beginning) {
+    auto name = beginning + "XXXXXX";
+    if (!::mkdtemp(name.data()))
+        throw std::runtime_error("no folder can be made in '" +
+                                 std::filesystem::absolute(beginning).parent_path().string() +
+                                 "': " + std::generic_category().message(errno));
+    path_ = name;
+}
+
+private_folder::~private_folder() {
+    std::error_code ignored;
+    std::filesystem::remove_all(path_, ignored);
+}
+
+void put_in_place(std::string const& from, std::string const& to) {
+    int const file = ::open(from.c_str(), O_RDONLY | O_CLOEXEC);
+    bool const is_synced = file >= 0 && ::fsync(file) == 0;
+    if (file >= 0) ::close(file);
+    // rename() is for file systems without hard links.
+    if (!is_synced ||
+        (::link(from.c_str(), to.c_str()) != 0 && (errno == EEXIST || ::rename(from.c_str(), to.c_str()) != 0)))
+        throw std::runtime_error("'" + to + "' cannot be written: " + std::generic_category().message(errno));
+    dunlin::sync_folder_with(to);
+}
+
+dunlin::backup_head unpack_backup(std::string const& backup, std::string const& to) {
+    return write_database(to, [&](piece_taker const& take) { return dunlin::read_backup(backup, take); });
+}
+
+dunlin::backup_head copy_data_file(connection& node, std::string const& to) {
+    return write_database(to, [&](piece_taker const& take) { return fetch_snapshot(node, take); });
+}
+
+struct lone_node::world final : dunlin::clock {
+    dunlin::machine_clock real;
+    dunlin::machine_chance chance;
+    dunlin::tcp_transport transport;
+    std::optional<std::chrono::milliseconds> moment;
+
+    std::chrono::milliseconds wall_now() const override { return moment ? *moment : real.wall_now(); }
+    std::chrono::nanoseconds steady_now() const override { return real.steady_now(); }
+    std::unique_ptr<dunlin::timer> make_timer(dunlin::any_io_executor on) override { return real.make_timer(on); }
+};
+
+lone_node::lone_node(std::string const& file, std::optional<std::chrono::milliseconds> moment)
+    : world_(std::make_unique<world>()) {
+    world_->moment = moment;
+    node_.emplace(io_.get_executor(), dunlin::options().data(file),
+                  dunlin::surroundings{{*world_, world_->chance, world_->transport}, {}, {}, {}, {}});
+    node_->on_log([this](dunlin::severity, std::string const& text, dunlin::log_fields const& fields) {
+        bool const is_about_file = std::ranges::count(fields, std::pair<std::string, std::string>("kind", "file"));
+        if (is_about_file && damage_.empty() && text.find("damaged") != text.npos) damage_ = text;
+    });
+    await([&](auto done) { node_->start(done); });
+}
+
+lone_node::~lone_node() = default;
+
+std::vector<dunlin::space> lone_node::open_spaces() {
+    auto& body = *node_->body();
+    while (!body.closed_spaces().empty()) node_->space(std::string(body.closed_spaces().begin()->first));
+    std::vector<dunlin::space> all;
+    for (auto const& [name, s] : body.spaces()) all.emplace_back(s, node_->body());
+    for (auto const& s : all) await([&](auto done) { s.when_synced(done); });
+    return all;
+}
+
+void lone_node::require_sound() {
+    io_.restart();
+    io_.poll();
+    if (!damage_.empty()) throw std::runtime_error("the data is damaged; take it from another member: " + damage_);
+}
+
+void lone_node::run_until(std::function<bool()> const& is_done) {
+    auto const guard = boost::asio::make_work_guard(io_);
+    for (io_.restart(); !is_done(); io_.run_one_for(std::chrono::milliseconds(50)))
+        shown_.show(objects_ ? "read " + std::to_string(objects_) + " objects" : "opening the copy");
+}
+
+void lone_node::each_object(dunlin::space const& in, dunlin::object_type* type,
+                            std::function<void(dunlin::object const&)> const& f) {
+    constexpr std::size_t page_objects = 512;
+    auto& lister = in.body()->lister();
+    dunlin::objects_page last;
+    for (last.last = -1; !last.end;) {
+        std::exception_ptr thrown; // f runs inside of the space, which must not see an exception
+        await([&](auto done) {
+            auto const take = [&, done](boost::system::error_code ec, auto const& objects, bool end) {
+                try {
+                    for (auto const& o : objects) f(*o);
+                } catch (...) { thrown = std::current_exception(); }
+                objects_ += objects.size();
+                last.end = end;
+                done(ec);
+            };
+            if (type)
+                return lister.list(*type, {"", last.last_key}, page_objects, [&, take](auto ec, auto const& page) {
+                    last.last_key = page.last_key;
+                    take(ec, page.objects, page.end);
+                });
+            lister.list(nullptr, last.last, page_objects, [&, take](auto ec, auto const& objects, auto hash, bool end) {
+                last.last = hash;
+                take(ec, objects, end);
+            });
+        });
+        if (thrown) std::rethrow_exception(thrown);
+    }
+}
+
+} // namespace cli

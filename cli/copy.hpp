@@ -1,0 +1,74 @@
+// Copy: a private copy of a data file, taken from a backup or from a running node, and a node without links on it.
+#pragma once
+#include "commands.hpp"
+#include "terminal.hpp"
+#include <boost/asio/io_context.hpp>
+#include <dunlin/lib/backup/backup_file.hpp>
+#include <dunlin/lib/node/node_body.hpp>
+#include <filesystem>
+
+namespace cli {
+
+using piece_taker = std::function<void(dunlin::bytes_view, dunlin::backup_head const&)>;
+/// Passes the database file of a running node to `take`, piece by piece.
+dunlin::backup_head fetch_snapshot(connection& node, piece_taker const& take);
+
+/// A folder that only this user can read. The destructor deletes it with its files.
+class private_folder {
+    std::filesystem::path path_;
+
+public:
+    /// Its path is `beginning` and six random letters.
+    explicit private_folder(std::string const& beginning);
+    /// In TMPDIR.
+    private_folder();
+    private_folder(private_folder const&) = delete;
+    ~private_folder();
+    std::string file(char const* name) const { return (path_ / name).string(); }
+};
+
+/// Syncs a finished file of a private folder, and gives it a path where nothing is.
+void put_in_place(std::string const& from, std::string const& to);
+
+/// Both write the database to the new file `to`.
+dunlin::backup_head unpack_backup(std::string const& backup, std::string const& to);
+dunlin::backup_head copy_data_file(connection& node, std::string const& to);
+
+/// A node that neither listens nor joins. It runs only inside of the functions that wait.
+class lone_node {
+public:
+    /// With `moment`, the wall clock stands still at that time, so that nothing expires.
+    lone_node(std::string const& file, std::optional<std::chrono::milliseconds> moment);
+    ~lone_node();
+
+    dunlin::node& operator*() { return *node_; }
+    dunlin::node* operator->() { return &*node_; }
+    /// Opens those that are closed too.
+    std::vector<dunlin::space> open_spaces();
+    /// Throws if the file has raised an alarm.
+    void require_sound();
+
+    void run_until(std::function<bool()> const& is_done);
+    /// Passes a handler to `start`, and waits until that is called. Throws its error.
+    template <class Start> void await(Start start) {
+        std::optional<boost::system::error_code> result;
+        start([&](boost::system::error_code ec, auto const&...) { result = ec; });
+        run_until([&] { return result.has_value(); });
+        if (*result) throw std::runtime_error(result->message());
+    }
+    /// Calls f for the objects of a type in the order of their keys, or for all objects if `type` is null. Erased ones
+    /// are included. f must not change them.
+    void each_object(dunlin::space const& in, dunlin::object_type* type,
+                     std::function<void(dunlin::object const&)> const& f);
+
+private:
+    struct world;
+    boost::asio::io_context io_;
+    std::unique_ptr<world> world_;
+    std::string damage_;
+    std::optional<dunlin::node> node_;
+    progress shown_;
+    std::uint64_t objects_ = 0; // that were read
+};
+
+} // namespace cli

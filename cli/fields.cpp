@@ -1,0 +1,27 @@
+#include "fields.hpp"
+#include "table/dates.hpp"
+#include <boost/json.hpp>
+
+namespace cli {
+
+dunlin::struct_shapes ask_fields(connection& node, std::string const& space, std::string const& type) {
+    dunlin::struct_shapes all;
+    auto const answer = node.json({"fields", space, type});
+    for (auto const& [name, fields] : answer.as_object()) {
+        auto& of_struct = all[name];
+        for (auto const& f : fields.as_array())
+            of_struct.push_back(
+                {std::string(f.at("name").as_string()), std::string(f.at("kind").as_string()), f.at("time").as_bool()});
+    }
+    return all;
+}
+
+boost::json::value with_date(dunlin::field_shape const& field, boost::json::value value) {
+    constexpr std::int64_t ns_max = 9'000'000'000'000'000'000, ns_in_ms = 1'000'000;
+    auto const unit = field.kind == "Ei" ? ns_in_ms : 1;
+    auto const* const n = value.if_int64();
+    if (!n || (!field.is_time && unit == 1) || *n > ns_max / unit || *n < -ns_max / unit) return value;
+    return boost::json::string(date_text(*n * unit));
+}
+
+} // namespace cli

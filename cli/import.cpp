@@ -1,0 +1,179 @@
+// Import: creates the objects of a file at one node. It reads the file twice: first the node checks all rows, and only
+// then it writes them.
+#include "copy.hpp"
+#include "fields.hpp"
+#include "table/dates.hpp"
+#include "table/rows.hpp"
+#include <boost/json.hpp>
+#include <boost/unordered/unordered_flat_map.hpp>
+#include <dunlin/crdt/json/json_text.hpp>
+#include <dunlin/net/explain.hpp>
+#include <fstream>
+#include <iconv.h>
+#include <iostream>
+#include <sstream>
+
+namespace cli {
+
+namespace {
+namespace json = boost::json;
+
+file_hints hints_in(call const& c) {
+    file_hints hints{
+        c.choice("--format", {"jsonl", "csv", "copy"}), c.space(), c.option("--type"), c.option("--key"), {}, {}, {}};
+    std::istringstream columns(c.option("--columns"));
+    for (std::string name; std::getline(columns, name, ',');) hints.columns.push_back(name);
+    for (auto [it, end] = c.options.equal_range("--ignore"); it != end; ++it) hints.ignored.push_back(it->second);
+    if (auto const sign = c.choice("--decimal", {"point", "comma"}); !sign.empty())
+        hints.spelling.decimal = sign == "point" ? '.' : ',';
+    hints.spelling.day_order = c.choice("--dates", {"dmy", "mdy"}).c_str()[0];
+    hints.spelling.zone = c.option("--zone");
+    if (c.has("--zone") && !is_zone(hints.spelling.zone))
+        throw wrong_arguments{"--zone takes UTC, or a name such as Europe/Berlin, and got '" + hints.spelling.zone +
+                              "'"};
+    return hints;
+}
+
+/// Copies the input as UTF-8. Excel writes "Unicode text" as UTF-16.
+void copy_as_utf8(std::istream& in, std::string const& to) {
+    std::ofstream out(to, std::ios::binary);
+    std::unique_ptr<void, int (*)(iconv_t)> from_utf16(nullptr, ::iconv_close);
+    std::string waiting, piece(1 << 16, '\0'), converted(2 * piece.size(), '\0');
+    progress shown;
+    for (bool is_first = true; in.read(piece.data(), std::ssize(piece)), in.gcount(); is_first = false) {
+        shown.show("reading the input");
+        waiting.append(piece, 0, std::size_t(in.gcount()));
+        if (is_first && (waiting.starts_with("\xFF\xFE") || waiting.starts_with("\xFE\xFF"))) {
+            auto* const opened = ::iconv_open("UTF-8", "UTF-16");
+            if (opened == iconv_t(-1))
+                throw std::runtime_error("this machine cannot read UTF-16; save the file as UTF-8");
+            from_utf16.reset(opened);
+        }
+        if (!from_utf16) {
+            out << std::exchange(waiting, {});
+            continue;
+        }
+        char *next = waiting.data(), *end = converted.data();
+        std::size_t left = waiting.size(), room = converted.size();
+        if (::iconv(from_utf16.get(), &next, &left, &end, &room) == std::size_t(-1) && errno == EILSEQ) break;
+        out.write(converted.data(), end - converted.data());
+        waiting.erase(0, waiting.size() - left);
+    }
+    shown.show("reading the input"); // an interrupt ends the input too
+    if (in.bad()) throw std::runtime_error("the input cannot be read");
+    if (!waiting.empty()) throw std::runtime_error("the input begins like UTF-16, but is not; save it as UTF-8");
+    if (!out.flush()) throw std::runtime_error("there is no room for a copy of the input in TMPDIR");
+}
+
+class importer {
+    static constexpr std::size_t rows_max = 500, bytes_max = 512 << 10; // of one question
+    connection node_;
+    file_hints const hints_;
+    std::map<std::pair<std::string, std::string>, std::vector<dunlin::field_shape>> fields_; // by space and type
+    std::map<std::string, std::string> columns_;
+    struct batch {
+        std::string rows;
+        std::vector<std::uint64_t> lines;
+    };
+    std::map<std::pair<std::string, std::string>, batch> batches_;
+
+    std::vector<dunlin::field_shape> const& fields_of(std::string const& space, std::string const& type) {
+        auto it = fields_.find({space, type});
+        if (it != fields_.end()) return it->second;
+        if (auto const known = node_.ask({"fields", space, type}); known.text.starts_with("dunlin.node.unknown_type"))
+            throw std::runtime_error(
+                "the node does not know the type '" + type + "' in the space '" + space +
+                "'; `dunlin ls` lists the types. Its program can name it at the start, with declare<" + type + ">()");
+        return fields_[{space, type}] = ask_fields(node_, space, type).at(type);
+    }
+
+    void send(std::pair<std::string, std::string> const& to, batch const& b, char const* how) {
+        if (b.lines.empty()) return;
+        auto const answer = node_.json({"import", to.first, to.second, how, "[" + b.rows + "]"});
+        if (auto const* const wrong = answer.as_object().if_contains("row")) {
+            auto const field = plain_text(answer.at("field"));
+            throw bad_row(b.lines.at(wrong->to_number<std::size_t>()),
+                          columns_.contains(field) ? columns_[field] : field, plain_text(answer.at("problem")));
+        }
+        for (auto& [name, count] : counts) count += answer.at(name).to_number<std::uint64_t>();
+    }
+
+    void send_all(char const* how) {
+        for (auto const& [to, b] : std::exchange(batches_, {})) send(to, b, how);
+    }
+
+public:
+    std::map<std::string, std::uint64_t> counts;
+
+    importer(call const& c, file_hints hints) : node_(c.connect()), hints_(std::move(hints)) {}
+
+    void run(std::string const& file, bool writes) {
+        auto const* const how = writes ? "write" : "check";
+        counts = {{"created", 0}, {"skipped", 0}, {"empty", 0}};
+        std::ifstream in(file, std::ios::binary);
+        auto const size = double(std::filesystem::file_size(file));
+        boost::unordered_flat_map<dunlin::octets<16>, std::uint64_t> lines; // by the hash of the object's name
+        progress shown;
+        auto const take = [&](row&& r) {
+            shown.show(writes ? "importing" : "checking", double(r.bytes_read) / size);
+            if (!writes) {
+                auto const [first, is_new] =
+                    lines.emplace(dunlin::hash128(r.space + '\0' + r.type + '\0' + r.key), r.line);
+                if (!is_new)
+                    throw bad_row(r.line, "",
+                                  "the key '" + r.key + "' is also in line " + std::to_string(first->second));
+            }
+            auto& b = batches_[{r.space, r.type}];
+            b.rows += (b.lines.empty() ? "" : ",") + dunlin::json_text(json::array{r.key, std::move(r.value)});
+            b.lines.push_back(r.line);
+            if (b.lines.size() == rows_max || b.rows.size() > bytes_max || batches_.size() > 100) send_all(how);
+        };
+        try {
+            read_rows(
+                in,
+                hints_, [this](auto const& space, auto const& type) -> auto const& { return fields_of(space, type); },
+                columns_, take);
+        } catch (bad_row const&) {
+            if (!writes) send_all(how); // an earlier row may be wrong too
+            throw;
+        }
+        send_all(how);
+    }
+};
+} // namespace
+
+int import_objects(call const& c) {
+    importer reader(c, hints_in(c));
+    auto const& path = c.words[1];
+    catch_interrupts();
+    // The copy cannot change between the check and the writing, and it can be read twice even if the input is a pipe.
+    private_folder const folder;
+    auto const copy = folder.file("input");
+    std::ifstream file(path, std::ios::binary);
+    if (path != "-" && (!file || std::filesystem::is_directory(path)))
+        throw std::runtime_error("'" + path + "' cannot be read" + dunlin::path_problem(path, dunlin::file_use::read));
+    copy_as_utf8(path == "-" ? std::cin : file, copy);
+    bool const is_dry = c.has("--dry-run");
+    for (bool const writes : {false, true}) {
+        try {
+            if (!writes || !is_dry) reader.run(copy, writes);
+        } catch (std::runtime_error const& e) {
+            auto const* const of_link = dynamic_cast<boost::system::system_error const*>(&e);
+            std::cerr
+                << "dunlin: " << shown_text(path) << ": " << shown_text(of_link ? of_link->code().message() : e.what())
+                << "\n"
+                << (writes ? "Some objects were created. Run the same import at the same node again; it skips them.\n"
+                           : "Nothing was changed.\n");
+            return 1;
+        }
+    }
+    auto& n = reader.counts;
+    if (c.wants_json)
+        return print_json(json::object{
+            {"created", n["created"]}, {"skipped", n["skipped"]}, {"empty", n["empty"]}, {"dry_run", is_dry}});
+    std::cout << (is_dry ? "Would create " : "Created ") << n["created"] << " objects. " << n["skipped"]
+              << " exist already, and " << n["empty"] << " rows have no value.\n";
+    return 0;
+}
+
+} // namespace cli

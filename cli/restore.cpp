@@ -1,0 +1,159 @@
+// Restore: makes a data file of a backup.
+//
+// A new member gets the file as it is. For a new cluster, the file is changed:
+//   - It gets a random cluster id, so that no node of another cluster links to it. Its roster is dropped.
+//   - All rights of bounded counters go to the new node.
+//   - The decisions keep their records, but have no voters. Their epoch grows, so tokens and sequences jump.
+//   - Jobs are paused.
+//   - The log is cut, because it does not show these rights. New peers then get the state.
+#include "copy.hpp"
+#include <boost/json.hpp>
+#include <dunlin/crdt/bounded_counter.hpp>
+#include <dunlin/lib/decide/pause.hpp>
+#include <dunlin/lib/decide/space_values.hpp>
+#include <dunlin/lib/node/file_purge.hpp>
+#include <dunlin/lib/store/store_file.hpp>
+#include <dunlin/net/system.hpp>
+#include <iostream>
+
+namespace cli {
+
+namespace {
+using namespace dunlin;
+
+void leave_old_cluster(std::string const& database) {
+    store_options options;
+    options.path = database;
+    options.only_existing = true;
+    store_file file;
+    file_content found(false);
+    store_summary summary;
+    auto failed = file.open(options);
+    if (!failed) failed = file.scan(found, summary);
+    encoder id;
+    id.u(machine_chance().next() | 1);
+    std::vector<store_write> writes{meta_write{meta_cluster, id.take()}};
+    for (auto const& [number, name] : found.names)
+        if (name == "dunlin")
+            writes.emplace_back(name_write{name_kind::space, number, dropped_space_name(number, name)});
+    if (!failed) failed = file.write_batch(machine_clock().wall_now().count(), writes).error;
+    if (failed) throw std::runtime_error(failed.message());
+}
+
+/// Calls `change` with the object, and seals the turn.
+template <class Change>
+void change_object(lone_node& node, space const& in, object_type& type, std::string const& key, Change change) {
+    auto& body = *in.body();
+    object* found = nullptr;
+    node.await([&](auto done) { body.waits().for_room(done); });
+    node.await([&](auto done) {
+        body.open(type, key, [&found, done](boost::system::error_code ec, object* o) {
+            found = o;
+            done(ec);
+        });
+    });
+    change(*found);
+    body.seal();
+    body.unpin(*found);
+}
+
+template <class T, class Change> void change_own(lone_node& node, space const& in, char const* key, Change change) {
+    change_object(node, in, in.body()->type_of(struct_of<T>(), true), key,
+                  [&](object& o) { change(*static_cast<T*>(o.value())); });
+}
+
+std::vector<bounded_counter*> counters_with_rights(object const& o) {
+    std::vector<bounded_counter*> all;
+    if (o.undeclared)
+        for (auto const& field : *o.undeclared)
+            if (field.type == &bounded_counter::of() && static_cast<bounded_counter*>(field.value)->value() > 0)
+                all.push_back(static_cast<bounded_counter*>(field.value));
+    return all;
+}
+
+void take_over_rights(lone_node& node, space const& in) {
+    if (in.body()->types().registry.with_rights().empty()) return;
+    std::vector<type_and_key> found;
+    node.each_object(in, nullptr, [&](object const& o) {
+        if (!counters_with_rights(o).empty()) found.push_back({o.type, o.key});
+    });
+    for (auto const& [type, key] : found)
+        change_object(node, in, *type, key, [&](object& o) {
+            in.body()->objects().saver().changed_without_entry(o);
+            for (auto* const counter : counters_with_rights(o)) counter->take_over();
+        });
+}
+
+/// The last proposal may have been confirmed, so its writes stay. The first decider applies them.
+void dismiss_voters(deciding::group_entry& group) {
+    constexpr std::uint64_t jump = std::uint64_t(1) << 32; // above all that the old cluster has done since
+    decoder in(group.term.value());
+    auto p = deciding::proposal::read(group.proposal.value()).value_or(deciding::proposal());
+    p = {{deciding::term::read(in).number + jump, {}},
+         p.index + jump,
+         true,
+         0,
+         p.epoch + 1,
+         {},
+         {},
+         std::move(p.writes)};
+    encoder term;
+    p.term.write(term);
+    group.term.raise(term.take());
+    group.proposal.raise(p.bytes());
+    group.foundings.clear();
+}
+
+void found_new_cluster(std::string const& database) {
+    leave_old_cluster(database);
+    lone_node node(database, std::nullopt);
+    auto const closed = node->body()->closed_spaces();
+    for (auto const& s : node.open_spaces()) {
+        take_over_rights(node, s);
+        if (s.name() == deciding::space_name) change_own<deciding::group_entry>(node, s, "group", dismiss_voters);
+    }
+    change_own<deciding::pause_entry>(node, node->space("main"), deciding::pause_key, [](auto& e) { e.paused = true; });
+    std::optional<std::string> problem;
+    auto const purge = std::make_shared<file_purge>(
+        *node->body(), [&](auto const& why, auto const&) { problem = why; }, 1);
+    purge->begin();
+    node.run_until([&] { return problem.has_value(); });
+    if (!problem->empty()) throw std::runtime_error("the new node cannot be made, because " + *problem);
+    node.require_sound();
+    for (auto const& [name, held] : closed) node.await([&](auto done) { node->space(name).close(done); });
+    node.await([&](auto done) { node->stop(done); });
+}
+} // namespace
+
+int restore(call const& c) {
+    bool const is_new_cluster = c.has("--new-cluster");
+    if (is_new_cluster == c.has("--member"))
+        throw wrong_arguments{
+            "'restore' needs either --member, for a new member of the cluster that the backup is from, "
+            "or --new-cluster, for the first node of a cluster of its own"};
+    catch_interrupts();
+    auto const& target = c.words[1];
+    for (auto const& path : {target, target + "-wal", identity_file(target), target + ".repair"})
+        if (std::filesystem::exists(path))
+            throw std::runtime_error("'" + path + "' exists, and was not touched; restore into an empty folder");
+    private_folder const folder(target + ".restoring-");
+    auto const database = folder.file("copy");
+    auto const head = unpack_backup(c.words[0], database);
+    if (is_new_cluster) {
+        found_new_cluster(database);
+        if (std::filesystem::exists(database + "-wal"))
+            throw std::runtime_error("the new file could not be closed; is the disk full?");
+        put_in_place(identity_file(database), identity_file(target)); // its rights belong to this identity
+    }
+    put_in_place(database, target);
+    std::cerr << "Restored the backup of " << time_text(head.made)
+              << ". Start a node with DUNLIN_DATA=" << shown_text(target)
+              << (is_new_cluster ? ", and without DUNLIN_JOIN. Then let the other nodes join it, with empty folders.\n"
+                                   "Its jobs are paused until `dunlin jobs start`.\n"
+                                 : ". It is a new member. If it replaces one, `dunlin remove` that.\n");
+    if (!c.wants_json) return 0;
+    return print_json(boost::json::object{
+        {"file", json_name(target)}, {"made", time_text(head.made)}, {"new_cluster", is_new_cluster}});
+}
+
+} // namespace cli

@@ -1,0 +1,100 @@
+#include "records.hpp"
+
+namespace cli {
+
+namespace {
+constexpr int end_of_file = std::char_traits<char>::eof();
+
+int digit_value(int c) {
+    return c >= '0' && c <= '9'                              ? c - '0'
+           : c > 0 && (c | 0x20) >= 'a' && (c | 0x20) <= 'f' ? (c | 0x20) - 'a' + 10
+                                                             : 99;
+}
+} // namespace
+
+record_reader::record_reader(std::istream& in, dialect d) : in_(*in.rdbuf()), dialect_(d) {
+    std::string first(3, '\0');
+    in_.pubseekpos(0);
+    in_.sgetn(first.data(), 3);
+    in_.pubseekpos(first == "\xEF\xBB\xBF" ? 3 : 0);
+}
+
+bool record_reader::begin_row() {
+    row_line_ = line_;
+    row_start_ = bytes_;
+    return in_.sgetc() != end_of_file;
+}
+
+int record_reader::take() {
+    if (++bytes_ - row_start_ > bytes_max)
+        throw bad_row(row_line_, "", "the row has more than 8 MiB; is a quote not closed?");
+    int const c = in_.sbumpc();
+    if (c == '\n' || (c == '\r' && in_.sgetc() != '\n')) ++line_;
+    return c;
+}
+
+bool record_reader::ends_line(int c) {
+    if (c == '\r' && in_.sgetc() == '\n') take();
+    return c == '\n' || c == '\r' || c == end_of_file;
+}
+
+bool record_reader::next_line(std::string& text) {
+    text.clear();
+    if (!begin_row()) return false;
+    for (int c = take(); !ends_line(c); c = take()) text += char(c);
+    return true;
+}
+
+bool record_reader::next(std::vector<cell>& cells) {
+    constexpr std::size_t cells_max = 16'384; // as in Excel
+    cells.assign(1, cell());
+    if (!begin_row()) return false;
+    for (bool was_quoted = false;;) {
+        auto& present = cells.back();
+        int const c = take();
+        if (bool const is_last = ends_line(c); is_last || c == dialect_.separator) {
+            if (!dialect_.is_copy) present.is_null = present.text.empty() && !was_quoted;
+            if (is_last) return true;
+            if (cells.size() == cells_max) throw bad_row(row_line_, "", "the row has more than 16,384 cells");
+            cells.emplace_back();
+            was_quoted = false;
+        } else if (was_quoted) {
+            if (c == ' ') continue;
+            throw bad_row(line_, std::to_string(cells.size()),
+                          "text follows a closing quote; write a quote in a text twice");
+        } else if (dialect_.is_copy && c == '\\') {
+            present.is_null = present.text.empty() && in_.sgetc() == 'N';
+            if (present.text.empty() && cells.size() == 1 && in_.sgetc() == '.') present.is_null = true;
+            present.text += read_escape();
+        } else if (!dialect_.is_copy && c == '"' && present.text.find_first_not_of(' ') == std::string::npos) {
+            read_quoted(present.text, cells.size());
+            was_quoted = true;
+        } else if (!dialect_.is_padded || c != ' ' || !present.text.empty()) {
+            present.text += char(c);
+            present.is_null = false;
+        }
+    }
+}
+
+void record_reader::read_quoted(std::string& text, std::size_t column) {
+    text.clear();
+    for (int c = take(); c != '"' || in_.sgetc() == '"'; c = take()) {
+        if (c == end_of_file)
+            throw bad_row(row_line_, std::to_string(column), "the quote is never closed; is the file complete?");
+        text += char(c == '"' ? take() : c);
+    }
+}
+
+/// See "File Formats" in PostgreSQL's manual of COPY.
+char record_reader::read_escape() {
+    constexpr std::string_view letters = "bfnrtv", meanings = "\b\f\n\r\t\v";
+    int const c = take();
+    if (c == end_of_file) throw bad_row(row_line_, "", "the file ends with a backslash; is it complete?");
+    if (auto const at = letters.find(char(c)); at != letters.npos) return meanings[at];
+    int const base = c == 'x' && digit_value(in_.sgetc()) < 16 ? 16 : digit_value(c) < 8 ? 8 : 0;
+    int value = base == 16 ? 0 : base == 8 ? c - '0' : c;
+    for (int k = 0; k < 2 && digit_value(in_.sgetc()) < base; ++k) value = value * base + digit_value(take());
+    return char(value);
+}
+
+} // namespace cli

@@ -1,0 +1,32 @@
+// Rows: reads a file of objects, in JSON Lines, CSV or the text format of PostgreSQL. It finds the format, the header
+// and the spelling. Where a file allows two readings, it throws, and names the option that decides.
+// Errors  bad_row, or runtime_error for the file as a whole.
+#pragma once
+#include "cells.hpp"
+#include <functional>
+
+namespace cli {
+
+/// What the user has said about the file. All may be empty.
+struct file_hints {
+    std::string format; // jsonl, csv or copy
+    std::string space, type, key;
+    std::vector<std::string> columns, ignored;
+    cli::spelling spelling;
+};
+
+struct row {
+    std::uint64_t line = 0, bytes_read = 0;
+    std::string space, type, key;
+    boost::json::object value;
+};
+
+using fields_of_type =
+    std::function<std::vector<dunlin::field_shape> const&(std::string const& space, std::string const& type)>;
+
+/// Passes each row to `take`. The stream must be UTF-8, and must be able to seek. `columns` gets the name by which the
+/// user finds the column of a field, such as "3 (E-Mail)".
+void read_rows(std::istream& in, file_hints const& hints, fields_of_type const& fields,
+               std::map<std::string, std::string>& columns, std::function<void(row&&)> const& take);
+
+} // namespace cli

@@ -1,0 +1,21 @@
+// Type requests: answers the requests at /v1/SPACE/TYPE that need no indexed field:
+//
+//   ?prefix=ada/&after=KEY&objects     a page of keys in their order, and perhaps their objects
+//   ?count, ?prefix=ada/&count         how many there are
+//   ?fields                            the fields of the type (lib/schema/shapes.hpp)
+//   ?usage                             one step of the sizes of its objects (lib/space/usage.hpp)
+//
+// Threads  It runs on the executor of the space.
+#pragma once
+#include "../any_objects.hpp"
+#include "permit.hpp"
+#include "response.hpp"
+#include "target.hpp"
+
+namespace dunlin::web {
+
+bool is_type_request(target const& t);
+/// If `only` is set, the client learns nothing of the keys that it does not allow.
+awaitable<void> answer_type_request(any_objects in, target& t, std::shared_ptr<permit> only, response& a);
+
+} // namespace dunlin::web

@@ -1,0 +1,62 @@
+// Key query: lists the keys of a type in the order of their bytes, and counts them.
+//
+//   auto of_ada = node.all<order>().keys().prefix("ada/").limit(50);
+//   dunlin::key_page first = co_await of_ada.read();
+//   if (first.has_more) dunlin::key_page second = co_await of_ada.after(first.keys.back()).read();
+//
+// Concurrent  An object that exists all the time is on exactly one page, whatever happens to the others.
+// Cost        A page reads only its own objects. The first page of a type with more than 1,000 rows adds an index to
+//             the data file, which stays.
+// Errors      Those of space::open. Also unknown_type, if the type is given by its name.
+// Threads     Use it on the executor of the space.
+#pragma once
+#include "space.hpp"
+
+namespace dunlin {
+
+struct key_page {
+    std::vector<std::string> keys;
+    std::vector<std::string> objects; // as JSON, one for each key; only after with_objects()
+    bool has_more = false;            // then `keys` is not empty
+};
+
+class key_query {
+public:
+    static constexpr std::size_t limit_max = 10'000;
+
+    ///@{
+    /// objects_of::keys() and any_objects::keys() call these.
+    key_query(space in, struct_ops const& type);
+    key_query(space in, std::string type) : space_(std::move(in)), type_(std::move(type)) {}
+    ///@}
+
+    /// Only the keys that begin with these bytes.
+    key_query prefix(std::string_view bytes) const;
+    /// Begins behind this key, which need not exist.
+    key_query after(std::string_view key) const;
+    /// At most `n` keys, from 1 to 10,000. The default is 100.
+    key_query limit(std::size_t n) const;
+    /// Also returns the objects. A page then ends early if they have more than 4 MiB.
+    key_query with_objects() const;
+
+    /// Returns one page. Starts the node, and waits for the cluster, as open() does.
+    template <class Token = default_token> auto read(Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code, key_page)>(std::forward<Token>(token), reading());
+    }
+    /// Counts the keys of all pages. With a prefix or after(), it reads these objects. Otherwise only the first call
+    /// reads them, and then the node keeps the count in an index, as long as that fits into its memory.
+    template <class Token = default_token> auto count(Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code, std::size_t)>(std::forward<Token>(token), counting());
+    }
+
+private:
+    space space_;
+    std::string type_, prefix_, after_;
+    std::size_t limit_ = 100;
+    bool with_objects_ = false;
+
+    call_start<key_page> reading() const;
+    call_start<std::size_t> counting() const;
+};
+
+} // namespace dunlin

@@ -1,0 +1,30 @@
+// Shapes: describes the fields of a type, and of the structs inside it, for tools and for people.
+#pragma once
+#include "../object/type_registry.hpp"
+
+namespace dunlin {
+
+struct field_shape {
+    std::string name; // as operations name it
+    std::string kind; // without the name of a later kind
+    bool is_time = false;
+};
+/// By the name of the struct. The fields that the program declares come first, in its order.
+using struct_shapes = std::map<std::string, std::vector<field_shape>, std::less<>>;
+
+struct_shapes shapes_of(type_registry const& types, struct_ops const& type);
+/// {"player":[{"name":"bag","kind":"MsC","type":"map<string, counter>","time":false}]}
+std::string shapes_json(struct_shapes const& all);
+
+/// The kind as a C++ programmer knows it: "MsC" is "map<string, counter>".
+std::string kind_name(std::string_view kind);
+/// The kind that a kind of a later release falls back to. Other kinds stay as they are.
+std::string_view plain_kind(std::string_view kind);
+/// The kind of the elements of a map, or of a list of fields. Empty for all other kinds.
+std::string_view child_kind(std::string_view kind);
+/// The name in the kind of a struct. Empty for all other kinds.
+std::string_view struct_name(std::string_view kind);
+/// False for presences and ephemerals, and for maps of them. They belong to a running node.
+bool is_lasting(std::string_view kind);
+
+} // namespace dunlin

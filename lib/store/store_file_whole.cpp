@@ -1,0 +1,59 @@
+// Store file whole: reads the database file as bytes for a backup, and writes it anew for a purge.
+#include "store_connection.hpp"
+#include "store_file.hpp"
+#include <boost/assert.hpp>
+
+namespace dunlin {
+
+namespace {
+/// SQLite's own handle. Opening and closing the file a second time would drop its locks.
+sqlite3_file* database_file(sqlite3* db) {
+    sqlite3_file* file = nullptr;
+    sqlite3_file_control(db, "main", SQLITE_FCNTL_FILE_POINTER, &file);
+    return file;
+}
+} // namespace
+
+std::optional<store_snapshot> store_file::snapshot() {
+    if (!check_in() || wal_frames()) return std::nullopt;
+    auto* const file = database_file(connection_->db);
+    sqlite3_int64 size = 0;
+    if (int const rc = file->pMethods->xFileSize(file, &size)) return break_with(rc), std::nullopt;
+    return store_snapshot{std::uint64_t(size), version_};
+}
+
+/// Some VFS read at most one page at a time.
+bool store_file::read_bytes(std::uint64_t offset, std::string& into) const {
+    auto* const file = database_file(connection_->db);
+    for (std::size_t at = 0; at < into.size(); at += page_bytes) {
+        auto const size = int(std::min(page_bytes, into.size() - at));
+        if (file->pMethods->xRead(file, into.data() + at, size, sqlite3_int64(offset + at))) return false;
+    }
+    return true;
+}
+
+boost::system::error_code store_file::scrub(std::uint64_t row) {
+    BOOST_ASSERT(connection_ && !in_batch_);
+    if (row > now_.checkpoint_row) return store_errc::busy; // the file was opened again, and has lost a checkpoint
+    first_row_wanted_ = std::max(first_row_wanted_, row + 1);
+    begin(now_ms_);
+    cut(options_.log_budget_bytes, INT64_MIN, std::size_t(row + 1));
+    if (!failed_) checked(connection_->run("UPDATE quarantine SET bytes = x''"));
+    if (auto const done = commit(); done.error) return done.error;
+
+    // VACUUM builds a temporary database of the same size, which may not fit into memory.
+    connection_->log_frames = 0;
+    int rc = checked(connection_->run("PRAGMA temp_store = FILE"));
+    if (!rc) rc = checked(connection_->run("VACUUM"));
+    if (!rc && connection_->log_frames) sure_frames_ = connection_->log_frames;
+    bool const is_full = (rc & 0xFF) == SQLITE_FULL;
+    bool const has_no_folder = (rc & 0xFF) == SQLITE_CANTOPEN || rc == SQLITE_IOERR_GETTEMPPATH;
+    if (rc && (!(is_full || has_no_folder) || !sqlite3_get_autocommit(connection_->db))) return break_with(rc);
+    if (int const failed = checked(connection_->run("PRAGMA temp_store = MEMORY"))) return break_with(failed);
+    if (!empty_wal()) return broken_ ? broken_ : make_error_code(store_errc::disk_full);
+    if (rc) return is_full ? store_errc::disk_full : store_errc::unwritable;
+    // The sync of this commit also makes the truncation of the WAL last.
+    return check_in() || broken_ ? broken_ : make_error_code(store_errc::disk_full);
+}
+
+} // namespace dunlin

@@ -1,0 +1,52 @@
+// Fuzzes the reader of `dunlin import`. It may only throw its own errors. Any text must come back from an export.
+//
+//   input := mode u8 | file
+#include "../../cli/table/rows.hpp"
+#include "driver.hpp"
+#include <dunlin/crdt/bytes/value.hpp>
+#include <sstream>
+
+namespace {
+std::vector<dunlin::field_shape> const table_fields{{"name", "Rs"}, {"n", "C"},  {"x", "Rd"}, {"at", "Ri", true},
+                                                    {"tags", "Ss"}, {"b", "Ry"}, {"f", "F"},  {"m", "MsC"}};
+
+std::vector<cli::row> table_rows(std::string const& file, cli::file_hints const& hints) {
+    std::istringstream in(file);
+    std::map<std::string, std::string> columns;
+    std::vector<cli::row> all;
+    cli::read_rows(
+        in, hints, [](auto&, auto&) -> auto const& { return table_fields; }, columns,
+        [&](cli::row&& r) { all.push_back(std::move(r)); });
+    return all;
+}
+} // namespace
+
+int fuzz_one(std::uint8_t const* data, std::size_t size) {
+    fuzz::input in(data, size);
+    auto const mode = in.u8();
+    std::string const file(in.rest());
+    cli::file_hints hints;
+    hints.type = "t";
+    if (dunlin::is_utf8(file)) {
+        auto const back =
+            table_rows(cli::header_line(table_fields) + cli::csv_line("k", table_fields, {{"name", file}}), hints);
+        fuzz::must(back.size() == 1 && back[0].value.at("name") == boost::json::string(file), "a text has changed");
+    }
+    if (mode & 1) hints.spelling = {',', 'd', "UTC"};
+    if (mode & 2) hints.columns = {"key", "name", "at"};
+    try {
+        table_rows(file, hints);
+    } catch (std::runtime_error const& e) {
+        fuzz::must(typeid(e) == typeid(cli::bad_row) || typeid(e) == typeid(std::runtime_error), e.what());
+        return -1;
+    }
+    return 0;
+}
+
+std::vector<std::string> fuzz_samples() {
+    return {"\1Title\r\n\r\nKey;Name;N;X;At;F\r\n1;\"a;\"\"b\";1.000;2,5e3;24.12.2026 6:00 PM;yes\r\n",
+            "\4COPY t (id, name, at, tags, b) FROM stdin;\n1\t\\x41\\101\t2026-01-02 "
+            "03:04:05.6+01\t{a,\"b\"}\t\\\\x00\n\\.\n",
+            "\3k\t\\N\tMay 1st, 2026\n", "\4key,m,tags\n'=1,\"{\"\"a\"\":1}\",[]\n",
+            "\4{\"key\":\"k\",\"value\":{\"at\":\"2026-01-02\"}}\n{\"id\":7,\"n\":1}\n"};
+}

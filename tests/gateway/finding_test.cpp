@@ -1,0 +1,84 @@
+// Keys in their order, counts and selections over HTTP (docs/gateway.md).
+#include "fixture.hpp"
+
+namespace gateway_finding {
+using namespace gateway_test;
+
+struct sale {
+    dunlin::indexed<dunlin::latest<std::string>> user;
+    dunlin::indexed<dunlin::counter> total;
+};
+DUNLIN_OBJECT(sale, user, total)
+
+dunlin::awaitable<void> sell(running& g) {
+    g.web().order_by(&sale::user);
+    g.web().order_by(&sale::user, &sale::total);
+    int total = 0;
+    for (std::string const key : {"bob/1", "ada/2", "ada/1", "ada/ &"}) {
+        dunlin::ref<sale> s = co_await g.node().open<sale>(key);
+        s->user = key.substr(0, 3);
+        s->total += ++total;
+    }
+}
+
+/// Bob sees the keys of his own sales, but not their content.
+dunlin::awaitable<bool> may_bob(dunlin::access a) {
+    co_return a.action == dunlin::access::list && (a.key.empty() || a.key.starts_with("bob"));
+}
+dunlin::awaitable<void> restrict_to_bob(running& g) {
+    g.web().authorize([](auto&, dunlin::access a) { return may_bob(std::move(a)); });
+    co_return;
+}
+
+std::string part(running& g, std::string const& query, char const* name) {
+    auto const a = g.get("/v1/main/sale?" + query);
+    return a.status() == 200 ? serialize(a.json().at(name)) : a.body();
+}
+
+TEST(gateway_finding, lists_keys_by_prefix_with_their_objects) {
+    running g;
+    g.run(sell(g));
+    EXPECT_EQ(part(g, "prefix=", "keys"), R"(["ada/ &","ada/1","ada/2","bob/1"])");
+    auto const first = g.get("/v1/main/sale?prefix=ada/&limit=1&objects").json();
+    auto const second = g.get(std::string(first.at("next").as_string())).json();
+    EXPECT_EQ(serialize(second.at("keys")), R"(["ada/1"])");
+    EXPECT_EQ(second.at("objects").at(0).at("total"), 3);
+    EXPECT_EQ(part(g, "prefix=ada/&after=ada/1", "next"), "null");
+    EXPECT_EQ(part(g, "count", "count"), "4");
+    EXPECT_EQ(part(g, "count&prefix=ada", "count"), "3");
+    EXPECT_EQ(g.get("/v1/main/nothing?count").status(), g.get("/v1/main/nothing").status());
+    EXPECT_EQ(g.get("/v1/main/sale?prefix=a&limit=0").status(), 400);
+}
+
+TEST(gateway_finding, selects_by_one_field_and_orders_by_another) {
+    running g;
+    g.run(sell(g));
+    EXPECT_EQ(part(g, "where.user=bob", "rows"), R"([{"key":"bob/1","value":"bob"}])");
+    auto const first = g.get("/v1/main/sale?where.user=ada&order=total&descending&limit=2&objects").json();
+    EXPECT_EQ(first.at("total"), 3);
+    EXPECT_EQ(first.at("rows").at(1).at("object").at("total"), 3);
+    auto const rest = g.get(std::string(first.at("next").as_string())).json().at("rows").as_array();
+    ASSERT_EQ(rest.size(), 1u);
+    EXPECT_EQ(rest[0].at("key"), "ada/2");
+    EXPECT_TRUE(g.get("/v1/main/sale?order=total").has("gateway::order_by()"));
+    EXPECT_EQ(g.get("/v1/main/sale?where.user=ada&where.total=many").status(), 400);
+}
+
+TEST(gateway_finding, describes_fields_and_sizes) {
+    running g;
+    g.run(sell(g));
+    EXPECT_EQ(g.get("/v1/main/sale?fields").json().at("fields").at("sale").at(0).at("type"), "latest<string>");
+    EXPECT_EQ(g.get("/v1/main/sale?usage").json().at("types").at("sale").at("objects"), 4);
+}
+
+TEST(gateway_finding, shows_a_user_nothing_of_the_objects_of_others) {
+    running g;
+    g.run(sell(g));
+    g.run(restrict_to_bob(g));
+    EXPECT_EQ(g.get("/v1/main/sale?prefix=&limit=1&objects").body(),
+              "{\"keys\":[\"bob/1\"],\"objects\":[null],\"next\":null}\n");
+    EXPECT_EQ(part(g, "count", "count"), "1");
+    EXPECT_EQ(part(g, "where.user=ada&objects", "total"), "0");
+    EXPECT_EQ(g.get("/v1/main/sale?usage").status(), 403);
+}
+} // namespace gateway_finding
