@@ -140,6 +140,16 @@ public:
         return result.contains("value") ? result.at("value") : json::value();
     }
     void open(std::string const& url) { call("Page.navigate", {{"url", url}}); }
+    /// Each page that is opened from now on runs the script before its own scripts.
+    void before_each_page(std::string const& script) {
+        call("Page.enable");
+        call("Page.addScriptToEvaluateOnNewDocument", {{"source", script}});
+    }
+    /// Makes the text of a date the same on every machine.
+    void use_utc_and_english() {
+        call("Emulation.setTimezoneOverride", {{"timezoneId", "UTC"}});
+        call("Emulation.setLocaleOverride", {{"locale", "en-US"}});
+    }
 
     /// Waits until the condition is true. If it is still false after `seconds`, fails the test and prints the page.
     void until(std::string const& condition, int seconds = 20) {

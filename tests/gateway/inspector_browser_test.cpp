@@ -1,5 +1,6 @@
-// Tests the inspector in a real browser: its views, live updates, keyboard use and narrow screens. Also tests the page
-// of the demo, which partitions the network and heals it. Set DUNLIN_SCREENSHOTS=FOLDER to save screenshots.
+// Tests the inspector in a real browser: its tables, its drawing, live updates, keyboard use and narrow screens. Also
+// tests the page of the demo, which partitions the network and heals it. Set DUNLIN_SCREENSHOTS=FOLDER to save
+// screenshots.
 #include "fixture.hpp"
 #include "inspector_browser.hpp"
 #include <dunlin/lib/members/roster.hpp>
@@ -19,6 +20,67 @@ struct served : gateway_test::running {
 awaitable<void> write(dunlin::node& n, std::string key, std::string title) {
     dunlin::ref<page> one = co_await n.open<page>(key);
     one->title = title;
+}
+
+using time_point = std::chrono::sys_time<std::chrono::nanoseconds>;
+
+struct delivery {
+    dunlin::latest<time_point> sent;
+};
+DUNLIN_OBJECT(delivery, sent)
+
+struct order {
+    dunlin::latest<std::string> note;
+    dunlin::latest<time_point> placed;
+    dunlin::latest<std::int64_t> serial;
+    dunlin::map<std::string, dunlin::counter> items;
+    dunlin::map<std::string, delivery> parcels;
+    dunlin::expiry ends;
+};
+DUNLIN_OBJECT(order, note, placed, serial, items, parcels, ends)
+
+awaitable<void> place_order(dunlin::node& n, std::string key, std::string note) {
+    using namespace std::chrono;
+    dunlin::ref<order> one = co_await n.open<order>(key);
+    one->note = note;
+    one->placed = time_point(sys_days(2024y / March / 5) + 12h);
+    one->serial = 1'709'640'000'000'000'001; // looks like a time, and has more digits than a number of JavaScript
+    one->items[note] += 2;
+    one->parcels["first"]->sent = time_point(sys_days(2024y / March / 7) + 12h);
+    one->ends(24h);
+}
+
+awaitable<void> raise_two_alarms_and_end_one(dunlin::node& n) {
+    auto& alarms = const_cast<dunlin::recent_alarms&>(n.body()->alarms());
+    auto const now = n.body()->seams().clock.wall_now();
+    alarms.add({dunlin::severity::error, "file", "<i>lasts", "a"}, now);
+    alarms.add({dunlin::severity::error, "link", "<i>is over", "b"}, now);
+    alarms.end("link", "b", now);
+    co_return;
+}
+
+/// A condition: the elements that match the selector have these texts, which are separated by `|`.
+std::string has_texts(std::string const& selector, std::string const& texts) {
+    return "[...document.querySelectorAll('" + selector + "')].map(e => e.textContent).join('|') === '" + texts + "'";
+}
+
+/// A condition: the ring has so many lines of this class.
+std::string has_lines(std::string const& health, int count) {
+    return "document.querySelector('.drawing path." + health +
+           "').getAttribute('d').split('M').length - 1 === " + std::to_string(count);
+}
+
+/// Gives the next page `count` linked peers in place of its real ones. Only node2 and node3 have no link to each other.
+void pretend_peers(browser& b, int count) {
+    b.before_each_page("{ const count = " + std::to_string(count) + R"(, real = fetch
+        const ids = Array.from({length: count}, (_, n) => String(n + 2).padStart(8, "0"))
+        const peers = ids.map((id, n) => ({node: id, name: `node${n + 2}`, address: "", linked: true, lag_changes: 1,
+            lag_seconds: n === 1 ? 3 : 0, unsent_bytes: 0, links: ids.filter((_, k) => k !== n && k + n !== 1)}))
+        window.fetch = async (url, init) => {
+            const answer = await real(url, init)
+            return String(url).endsWith("/node") ? Response.json({...await answer.json(), peers}) : answer
+        }
+    })");
 }
 
 awaitable<void> write_many(dunlin::node& n, int count) {
@@ -87,19 +149,109 @@ TEST_F(heavy_inspector, shows_objects_as_they_change) {
     b.picture("object");
 }
 
+TEST_F(heavy_inspector, shows_a_column_for_each_field_with_its_type_and_times_as_dates) {
+    served s;
+    s.run(place_order(s.node(), "ada/1", "tea"));
+    browser b;
+    b.resize(1280, 800);
+    b.use_utc_and_english();
+    b.open(s.inspector() + "#/objects/main/order");
+    b.until("[...document.querySelectorAll('.objects thead th')].map(e => e.firstChild.textContent).join() === "
+            "'Key,note,placed,serial,items,parcels,ends'");
+    auto const types = "latest<string>|latest<time>|latest<int>|map<string, counter>|map<string, delivery>|expiry";
+    b.until(has_texts(".objects thead small", types));
+    auto const cell = [](std::string const& field) {
+        return "document.querySelector('td[data-title=" + field + "]').textContent";
+    };
+    b.until(cell("placed") + ".startsWith('Mar 5, 2024, 12:00:00')");
+    b.until(cell("parcels") + ".startsWith('first: {sent: Mar 7, 2024')");
+    b.until(cell("serial") + " === '1709640000000000001'");
+    b.until("Math.round((Date.parse(" + cell("ends") + ") - Date.now()) / 3600e3) === 24");
+    b.until(cell("items") + " === 'tea: 2'");
+    s.run(place_order(s.node(), "ada/1", "tea"));
+    b.until(cell("items") + " === 'tea: 4'");
+    b.picture("table");
+    b.resize(360, 800, true);
+    b.until("document.documentElement.scrollWidth <= 360");
+    b.picture("table_narrow");
+    b.resize(1280, 800);
+    b.click("ada/1");
+    b.until(has_texts(".fields tbody th small", types));
+    b.until("document.querySelectorAll('pre')[1].textContent.startsWith('Mar 5, 2024')");
+    b.picture("order");
+}
+
+TEST_F(heavy_inspector, lists_keys_in_their_order_and_finds_them_by_a_prefix) {
+    served s;
+    for (auto const* key : {"bob/1", "ada/2", "ada&co", "ada/10"}) s.run(write(s.node(), key, "x"));
+    browser b;
+    b.open(s.inspector() + "#/objects/main/page");
+    b.until(has_texts(".objects a", "ada&co|ada/10|ada/2|bob/1|home"));
+    b.press("/", "/");
+    b.call("Input.insertText", {{"text", "ada/"}});
+    b.until(has_texts(".objects a", "ada/10|ada/2"));
+    s.run(write(s.node(), "ada/15", "new"));
+    EXPECT_EQ(s.ask("DELETE", "/v1/main/page/ada%2F2").status(), 204);
+    b.until(has_texts(".objects a", "ada/10|ada/15"));
+    b.click("ada/15");
+    b.until("document.querySelector('h1').textContent === 'ada/15'");
+    b.evaluate("history.back()");
+    b.until(has_texts(".objects a", "ada/10|ada/15") + " && document.querySelector('#key').value === 'ada/'");
+    b.evaluate("location.hash = '#/objects/main/page/ada%26'");
+    b.until(has_texts(".objects a", "ada&co"));
+    b.evaluate("location.hash = '#/objects/main/page/zoe'");
+    b.until("document.querySelector('main').innerText.includes('No key begins with this.')");
+}
+
+TEST_F(heavy_inspector, shows_totals_and_sizes) {
+    served s;
+    s.run(write_many(s.node(), 200));
+    s.run(write(s.node(), "large", std::string(100 << 10, 'x')));
+    browser b;
+    b.resize(1280, 800);
+    b.open(s.inspector() + "#/objects/main/page");
+    auto const count = s.get("/v1/main/page?count").json().at("count").as_int64();
+    b.until(has_texts(".totals dl > :first-child dd", std::to_string(count)));
+    b.until(has_texts(".totals dl > :last-child dd", "100 KiB large"));
+    b.until(R"(/^1[01]\d KiB$/.test(document.querySelectorAll('.totals dd')[1].textContent))");
+    b.picture("totals");
+    b.press("/", "/");
+    b.call("Input.insertText", {{"text", "note 1"}});
+    b.until(has_texts(".paging p", "Objects 1 to 50 of 111 with this prefix"));
+    b.click("Next page");
+    b.until(has_texts(".paging p", "Objects 51 to 100 of 111 with this prefix"));
+    b.click("Previous page");
+    b.until(has_texts(".paging p", "Objects 1 to 50 of 111 with this prefix"));
+    s.run(write(s.node(), "one more", "x"));
+    b.until(has_texts(".totals dl > :first-child dd", std::to_string(count + 1)));
+}
+
+TEST_F(heavy_inspector, markup_in_keys_and_values_stays_text) {
+    served s;
+    s.run(place_order(s.node(), "<img src=x>", "<i>tea"));
+    browser b;
+    b.open(s.inspector() + "#/objects/main/order/%3Cimg");
+    b.until(has_texts(".objects a, .totals a", "<img src=x>|<img src=x>"));
+    b.until(has_texts("td[data-title=note], td[data-title=items]", "<i>tea|<i>tea: 2"));
+    EXPECT_EQ(b.evaluate("document.querySelectorAll('img, i').length"), 0);
+}
+
 TEST_F(heavy_inspector, loads_a_page_of_many_objects_at_a_time) {
     served s;
     s.run(write_many(s.node(), 1'000'000));
     browser b;
     b.resize(1280, 800);
     b.open(s.inspector() + "#/objects/main/page");
-    b.until("document.querySelectorAll('.objects li').length === 50 && document.querySelector('.objects "
-            "code').textContent");
+    b.until("document.querySelectorAll('.objects tbody tr').length === 50", 60);
+    b.until("parseInt(document.querySelector('.totals dd').textContent.replace(/\\D/g, '')) >= 1e6", 120);
     auto first = b.evaluate("document.querySelector('.objects a').textContent");
     b.click("Next page");
     b.until("document.querySelector('main').innerText.includes('Objects 51 to 100')");
     EXPECT_NE(b.evaluate("document.querySelector('.objects a').textContent"), first);
-    EXPECT_EQ(b.evaluate("document.querySelectorAll('.objects li').length"), 50);
+    EXPECT_EQ(b.evaluate("document.querySelectorAll('.objects tbody tr').length"), 50);
+    EXPECT_EQ(b.evaluate("performance.getEntriesByType('resource').some(r => r.name.includes('?usage'))"), false);
+    b.click("Measure sizes");
+    b.until("document.querySelectorAll('.totals dd')[1].textContent.endsWith('MiB')", 120);
     b.press("/", "/"); // moves the focus to the search field
     b.call("Input.insertText", {{"text", "note 999999"}});
     b.press("Enter", "\r");
@@ -113,7 +265,7 @@ TEST_F(heavy_inspector, shows_a_hundred_nodes_also_on_narrow_and_dark_screens) {
     browser b;
     b.resize(1280, 900);
     b.open(s.inspector());
-    b.until("document.querySelectorAll('.drawing g g').length === 100 && document.querySelectorAll('.nodes tbody "
+    b.until("document.querySelectorAll('.marks g').length === 101 && document.querySelectorAll('.nodes tbody "
             "tr').length === 100");
     b.until("document.querySelector('main').innerText.includes('Linked to 0 of 100 other nodes.')");
     b.picture("hundred");
@@ -125,6 +277,54 @@ TEST_F(heavy_inspector, shows_a_hundred_nodes_also_on_narrow_and_dark_screens) {
     b.press("Tab");
     b.press("Enter", "\r"); // follows the second link of the page, "Objects"
     b.until("document.querySelector('h1').textContent === 'Objects'");
+}
+
+TEST_F(heavy_inspector, draws_all_nodes_on_a_ring_with_all_links) {
+    served s;
+    browser b;
+    b.resize(1280, 1000);
+    for (int const nodes : {1, 3, 12, 100}) {
+        SCOPED_TRACE(nodes);
+        pretend_peers(b, nodes - 1);
+        b.open(s.inspector() + "?" + std::to_string(nodes));
+        b.until("document.querySelectorAll('.marks g').length === " + std::to_string(nodes));
+        int const troubled = nodes > 1 ? 1 : 0;
+        b.until(has_lines("away", troubled) + " && " + has_lines("behind", troubled));
+        b.until(has_lines("ok", nodes * (nodes - 1) / 2 - 2 * troubled));
+        b.until("(r => Math.max(...r) - Math.min(...r) < 1)([...document.querySelectorAll('.marks circle')]"
+                ".map(c => Math.hypot(c.cx.baseVal.value - 200, c.cy.baseVal.value - 200)))");
+        b.until(has_texts(".marks .self text", "node1"));
+        b.picture("ring_" + std::to_string(nodes));
+    }
+    b.evaluate("document.querySelectorAll('.marks g')[1].dispatchEvent(new Event('pointerenter'))");
+    b.until(has_lines("ok", 98) + " && " + has_lines("away", 1) + " && " + has_lines("behind", 0));
+}
+
+TEST_F(heavy_inspector, draws_the_write_rate_and_the_lag_as_graphs) {
+    served s;
+    browser b;
+    pretend_peers(b, 2);
+    b.open(s.inspector());
+    auto const peak = std::string("document.querySelector('.graphs small').textContent");
+    b.until(peak);
+    s.run(write_many(s.node(), 500));
+    b.until(peak + " !== 'peak 0/s'");
+    b.until("document.querySelector('.graphs .line').getBBox().height > 10");
+    b.until(has_texts(".graphs > :last-child span", "3 s"));
+    b.until(has_texts("td .graph title", "At most 0 ms in the last minute|At most 3 s in the last minute"));
+    b.until("document.querySelector('td .behind .graph .line').getBBox().width > 0");
+}
+
+TEST_F(heavy_inspector, an_alarm_that_has_ended_looks_ended) {
+    served s;
+    s.run(raise_two_alarms_and_end_one(s.node()));
+    browser b;
+    b.resize(1280, 800);
+    b.open(s.inspector());
+    b.until(has_texts(".alarms b, .alarms span", "error|<i>lasts|ended|<i>is over"));
+    b.until("new Set([...document.querySelectorAll('.alarms span')].map(e => getComputedStyle(e).color)).size === 2");
+    b.until("/Open alarms\\s+1\\s/.test(document.querySelector('main').innerText)");
+    b.picture("alarms");
 }
 
 TEST_F(heavy_inspector, shows_voters_owners_and_queues_once_there_are_decisions) {
@@ -186,7 +386,7 @@ TEST_F(heavy_inspector, the_demo_shows_how_nodes_converge_after_a_cut) {
     running_demo demo;
     ASSERT_FALSE(demo.address.empty());
     browser b;
-    b.resize(1280, 1100);
+    b.resize(1280, 1250);
     b.open(demo.address);
     auto notices =
         std::string("[...document.querySelectorAll('.panel tbody td:nth-child(2)')].map(e => e.textContent)");
@@ -198,10 +398,12 @@ TEST_F(heavy_inspector, the_demo_shows_how_nodes_converge_after_a_cut) {
     b.until(notices + ".every((text, n) => text.startsWith(n < 2 ? 'node1 was' : 'node5 was'))");
     b.until("document.querySelector('.panel').innerText.includes('different states')");
     b.until("document.querySelector('main').innerText.includes('Not linked: node3, node4, node5')");
+    b.until(has_lines("ok", 1) + " && " + has_lines("away", 6)); // the links beyond the cut are unknown
     b.picture("demo_cut");
     b.click("Heal all cuts");
     b.until("new Set(" + notices + ").size === 1", 40);
     b.until("document.querySelector('.panel').innerText.includes('All running nodes show the same.')");
+    b.until(has_lines("ok", 10));
     b.evaluate("location.hash = '#/object/main/lobby/lobby'");
     // The page must also show the concurrent write that lost.
     b.until("document.querySelector('.lost').innerText.includes('was here')");

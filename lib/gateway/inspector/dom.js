@@ -19,6 +19,12 @@ export function setText(element, text) {
     if (element.textContent !== text) element.textContent = text
 }
 
+/// Sets only the attributes that differ, because the browser draws an element again after each change.
+export function setAttributes(element, attributes) {
+    for (const [name, value] of Object.entries(attributes))
+        if (element.getAttribute(name) !== String(value)) element.setAttribute(name, value)
+}
+
 /// Returns a throttled version of f. A call schedules f to run after 100 ms, unless f is already scheduled.
 export function seldom(f) {
     let waits = false
@@ -43,17 +49,18 @@ export function showAll(parent, items, keyOf, create) {
 }
 
 /// Returns a table. Call its show(items) to fill it. Each column is {title, text(item), link(item), mark(item),
-/// number: true}, where mark() returns a CSS class.
+/// number: true}, where mark() returns a CSS class. A column with create() holds that element, which has show(item).
 export function table(label, columns, keyOf) {
     const body = el("tbody")
     const createRow = () => {
         const cells = columns.map((c) => {
-            const inner = el(c.link ? "a" : "span")
+            const inner = c.create?.() ?? el(c.link ? "a" : "span")
             return el("td", {"data-title": c.title, class: c.number && "number"}, inner)
         })
         const row = el("tr", {}, cells)
         row.show = (item) => columns.forEach((c, n) => {
             const inner = cells[n].firstChild
+            if (c.create) return inner.show(item)
             setText(inner, String(c.text(item)))
             if (c.link) inner.href = c.link(item)
             if (c.mark) inner.className = c.mark(item) ?? ""

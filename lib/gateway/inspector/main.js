@@ -1,5 +1,5 @@
 // Main: builds the frame of the page, and chooses the view by the URL fragment. #/ shows the node, #/objects/SPACE/TYPE
-// shows a list of objects, and #/object/SPACE/TYPE/KEY shows one object.
+// shows a table of objects, perhaps with /PREFIX, and #/object/SPACE/TYPE/KEY shows one object.
 import {el} from "./dom.js"
 import {Gateway, TokenNeeded, useToken} from "./gateway.js"
 import {nodeView} from "./node.js"

@@ -3,6 +3,9 @@
 import {bytesText, el, numberText, setText, showAll, spanText, table, timeText} from "./dom.js"
 import {drawing} from "./drawing.js"
 import {TokenNeeded} from "./gateway.js"
+import {graph, graphFigure} from "./graph.js"
+import {NodeHistory} from "./history.js"
+import {byName, healthOf, nameOf} from "./links.js"
 
 const states = {
     ready: "ready",
@@ -12,13 +15,9 @@ const states = {
     removed: "removed from the cluster",
     needs_restart: "must be restarted",
     repairing: "is being repaired",
+    wrong_key: "is refused by the other nodes, because it has another cluster key",
     stopped: "stopped",
 }
-
-export const nameOf = (node) => node.name || node.address || node.node.slice(0, 8)
-
-/// Returns "ok", "behind" or "away". A lag of less than 2 seconds is "ok", because every write causes a short lag.
-export const healthOf = (peer) => (!peer.linked ? "away" : peer.suspected || peer.lag_seconds >= 2 ? "behind" : "ok")
 
 const linkText = (peer) => (!peer.linked ? "not linked" : peer.suspected ? "linked, but silent" : "linked")
 
@@ -28,11 +27,36 @@ function lagText(peer) {
     return `${changes}, ${spanText(Math.max(0, peer.lag_seconds))}`
 }
 
-const peerTable = () => table("Other nodes", [
+const lagScaleLeast = 0.1 // seconds
+const rateText = (rate) => `${rate.toLocaleString(undefined, {maximumFractionDigits: rate < 10 ? 1 : 0})}/s`
+
+function lagGraph(history) {
+    const picture = graph(spanText, lagScaleLeast), cell = el("span", {}, picture)
+    cell.show = (peer) => {
+        cell.className = healthOf(peer) === "ok" ? "" : healthOf(peer)
+        picture.show(history.lags.get(peer.node))
+    }
+    return cell
+}
+
+function graphs() {
+    const made = graphFigure("Changes made here", rateText, 1), received = graphFigure("Changes received", rateText, 1)
+    const lag = graphFigure("Largest lag of a linked node", spanText, lagScaleLeast)
+    const all = el("dl", {class: "figures graphs"}, made, received, lag)
+    all.show = (history) => {
+        made.show(history.made)
+        received.show(history.received)
+        lag.show(history.lag)
+    }
+    return all
+}
+
+const peerTable = (history) => table("Other nodes", [
     {title: "Node", text: nameOf},
     {title: "Address", text: (p) => p.address},
     {title: "Link", text: linkText, mark: (p) => (p.linked && !p.suspected ? "" : "away")},
     {title: "Still lacks", text: lagText, mark: (p) => (healthOf(p) === "ok" ? "" : healthOf(p))},
+    {title: "Lag", create: () => lagGraph(history)},
     {title: "In its queue", text: (p) => bytesText(p.unsent_bytes), number: true},
 ], (p) => p.node)
 
@@ -59,22 +83,26 @@ function figure(label, valueOf, meterOf, markOf) {
 const memoryOf = (node) => node.spaces.map((s) => s.memory_bytes)
 const share = (part, whole) => (whole ? part / whole : 0)
 
+const openAlarms = (node) => node.alarms.filter((a) => !a.ended)
+
 const figures = () => [
     figure("Memory of the objects", (n) => bytesText(memoryOf(n).reduce((a, b) => a + b, 0)),
         (n) => share(Math.max(0, ...memoryOf(n)), n.memory_limit_bytes)),
     figure("Data file", (n) => (n.has_file ? bytesText(n.file_bytes) : "none")),
     figure("Log of past changes", (n) => bytesText(n.log_bytes), (n) => share(n.log_bytes, n.log_budget_bytes)),
     figure("Waiting for the disk", (n) => bytesText(n.save_queue_bytes)),
-    figure("Alarms", (n) => numberText(n.alarms.length), null, (n) => n.alarms.length && "warning"),
+    figure("Open alarms", (n) => numberText(openAlarms(n).length), null, (n) => openAlarms(n).length && "warning"),
 ]
 
 function alarmItem() {
-    const when = el("small"), text = el("span")
-    const item = el("li", {}, text, " ", when)
+    const when = el("small"), text = el("span"), badge = el("b")
+    const item = el("li", {}, badge, " ", text, " ", when)
     item.show = (a) => {
-        item.className = a.severity
+        item.className = a.ended ? "ended" : a.severity
+        setText(badge, a.ended ? "ended" : a.severity)
         setText(text, a.text)
-        setText(when, a.times > 1 ? `${numberText(a.times)} times, last ${timeText(a.last)}` : timeText(a.last))
+        const raised = a.times > 1 ? `${numberText(a.times)} times, last ${timeText(a.last)}` : timeText(a.last)
+        setText(when, a.ended ? `${raised}; ended ${timeText(a.ended)}` : raised)
     }
     return item
 }
@@ -139,15 +167,18 @@ function decisionSection() {
 
 export async function nodeView({gateway, content, ended, fail}) {
     const title = el("h1", {tabindex: -1}, "Node"), state = el("p"), summary = el("p", {role: "status"})
-    const list = figures(), peers = peerTable(), spaces = spaceTable(), links = drawing()
+    const history = new NodeHistory(), trends = graphs()
+    const list = figures(), peers = peerTable(history), spaces = spaceTable(), links = drawing()
     const decisions = decisionSection()
     const alarms = el("ul", {class: "alarms"}), noAlarms = el("p", {}, "None since the node has started.")
     const section = (name, ...inside) => el("section", {}, el("h2", {}, name), inside)
     const scrolls = el("div", {class: "scrolls", tabindex: 0}, peers)
-    const nodes = section("Other nodes", el("div", {class: "nodes"}, links, scrolls))
+    const nodes = section("Nodes", el("div", {class: "nodes"}, links, scrolls))
 
     function show(node) {
-        const others = node.peers.sort((a, b) => nameOf(a).localeCompare(nameOf(b), undefined, {numeric: true}))
+        const others = node.peers.sort(byName)
+        history.add(node)
+        trends.show(history)
         setText(title, nameOf(node))
         setText(state, `${states[node.state] ?? node.state}${node.address ? `, at ${node.address}` : ""}`)
         state.className = node.state === "ready" ? "ok" : "away"
@@ -156,14 +187,15 @@ export async function nodeView({gateway, content, ended, fail}) {
         for (const one of list) one.show(node)
         links.show(node, others)
         peers.show([...others.filter((p) => !p.linked), ...others.filter((p) => p.linked)])
-        nodes.hidden = !others.length
+        scrolls.hidden = !others.length
         decisions.show(node)
         spaces.show(node.spaces)
-        showAll(alarms, node.alarms, (a) => a.kind + a.first + a.text, alarmItem)
+        const openFirst = [...openAlarms(node), ...node.alarms.filter((a) => a.ended)]
+        showAll(alarms, openFirst, (a) => a.kind + a.first + a.text, alarmItem)
         noAlarms.hidden = node.alarms.length > 0
     }
 
-    const all = el("div", {hidden: true}, state, summary, el("dl", {class: "figures"}, list),
+    const all = el("div", {hidden: true}, state, summary, el("dl", {class: "figures"}, list), trends,
         nodes, section("Alarms", noAlarms, alarms), decisions, section("Spaces", spaces))
     content.append(title, all)
     for (; !ended.aborted; await new Promise((done) => setTimeout(done, 1000))) {
