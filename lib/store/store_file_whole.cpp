@@ -27,7 +27,8 @@ bool store_file::read_bytes(std::uint64_t offset, std::string& into) const {
     auto* const file = database_file(connection_->db);
     for (std::size_t at = 0; at < into.size(); at += page_bytes) {
         auto const size = int(std::min(page_bytes, into.size() - at));
-        if (file->pMethods->xRead(file, into.data() + at, size, sqlite3_int64(offset + at))) return false;
+        if (file->pMethods->xRead(file, into.data() + at, size, sqlite3_int64(offset) + sqlite3_int64(at)))
+            return false;
     }
     return true;
 }

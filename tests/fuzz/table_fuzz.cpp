@@ -45,8 +45,9 @@ int fuzz_one(std::uint8_t const* data, std::size_t size) {
 
 std::vector<std::string> fuzz_samples() {
     return {"\1Title\r\n\r\nKey;Name;N;X;At;F\r\n1;\"a;\"\"b\";1.000;2,5e3;24.12.2026 6:00 PM;yes\r\n",
-            "\4COPY t (id, name, at, tags, b) FROM stdin;\n1\t\\x41\\101\t2026-01-02 "
-            "03:04:05.6+01\t{a,\"b\"}\t\\\\x00\n\\.\n",
-            "\3k\t\\N\tMay 1st, 2026\n", "\4key,m,tags\n'=1,\"{\"\"a\"\":1}\",[]\n",
+            "\4COPY t (id, name, at) FROM stdin;\n1\t\\x41\\101\t2026-01-02 03:04:05.6+01\n\\.\n",
+            "\4id\ttags\tb\n1\t{a,\"b\"}\t\\\\x00\n\\.\n",
+            "\3k\t\\N\tMay 1st, 2026\n",
+            "\4key,m,tags\n'=1,\"{\"\"a\"\":1}\",[]\n",
             "\4{\"key\":\"k\",\"value\":{\"at\":\"2026-01-02\"}}\n{\"id\":7,\"n\":1}\n"};
 }

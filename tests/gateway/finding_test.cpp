@@ -1,5 +1,6 @@
 // Keys in their order, counts and selections over HTTP (docs/gateway.md).
 #include "fixture.hpp"
+#include <boost/json/serialize.hpp>
 
 namespace gateway_finding {
 using namespace gateway_test;
