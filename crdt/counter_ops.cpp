@@ -129,8 +129,9 @@ public:
         if (!w.seen_by) {
             c.marked_ = 1;
             c.each([&](counter::slot const& s) { w.found += s.cancelled(); });
-        } else if (c.marked_) {
-            w.found += remove_if(c, [&](auto& s) { return s.cancelled() && w.seen_by->has(s.at.slot()); });
+        } else {
+            if (c.marked_)
+                w.found += remove_if(c, [&](auto& s) { return s.cancelled() && w.seen_by->has(s.at.slot()); });
             c.each([&](counter::slot const& s) { w.kept += s.cancelled(); });
         }
     }

@@ -229,6 +229,7 @@ void purge_with_crashes(std::uint64_t of_seed) {
 
 TEST(purge, survives_crashes_and_loses_nothing_else) {
     for (std::uint64_t s = seed(1), end = s + 12; s < end; ++s) purge_with_crashes(s);
+    purge_with_crashes(141); // an object loses its marks between the two walks of a collection
 }
 
 TEST(heavy_purge, survives_crashes_and_loses_nothing_else) {
