@@ -200,12 +200,12 @@ inBrowser("after a refused edit the field is read-only, and keeps its text", asy
     await page.shows("[area.readOnly, area.value, errors[0].status, errors[0].isFinal]", [true, "x", 403, true])
 })
 
-inBrowser("the inspector shows large numbers exactly", async ({t, browser, node, other}) => {
+inBrowser("the inspector shows large numbers exactly, and times as dates", async ({t, browser, node, other}) => {
     await other().change("/v1/main/page/exact", ["insert", "ids", 369553424691494913n],
         ["set", "seen", 1766382000123456789n])
     for (const view of ["objects/main/page", "object/main/page/exact"]) {
         const page = await browser.open(t, `${node.url}inspector#/${view}`)
-        await page.shows("/369553424691494913[^]*1766382000123456789/.test(document.body.innerText)", true)
+        await page.shows("/369553424691494913[^]*2025/.test(document.body.innerText)", true)
     }
 })
 
