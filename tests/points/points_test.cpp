@@ -164,6 +164,7 @@ std::vector<exception> const left_out{
     {"net/link/greeting.cpp", "auto introduction = co_await read_frame();",
      "the introduction has come by then, in every run so far"},
     {"net/mesh/tool.cpp", "answer = co_await tool.ask(old);", "only a node of an older release is asked a second time"},
+    {"net/mesh/tool.cpp", "auto const taken = co_await tool.ask(part);", "no question here has more than 64 KiB"},
 };
 } // namespace
 
