@@ -105,6 +105,12 @@ std::vector<command> const& commands() {
         {"jobs", "ADDRESS QUEUE", "the jobs that were set aside, because they keep failing", 2, 2, jobs},
         {"jobs retry", "ADDRESS QUEUE ID", "starts such a job again", 3, 3, retry_job},
         {"jobs start", "ADDRESS", "starts the jobs and the periodic work of a restored cluster", 1, 1, start_jobs},
+        {"shards", "ADDRESS", "where the shards are, which have too few copies, and which move", 1, 1, shards},
+        {"shards refound", "ADDRESS NAME", "lets the shards whose holders were all removed begin again", 2, 2,
+         refound_shards, {}, "What only those members had is lost."},
+        {"drain", "ADDRESS", "hands all shards of this node to others, before it is switched off", 1, 1, drain,
+         {{"--cancel", nullptr, "lets the node take its share again"},
+          {"--timeout", "SECONDS", "stops waiting after this time, while the drain goes on; the default is 3600"}}},
         {"completion", "SHELL", "prints a script that completes commands in bash or zsh", 1, 1, completion, {},
          "Add this line to ~/.bashrc, or with zsh to ~/.zshrc after compinit:\n"
          "    source <(dunlin completion bash)"}};

@@ -56,6 +56,9 @@ int force_decisions(call const& c);
 int jobs(call const& c);
 int retry_job(call const& c);
 int start_jobs(call const& c);
+int shards(call const& c);
+int refound_shards(call const& c);
+int drain(call const& c);
 // objects.cpp
 int get(call const& c);
 int set(call const& c);

@@ -13,6 +13,7 @@
 #   examples/demo*.cpp                           demo
 #   examples/*_test.cpp, examples/NAME.cpp       examples_tests, NAME
 #   examples/shop/, tests/shop/                  shop: see cmake/shop.cmake
+#   examples/fleet/                              fleet: see cmake/fleet.cmake
 #   README.md, docs/*.md                         snippets/NAME
 #   tests/released/                              released_tests, upgrade_tests: see cmake/released.cmake
 #   tests/gateway/                               gateway_tests: see cmake/gateway.cmake
@@ -319,6 +320,7 @@ include(cmake/web.cmake)
 include(cmake/stack.cmake)
 include(cmake/soak.cmake)
 include(cmake/shop.cmake)
+include(cmake/fleet.cmake)
 include(cmake/recipes.cmake)
 include(cmake/compile_errors.cmake)
 include(cmake/clang_tidy.cmake)

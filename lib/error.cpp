@@ -80,6 +80,15 @@ constexpr std::pair<node_errc, char const*> messages[] = {
      "and try again, perhaps at another member"},
     {node_errc::purge_failed, "dunlin.node.purge_failed: erased data may still be in the files; `dunlin purge` names "
                               "the members that it waits for"},
+    {node_errc::no_holder,
+     "dunlin.node.no_holder: no node that holds this shard has answered in time, so nothing has run; "
+     "`dunlin shards` shows the holders"},
+    {node_errc::shard_busy,
+     "dunlin.node.shard_busy: too many calls to shards are open, so this one has not run; try again later"},
+    {node_errc::unknown_outcome, "dunlin.node.unknown_outcome: the call may have run, or may still run; repeat it only "
+                                 "if running twice does no harm"},
+    {node_errc::call_failed,
+     "dunlin.node.call_failed: the function has thrown an exception; what it has changed before stays"},
 };
 
 class category final : public boost::system::error_category {

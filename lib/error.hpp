@@ -39,6 +39,10 @@ enum class node_errc {
     not_owner,        // store(): the ownership has ended
     backup_failed,    // no backup was made, or a file is no whole backup; the text says why
     purge_failed,     // purge() cannot begin, or has not ended in time; the text says why
+    no_holder,        // no node has taken a call to a shard, so it has not run
+    shard_busy,       // too many calls are open, so this one has not run
+    unknown_outcome,  // a call to a shard may have run, or may still run
+    call_failed,      // the function of a call has thrown an exception that is no error of dunlin
 };
 
 /// The category of node errors. Errors of values have crdt_category().

@@ -123,6 +123,19 @@ void add_peers(exposition& out, std::vector<peer_stats> const& peers) {
          [](auto& p) { return p.differing_objects; });
 }
 
+void add_sharded(exposition& out, std::vector<sharded_stats> const& all) {
+    out.family("dunlin_shards", "gauge", "Shards of a sharded space that are in this state, as this node sees them.");
+    for (auto const& one : all) {
+        auto const add = [&](char const* state, auto is) {
+            out.add({{"sharded", one.name}, {"state", state}}, std::uint64_t(std::ranges::count_if(one.shards, is)));
+        };
+        add("here", [](shard_stats const& s) { return s.is_here; });
+        add("moving", [](shard_stats const& s) { return !s.waits_for.empty(); });
+        add("too_few_copies", [&](shard_stats const& s) { return s.answering < one.copies; });
+        add("unreachable", [](shard_stats const& s) { return !s.answering; });
+    }
+}
+
 void add_decisions(exposition& out, decision_stats const& d, node_id const& self) {
     out.gauge("dunlin_decision_term", "Grows with each election of a decider.", d.term);
     out.gauge("dunlin_decision_voters", "Members that vote on decisions.", d.voters.size());
@@ -154,6 +167,7 @@ std::string metrics_text(node_stats const& s) {
     add_spaces(out, s.spaces);
     add_peers(out, s.peers);
     if (s.decisions) add_decisions(out, *s.decisions, s.node);
+    if (!s.sharded.empty()) add_sharded(out, s.sharded);
     return std::move(out.text);
 }
 

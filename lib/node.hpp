@@ -15,6 +15,7 @@
 #include "jobs.hpp"
 #include "log.hpp"
 #include "options.hpp"
+#include "sharded.hpp"
 #include "space.hpp"
 #include "stats.hpp"
 #include "store/store_error.hpp"
@@ -89,6 +90,9 @@ public:
     template <class Token = default_token> auto release_rights(Token&& token = Token()) {
         return wait_for<void(boost::system::error_code, std::int64_t)>(std::forward<Token>(token), releasing());
     }
+
+    /// Names a set of objects of which each node holds only a share, see sharded.hpp. All nodes pass equal options.
+    dunlin::sharded sharded(std::string const& name, shard_options const& o = {}) const;
 
     /// Writes a backup of the data file to `path`, with all changes so far, while the node goes on. It replaces an
     /// older backup, but no other file. `dunlin restore` reads it. Fails with backup_failed, and then leaves no file.

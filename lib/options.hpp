@@ -79,6 +79,11 @@ public:
         release_after_crash_ = at_once;
         return *this;
     }
+    /// Where the node runs, such as a data centre or a rack. The copies of a shard go to different zones.
+    options& zone(std::string name) {
+        zone_ = std::move(name);
+        return *this;
+    }
     /// At most so many bytes of past changes are kept, for peers that have missed them. Default 256 MiB.
     options& log_budget(std::size_t bytes) {
         log_budget_ = bytes;
@@ -127,10 +132,11 @@ public:
     bool detect_failures() const { return detect_failures_; }
     bool release_after_crash() const { return release_after_crash_; }
     std::size_t voters() const { return voters_; }
+    std::string const& zone() const { return zone_; }
     ///@}
 
 private:
-    std::string data_, listen_, announce_, key_file_, name_;
+    std::string data_, listen_, announce_, key_file_, name_, zone_;
     std::vector<std::string> join_;
     std::size_t memory_ = std::size_t(256) << 20, log_budget_ = std::size_t(256) << 20;
     std::chrono::milliseconds sync_deadline_{3000};

@@ -106,6 +106,20 @@ struct decision_stats {
     std::vector<queue_stats> queues;
 };
 
+struct shard_stats {
+    std::vector<node_id> holders; // the nodes that say that they have all of it, the best first
+    std::size_t answering = 0;    // how many of them this node reaches
+    bool is_here = false;         // this node has it, or a part of it
+    std::string waits_for;        // empty unless it is moving to this node, or away from it
+};
+
+struct sharded_stats {
+    std::string name;
+    std::size_t copies = 0; // that each shard should have
+    bool is_draining = false;
+    std::vector<shard_stats> shards;
+};
+
 struct node_stats {
     node_id node{};
     std::string name, address;
@@ -122,6 +136,7 @@ struct node_stats {
     std::uint64_t closed_spaces = 0;           // spaces that are in the file, but not open
     bool detects_failures = false;             // the failure detector is on
     std::optional<decision_stats> decisions;   // empty while no node of the cluster uses them
+    std::vector<sharded_stats> sharded;        // those that the program has named
 };
 
 } // namespace dunlin

@@ -213,7 +213,8 @@ void node_links::answer(link_number tool, std::vector<std::string> const& words,
             out["removed"] = hex_of(removed);
             reply(tool_reply{!problem.empty(), problem.empty() ? json_text(std::move(out)) : problem});
         });
-    if (!answer_about_decisions(node_, words, reply) && !answer_about_data(node_, words, reply))
+    if (!answer_about_decisions(node_, words, reply) && !answer_about_data(node_, words, reply) &&
+        !answer_about_shards(words, reply))
         reply(tool_reply{true, unknown_question});
 }
 

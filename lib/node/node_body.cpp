@@ -54,6 +54,7 @@ void node_body::drop() {
     backup_.reset();
     purge_.reset();
     repair_.stop();
+    drop_shards();
     drop_decisions();
     drop_links();
     for (auto& [name, s] : spaces_)
@@ -236,6 +237,7 @@ void node_body::finish_start(boost::system::error_code ec) {
     if (!ec) alarm(started_event());
     if (links_ && options_.voters()) join_decisions();
     tell_decisions();
+    tell_shards();
     answer_all(starting_, ec);
 }
 

@@ -31,6 +31,9 @@ namespace dunlin {
 class node_backup;
 class node_links;
 class node_purge;
+namespace sharding {
+class sharded_spaces;
+}
 
 /// The alarms for the status and the inspector, the latest first.
 boost::json::array alarms_json(recent_alarms const& alarms);
@@ -126,6 +129,15 @@ public:
     /// Called when the roster or the members may have changed.
     void tell_purge();
 
+    // node_shards.cpp
+    /// Made by the first call.
+    sharding::sharded_spaces& sharded_spaces();
+    /// Called when the node has started, or the members may have changed.
+    void tell_shards();
+    std::vector<sharded_stats> shard_figures() const;
+    void send_in_roster(peer_number to, space_message&& content) { send("dunlin", to, std::move(content)); }
+    void use_detector(std::string const& space, bool is_needed);
+
     // node_decisions.cpp
     /// Made by the first call.
     std::shared_ptr<deciding::decisions_body> const& decisions();
@@ -183,6 +195,7 @@ private:
     std::vector<std::shared_ptr<space_body>> silent_spaces_; // spaces that cannot stop: their executors do not run
     std::unique_ptr<node_links> links_;
     std::shared_ptr<deciding::decisions_body> decisions_; // null until they are needed
+    std::shared_ptr<sharding::sharded_spaces> sharded_;   // the same
     std::uint64_t last_job_stamp_ = 0;
     std::vector<std::unique_ptr<done_handler>> starting_, stopping_;
     std::atomic<bool> started_ = false;      // atomic, because spaces read it on their own executors
@@ -260,6 +273,11 @@ private:
     void begin_decisions();
     void stop_decisions(next then);
     void drop_decisions();
+    // node_shards.cpp
+    void stop_shards(next const& then);
+    void drop_shards();
+    /// For a space that the node opens by itself.
+    any_io_executor usual_executor(std::string const& space) const;
     // node_network.cpp
     void start_links();
     void count_members();
@@ -269,7 +287,6 @@ private:
     void stop_links(std::function<void()> done);
     void renew_links(std::chrono::nanoseconds older_than);
     void drop_links();
-    void use_detector(std::string const& space, bool is_needed);
     void send(std::string const& space, peer_number to, space_message&& content);
     void when_idle(std::string const& space, peer_number p);
     void start_again();

@@ -182,6 +182,7 @@ private:
     void on_page(tool_question const& q);
     void send_page(link_number to, std::uint64_t id, std::size_t from);
     void answer(link_number tool, std::vector<std::string> const& words, std::function<void(tool_reply)> reply);
+    bool answer_about_shards(std::vector<std::string> const& words, std::function<void(tool_reply)> const& reply);
     tool_reply repair(std::string const& source); // repair.cpp
     tool_objects objects_{space(node_.spaces().at("main"), node_.weak_from_this()), node_.seams().clock};
     tool_backup backup_{node_};

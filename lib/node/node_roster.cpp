@@ -313,6 +313,7 @@ void node_links::tell_cluster() {
     view_ = std::move(view);
     node_.tell_decisions();
     node_.tell_purge();
+    node_.tell_shards();
     tell_holders();
 }
 

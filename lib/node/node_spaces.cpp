@@ -60,7 +60,7 @@ void node_body::take_up(std::string const& space) {
     if (ended_.unlisted_soon.contains(space)) return;
     if (ended_.dropped_before.erase(space)) return links_->directory().release(space);
     try {
-        space_named(space, executor_);
+        space_named(space, usual_executor(space));
     } catch (boost::system::system_error const& e) {
         alarm({alarm_kind::membership, "a space that this node has held cannot be opened: " + std::string(e.what())});
     }
@@ -195,7 +195,7 @@ void node_body::make_stored_spaces(file_content& found) {
             held.rows = {};
             held.replay = {};
         } else {
-            make_space(name, executor_);
+            make_space(name, usual_executor(name));
         }
     for (auto& [number, name] : found.dropped) {
         auto const held = found.take(number);

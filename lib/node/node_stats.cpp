@@ -57,6 +57,7 @@ node_stats node_body::stats() {
     out.closed_spaces = ended_.closed.size();
     out.detects_failures = links_ && links_->detects_failures();
     out.decisions = decision_figures();
+    out.sharded = shard_figures();
     for (std::size_t k = 0; k < alarm_kinds; ++k) out.alarms[name_of(alarm_kind(k))] = figures_.alarms[k];
     if (store_) {
         out.file_bytes = store_->file_bytes();

@@ -1,6 +1,7 @@
 // Node stop: stops a node, and saves all changes that it has accepted, whatever the network does. These functions run
 // in this order:
 //
+//   stop_shards          lets open calls to shards end; at most a second
 //   stop_decisions       lets running jobs end, and releases what the node owns; at most three seconds
 //   leave_silent_spaces  gives up spaces whose executor does not answer for ten seconds
 //   end_changes          each space, on its executor, queues all its changes for the file; later changes throw
@@ -46,11 +47,12 @@ void node_body::stop(done_handler handler) {
     key_timer_.reset();
     backup_.reset();
     purge_.reset();
-    stop_decisions(while_alive(weak_from_this(), [this] {
+    next const end_work = while_alive(weak_from_this(), [this] {
         leave_silent_spaces([this, end_them = later(&node_body::end_changes), weak = weak_from_this()] {
             leave_roster(while_alive(weak, [this, end_them] { mend_file(end_them); }));
         });
-    }));
+    });
+    stop_shards(while_alive(weak_from_this(), [this, end_work] { stop_decisions(end_work); }));
 }
 
 /// Gives up the spaces whose executor does not respond in time. The program may already have ended the thread of a

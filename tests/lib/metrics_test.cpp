@@ -49,6 +49,7 @@ std::string const& text_of_a_node() {
         while (!saved || a.stats().peers.empty()) io.run_one();
         auto figures = a.stats();
         figures.decisions.emplace().queues.emplace_back().name = "mails";
+        figures.sharded.emplace_back().name = "devices";
         auto shown = dunlin::metrics_text(figures);
         stop(b);
         stop(a);

@@ -134,4 +134,9 @@ void object_cache::check_invariants() const {
     require(bytes == bytes_ && leaving_bytes == leaving_bytes_, "the memory of the objects is counted wrongly");
 }
 
+bool object_cache::has_refs() const {
+    return std::ranges::any_of(table_.all(),
+                               [](object const* o) { return o->pins && !o->type->name.starts_with("dunlin"); });
+}
+
 } // namespace dunlin

@@ -55,6 +55,8 @@ public:
     std::size_t bytes() const { return bytes_; }
     /// Without the objects that leave as soon as they are saved.
     std::size_t staying_bytes() const { return bytes_ - leaving_bytes_; }
+    /// True if an object of a type of the program is pinned. It looks at all objects.
+    bool has_refs() const;
     /// True if all objects in memory are pinned.
     bool nothing_is_idle() const { return idle_.empty() && leaving_.empty(); }
     void measure(object& o);

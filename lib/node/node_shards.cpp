@@ -1,0 +1,85 @@
+// Node shards: connects the sharded spaces to their node, and answers the requests of tools about them:
+//
+//   ["shards"]              {"devices":{"copies":3,"draining":false,"shards":[{"holders":[ID],"answering":1,...}]}}
+//   ["drain", how]          the same; how: "begin" or "cancel"
+//   ["refound", name]       {"shards":2}
+#include "../../crdt/json/json_text.hpp"
+#include "../../net/explain.hpp"
+#include "../shards/sharded_spaces.hpp"
+#include "node_links.hpp"
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+
+namespace dunlin {
+
+sharding::sharded_spaces& node_body::sharded_spaces() {
+    if (!sharded_) {
+        sharded_ = std::make_shared<sharding::sharded_spaces>(*this);
+        if (stopped_) sharded_->drop();
+    }
+    return *sharded_;
+}
+
+void node_body::tell_shards() {
+    if (sharded_) sharded_->wake();
+}
+
+void node_body::stop_shards(next const& then) { sharded_ ? sharded_->stop(then) : then(); }
+
+void node_body::drop_shards() {
+    if (sharded_) sharded_->drop();
+}
+
+any_io_executor node_body::usual_executor(std::string const& space) const {
+    return sharded_ ? sharded_->executor_of(space).value_or(executor_) : executor_;
+}
+
+std::vector<sharded_stats> node_body::shard_figures() const {
+    std::vector<sharded_stats> all;
+    if (sharded_)
+        for (auto const& [name, keeper] : sharded_->keepers()) all.push_back(keeper->stats());
+    return all;
+}
+
+namespace {
+std::string shards_json(std::vector<sharded_stats> const& all) {
+    boost::json::object out;
+    for (auto const& one : all) {
+        boost::json::array shards;
+        for (auto const& s : one.shards) {
+            boost::json::array holders;
+            for (auto const& n : s.holders) holders.emplace_back(hex_of(n).substr(0, 8));
+            shards.push_back(boost::json::object{{"holders", std::move(holders)},
+                                                 {"answering", s.answering},
+                                                 {"here", s.is_here},
+                                                 {"waits_for", json_name(s.waits_for)}});
+        }
+        out[one.name] =
+            boost::json::object{{"copies", one.copies}, {"draining", one.is_draining}, {"shards", std::move(shards)}};
+    }
+    return json_text(std::move(out));
+}
+} // namespace
+
+bool node_links::answer_about_shards(std::vector<std::string> const& words,
+                                     std::function<void(tool_reply)> const& reply) {
+    bool const drains = words.size() == 2 && words[0] == "drain", refounds = words.size() == 2 && words[0] == "refound";
+    if (!drains && !refounds && words != std::vector<std::string>{"shards"}) return false;
+    if (node_.shard_figures().empty()) return reply({true, "the program of this node names no sharded space"}), true;
+    auto const& keepers = node_.sharded_spaces().keepers();
+    if (refounds) {
+        auto const it = keepers.find(words[1]);
+        if (it == keepers.end())
+            return reply({true, "there is no such sharded space; `dunlin shards` lists them"}), true;
+        return reply({false, "{\"shards\":" + std::to_string(it->second->refound()) + "}"}), true;
+    }
+    for (auto const& [name, keeper] : keepers) {
+        auto const failed = drains ? keeper->drain(words[1] == "begin") : boost::system::error_code();
+        if (!failed) continue;
+        for (auto const& [other, undone] : keepers) undone->drain(false);
+        return reply({true, failed.message()}), true;
+    }
+    return reply({false, shards_json(node_.shard_figures())}), true;
+}
+
+} // namespace dunlin

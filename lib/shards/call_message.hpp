@@ -1,0 +1,36 @@
+// Call messages: what nodes tell each other about calls to shards. They travel as `call` in the roster's space. In the
+// notation of crdt/bytes/codec.hpp:
+//
+//   message := u8 kind, and then by kind:
+//     0 hello, 1 hello_back   nothing: "I answer calls on this link." A hello gets a hello_back
+//     2 call                  u id, bytes sharded, u shard, bytes function, u deadline in ms, bytes arguments
+//     3 cancel                u id
+//     4 done                  u id, bytes result
+//     5 failed                u id, u category, i code, bytes text
+//     6 not_here              u id, bytes reason: the function did not run, so another holder may be asked
+//     7 busy                  u id: the function did not run
+// Threads  These functions only compute.
+#pragma once
+#include "../../crdt/bytes/codec.hpp"
+#include <boost/system/error_code.hpp>
+#include <optional>
+
+namespace dunlin::sharding {
+
+struct call_message {
+    enum kind_type : std::uint8_t { hello, hello_back, call, cancel, done, failed, not_here, busy };
+    static constexpr std::size_t payload_max = (1 << 20) - 2048; // the rest of a frame's text is for the names
+
+    kind_type kind = hello;
+    std::uint64_t id = 0;
+    std::string payload{};
+    std::string sharded{}, function{};
+    std::uint32_t shard = 0, deadline_ms = 0;
+    boost::system::error_code error{}; // a category that cannot travel becomes node_errc::call_failed
+
+    std::string bytes() const;
+    /// Nothing if the bytes are damaged, or of a later release.
+    static std::optional<call_message> read(bytes_view bytes);
+};
+
+} // namespace dunlin::sharding

@@ -1,0 +1,91 @@
+// Call router: sends each call to a node that holds its shard, and runs the calls that come to this node.
+//
+// A call is sent again only after the answer `not_here`, so its function runs at most once. If the link ends, the peer
+// is suspected, or the deadline passes while a node has the call, its outcome is unknown.
+// Bounds   100,000 calls of this node may be open, with 2 MiB of arguments for each peer. 10,000 may run here.
+// Threads  Used only on the executor of the node. A function runs on the executor of its shard.
+#pragma once
+#include "../../net/system/stop_signal.hpp"
+#include "call_message.hpp"
+#include "shard_keeper.hpp"
+
+namespace dunlin::sharding {
+
+class call_router : public std::enable_shared_from_this<call_router> {
+public:
+    using peer = std::uint32_t;
+    /// `bytes` is the result, or says more about the error.
+    using handler = std::function<void(boost::system::error_code, std::string bytes)>;
+    struct host {
+        std::function<shard_keeper*(std::string const& name)> keeper;
+        std::function<void(peer, std::string)> send;
+        std::function<void()> reach_has_changed;
+    };
+
+    call_router(node_body& node, host h) : node_(node), host_(std::move(h)) {}
+
+    /// `request` has the names, the shard, the arguments and the deadline. Returns the id of the call.
+    std::uint64_t begin(call_message request, handler done);
+    /// The handler is not called any more.
+    void cancel(std::uint64_t id);
+    /// Tries the calls again that have found no holder.
+    void retry_waiting();
+    void fail_waiting(boost::system::error_code why);
+
+    void peer_up(peer p, node_id const& n);
+    void peer_down(peer p);
+    void peer_suspected(peer p, bool is);
+    void receive(peer from, bytes_view bytes);
+    /// This node, and those that answer calls now.
+    std::set<node_id> reached() const;
+
+    bool is_idle() const { return running_.empty() && calls_.empty(); }
+    /// Cancels the functions that run, and fails all calls.
+    void stop();
+
+private:
+    static constexpr peer here = UINT32_MAX;
+    struct link {
+        node_id node;
+        bool answers = false, is_suspected = false;
+        std::size_t bytes = 0; // of the open calls
+    };
+    struct open_call {
+        call_message request;
+        handler done;
+        std::chrono::nanoseconds deadline;
+        std::unique_ptr<timer> next;
+        std::optional<peer> at{}; // who has the call
+        std::set<peer> refused{};
+        std::string reason{}; // of the last refusal
+    };
+    struct running_call {
+        std::shared_ptr<stop_signal> signal;
+        any_io_executor executor;
+        std::unique_ptr<timer> deadline;
+    };
+
+    node_body& node_;
+    host const host_;
+    std::map<peer, link> links_;
+    std::map<node_id, peer> peers_; // the newest link to each node
+    std::map<std::uint64_t, open_call> calls_;
+    std::set<std::uint64_t> waiting_;
+    std::map<std::pair<peer, std::uint64_t>, running_call> running_;
+    std::uint64_t last_id_ = 0;
+    bool is_stopped_ = false;
+
+    std::chrono::nanoseconds now() const;
+    void route(std::uint64_t id);
+    void hand_over(open_call& c, peer to);
+    void take_back(open_call& c);
+    void time_is_up(std::uint64_t id);
+    void finish(std::uint64_t id, boost::system::error_code ec, std::string bytes);
+    void give_up_on(peer p, char const* why);
+    void send(peer to, call_message m);
+    void take(peer from, call_message m);
+    void run(peer from, call_message m);
+    static void interrupt(running_call const& c);
+};
+
+} // namespace dunlin::sharding

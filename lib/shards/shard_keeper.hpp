@@ -1,0 +1,118 @@
+// Shard keeper: decides which shards of one sharded space this node holds, and moves them. A shard goes through:
+//
+//   absent ─▶ taking ─▶ whole ─▶ leaving ─▶ dropping ─▶ absent
+//
+//   taking     The space is open, and fills from a holder. A shard that was never founded begins empty instead.
+//   whole      It takes calls, and the node's record says so.
+//   leaving    The node is not wanted, and all wanted holders are whole. It takes no new calls, and waits for the rest.
+//   dropping   space_ending.hpp deletes the copy when `copies` other nodes have confirmed all of it on their disks.
+//
+// Only that last step protects the data. So nodes may disagree about who is wanted.
+// Threads  Used only on the executor of the node.
+#pragma once
+#include "../shard_options.hpp"
+#include "../sharded.hpp"
+#include "placement.hpp"
+#include "shard_probe.hpp"
+#include "shard_records.hpp"
+
+namespace dunlin::sharding {
+
+/// What the node knows about the cluster. All sets include this node, where that is true.
+struct cluster_facts {
+    std::set<node_id> members, guests; // with a file, and without one
+    std::set<node_id> reached;         // they answer calls now
+    std::set<node_id> silent;          // members that have been away for so long that others take their shards
+};
+
+class shard_keeper : public std::enable_shared_from_this<shard_keeper> {
+public:
+    using error_code = boost::system::error_code;
+    using record_change = std::function<void(shards_entry&)>;
+    struct host {
+        std::function<void()> wake;                                       // asks for a look()
+        std::function<void(std::string key, record_change const&)> write; // changes a record
+    };
+
+    shard_keeper(node_body& node, std::string name, shard_options o, host h);
+
+    /// Takes the next steps. Returns true if some shard waits for something.
+    bool look(cluster_facts facts, shard_records records);
+    /// Fails all that waits, and takes no more steps.
+    void stop();
+
+    std::string const& name() const { return name_; }
+    shard_options const& options() const { return options_; }
+    any_io_executor executor_of(std::uint32_t shard) const;
+    /// Why the sharded space cannot be used at all.
+    error_code const& refusal() const { return refusal_; }
+    sharded_stats stats() const;
+
+    // ---- for calls
+    std::map<std::string, shard_code, std::less<>> functions;
+    /// The nodes that take calls for the shard, the best first.
+    std::vector<node_id> const& holders(std::uint32_t shard) const { return shards_.at(shard).holders; }
+    /// Nothing if this node takes no calls for the shard. Otherwise the shard stays until end_call().
+    std::optional<space> begin_call(std::uint32_t shard);
+    void end_call(std::uint32_t shard);
+
+    // ---- for the program and the operator
+    /// Makes this node a holder, until it has had no ref there for ten minutes.
+    void visit(std::uint32_t shard, std::function<void(error_code, space)> done);
+    /// Fails if too few nodes would remain.
+    error_code drain(bool drains);
+    /// Lets the shards of which no member has a whole copy begin again. Returns how many there are.
+    std::size_t refound();
+
+private:
+    using instant = std::chrono::nanoseconds;
+    enum class stage : std::uint8_t { absent, taking, whole, leaving, dropping };
+    struct visitor {
+        instant deadline;
+        std::function<void(error_code, space)> done;
+    };
+    struct shard {
+        std::uint32_t number = 0;
+        std::string space;
+        stage at = stage::absent;
+        std::shared_ptr<space_body> body; // null while it is absent
+        bool is_probing = false, was_probed = false;
+        std::size_t calls = 0;
+        instant next_step{}, visited_until{};
+        std::vector<visitor> visitors;
+        std::vector<node_id> wanted, holders;
+        std::string waits_for;
+    };
+
+    node_body& node_;
+    std::string const name_;
+    shard_options const options_;
+    host const host_;
+    std::vector<shard> shards_;
+    cluster_facts facts_;
+    shard_records records_;
+    std::vector<candidate> candidates_;
+    std::optional<bool> drains_; // empty until the record or the operator has said it
+    bool has_looked_ = false;
+    error_code refusal_;
+
+    instant now() const;
+    bool is_wanted(shard const& s) const;
+    bool is_founded(shard const& s) const { return records_.common.shards.contains(s.number); }
+    bool founds(shard const& s) const;
+    bool is_lost(shard const& s) const { return is_founded(s) && s.holders.empty() && s.at <= stage::taking; }
+    bool check_count();
+    std::vector<candidate> candidates(bool with_self) const;
+    void place();
+    void take_some();
+    void take(shard& s);
+    void step(shard& s);
+    std::string obstacle_to_leaving(shard const& s) const;
+    void probe(shard& s);
+    void probed(shard& s, probe_result const& found);
+    void drop(shard& s);
+    void answer_visitors(shard& s);
+    void publish();
+};
+
+} // namespace dunlin::sharding

@@ -1,0 +1,53 @@
+// Sharded spaces: owns the keepers and the router of a node. It reads the records and the cluster for them, and passes
+// on the events of the roster's space. A node has one only if its program names a sharded space.
+// Threads  Used only on the executor of the node.
+#pragma once
+#include "../space/context/space_observer.hpp"
+#include "call_router.hpp"
+
+namespace dunlin::sharding {
+
+class sharded_spaces final : public space_observer, public std::enable_shared_from_this<sharded_spaces> {
+public:
+    explicit sharded_spaces(node_body& node);
+    virtual ~sharded_spaces() = default;
+
+    /// Throws bad_option, or bad_call if the name is in use with other options.
+    shard_keeper& named(std::string const& name, shard_options const& o);
+    std::map<std::string, std::shared_ptr<shard_keeper>> const& keepers() const { return keepers_; }
+    call_router& calls() { return *calls_; }
+    /// Nothing unless the space is a shard.
+    std::optional<any_io_executor> executor_of(std::string const& space) const;
+
+    /// Called when the node has started, or the cluster may have changed.
+    void wake();
+    /// Gives open calls a second to end.
+    void stop(std::function<void()> then, std::chrono::milliseconds waited = {});
+    void drop();
+
+    void peer_up(peer_number p, node_id const& n) override { calls_->peer_up(p, n); }
+    void peer_down(peer_number p) override { calls_->peer_down(p); }
+    void peer_suspected(peer_number p, bool is) override { calls_->peer_suspected(p, is); }
+    bool receive(peer_number from, space_message& content) override;
+
+private:
+    node_body& node_;
+    std::shared_ptr<space_body> roster_; // null until the node has started
+    std::map<std::string, std::shared_ptr<shard_keeper>> keepers_;
+    std::shared_ptr<call_router> calls_;
+    std::unique_ptr<timer> next_look_;
+    std::unique_ptr<object_watch> watch_;
+    std::map<std::string, shard_records> records_;
+    std::map<node_id, std::chrono::nanoseconds> absent_since_;
+    bool is_woken_ = false, is_reading_ = false, must_read_ = true, is_stopping_ = false;
+
+    void begin();
+    void watch_records();
+    void read_records();
+    void look();
+    cluster_facts facts_of(cluster_view const& view);
+    void forget_departed(cluster_facts const& facts);
+    void change(std::string key, std::function<void(ref<shards_entry> const&)> const& how);
+};
+
+} // namespace dunlin::sharding
