@@ -43,7 +43,7 @@ public:
 
     std::string const& name() const { return name_; }
     shard_options const& options() const { return options_; }
-    any_io_executor executor_of(std::uint32_t shard) const;
+    any_io_executor executor_of(std::uint32_t number) const;
     /// Why the sharded space cannot be used at all.
     error_code const& refusal() const { return refusal_; }
     sharded_stats stats() const;
@@ -51,14 +51,14 @@ public:
     // ---- for calls
     std::map<std::string, shard_code, std::less<>> functions;
     /// The nodes that take calls for the shard, the best first.
-    std::vector<node_id> const& holders(std::uint32_t shard) const { return shards_.at(shard).holders; }
+    std::vector<node_id> const& holders(std::uint32_t number) const { return shards_.at(number).holders; }
     /// Nothing if this node takes no calls for the shard. Otherwise the shard stays until end_call().
-    std::optional<space> begin_call(std::uint32_t shard);
-    void end_call(std::uint32_t shard);
+    std::optional<space> begin_call(std::uint32_t number);
+    void end_call(std::uint32_t number);
 
     // ---- for the program and the operator
     /// Makes this node a holder, until it has had no ref there for ten minutes.
-    void visit(std::uint32_t shard, std::function<void(error_code, space)> done);
+    void visit(std::uint32_t number, std::function<void(error_code, space)> done);
     /// Fails if too few nodes would remain.
     error_code drain(bool drains);
     /// Lets the shards of which no member has a whole copy begin again. Returns how many there are.
