@@ -78,6 +78,20 @@ TEST(purge, removes_the_keys_of_counters_that_ended_runs_have_changed) {
     }
 }
 
+/// No other node can see that this run has ended, until its node writes again.
+TEST(purge, removes_them_also_if_their_node_has_not_written_since_its_restart) {
+    for (std::size_t writer = 0; writer < 3; ++writer) {
+        cluster c(3, seed(12));
+        write_secrets(c, writer);
+        c.stop(writer);
+        c.restart(writer);
+        c.advance(5s);
+        erase_secrets(c, (writer + 1) % 3);
+        EXPECT_EQ(value_of(purge(c, 0)), sentences()) << writer;
+        expect_gone(c, "secret");
+    }
+}
+
 TEST(purge, says_that_keys_stay_for_a_node_that_is_cut_off) {
     cluster c(2, seed(9), [](std::size_t i, dunlin::options& o) { i ? void(o.data("")) : void(); });
     change(c, 1, "ada", [](player& p) { p.bag["secret"] += 1, p.score += 1; });

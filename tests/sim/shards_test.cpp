@@ -388,7 +388,7 @@ TEST(heavy_shard_scale, spreads_the_work_and_a_write_costs_the_same_in_a_larger_
     for (auto const& [nodes, share_max] : {std::pair<std::size_t, double>{12, 0.33}, {24, 0.18}}) {
         fleet c(nodes, seed(1), {});
         ASSERT_EQ(c.come_to_rest(10min), "");
-        constexpr int writes = 3000;
+        constexpr int writes = 5000;
         for (int k = 0; k < writes; ++k) c.points(std::size_t(k) % nodes, key_of(k), 1);
         c.advance(1s);
         auto const before = c.wire().carried_bytes();
