@@ -3,7 +3,10 @@
 // files, and are removed.
 //
 // Left out: closings, nodes without a file, and the contents of objects. A call takes no time, so a node that leaves
-// begins its drop at once. Where the rules are known to break a promise, see `gap`.
+// begins its drop at once.
+//
+// Two rules are stricter here than in the product, where only the usual timing keeps them: a node answers no `keep`
+// between its start and its first look, and it links with a peer only when it knows the present stay of that peer.
 #include <algorithm>
 #include <array>
 #include <bit>
@@ -35,16 +38,16 @@ enum class fault : std::uint8_t {
     none, one_answer_less, counts_old_answers, answers_from_memory, answers_while_dropping,
     takes_entries_while_dropping, writes_while_dropping, leaves_before_others_are_whole, founds_with_an_old_roster,
     ignores_the_founded_mark, publishes_before_the_disk, trusts_any_peer, is_whole_before_it_is_level,
-    trusts_its_mark_of_another_stay, stays_unlisted, keeps_records_of_the_removed, never_refounds, end
+    trusts_its_mark_of_another_stay, stays_unlisted, keeps_records_of_the_removed, never_refounds,
+    // Walks seldom find the following, so each has a test with an order that shows it.
+    trusts_a_peers_mark_of_another_stay, never_marks_again, answers_while_taking, saves_only_a_new_mark,
+    answers_before_its_first_look, links_before_it_knows_the_stay
 };
 enum class action : std::uint8_t {
     deliver, look, save, roster, entries, part, ask, write, place, unlink, give_up, crash, back_up, old_file, remove,
     refound
 };
 // clang-format on
-
-/// Orders in which the present rules break a promise. The last tests show them. None of them costs a copy of a write.
-enum class gap : std::uint8_t { mark_of_a_former_stay, erased_mark, last_whole_copy_leaves, mark_not_on_disk };
 
 /// What the space `dunlin` says about the shard.
 struct roster {
@@ -86,13 +89,10 @@ enum class stage : std::uint8_t { absent, taking, saving_mark, whole, dropping }
 /// What a crash forgets.
 struct process : file {
     stage at = stage::absent;
-    bool has_roster = false, was_probed = false, saw_successors = false;
-    struct heads {
-        entry_set copy;
-        std::uint64_t stay; // only the checks know it
-    };
-    std::array<std::optional<heads>, nodes_max> linked{};
-    std::uint64_t ticket = 0; // 0: no round
+    bool has_roster = false, was_probed = false;
+    bool is_shard = false, is_whole_shard = false;            // what the keeper has told the space
+    std::array<std::optional<entry_set>, nodes_max> linked{}; // the heads of the peers
+    std::uint64_t ticket = 0;                                 // 0: no round
     node_set keepers = 0;
 };
 
@@ -124,7 +124,6 @@ struct model {
     std::array<entry_set, nodes_max> due{}; // what all holders had when the node began to take the shard
     bool all_knew_founding = false;
     std::size_t disks_lost = 0, drops = 0, foundings = 0, refoundings = 0;
-    std::uint64_t gaps = 0;
     outcome result = outcome::fine;
 
     model(std::size_t n, std::size_t copies, fault f = fault::none, std::uint64_t seed = 1)
@@ -136,8 +135,6 @@ struct model {
             if ((members & bit(i)) && is(i)) found |= bit(i);
         return found;
     }
-    void note(gap g) { gaps |= bit(std::size_t(g)); }
-    bool has_met(gap g) const { return gaps & bit(std::size_t(g)); }
 
     // ---- marks
     /// The stay that the copy shows as whole for node i, or 0.
@@ -159,27 +156,20 @@ struct model {
     void mark_as_whole(std::size_t i) {
         auto& x = at[i];
         entry_set erases = 0;
-        for (auto const& m : marks) {
-            if (!(x.copy & m.entry) || (m.node != i && x.known.stay_of(m.node))) continue;
-            erases |= m.entry;
-            if (m.node != i && (members & bit(m.node)) && m.stay == at[m.node].known.stay_of(m.node))
-                note(gap::erased_mark);
-        }
+        for (auto const& m : marks)
+            if ((x.copy & m.entry) && (m.node == i || !x.known.stay_of(m.node))) erases |= m.entry;
         marks.push_back({bit(entries++), erases, i, x.known.stay_of(i)});
         x.copy |= marks.back().entry;
     }
-    bool has_caught_up(std::size_t i) {
+    bool has_caught_up(std::size_t i) const {
         auto const& x = at[i];
-        bool has_source = false, has_true_source = false;
+        bool has_source = false;
         for (std::size_t j = 0; j < nodes; ++j) {
-            auto const& peer = x.linked[j];
-            if (!peer) continue;
-            if ((peer->copy & ~x.copy) && flaw != fault::is_whole_before_it_is_level) return false;
-            auto const stay = mark_in(x.copy, j);
-            has_source |= stay || flaw == fault::trusts_any_peer;
-            has_true_source |= stay == peer->stay;
+            if (!x.linked[j]) continue;
+            if ((*x.linked[j] & ~x.copy) && flaw != fault::is_whole_before_it_is_level) return false;
+            has_source |= is_whole(x, j) || flaw == fault::trusts_any_peer ||
+                          (flaw == fault::trusts_a_peers_mark_of_another_stay && mark_in(x.copy, j));
         }
-        if (has_source && !has_true_source && flaw != fault::trusts_any_peer) note(gap::mark_of_a_former_stay);
         return has_source;
     }
 
@@ -205,19 +195,28 @@ struct model {
         at[i].holds = true;
         begin_stay(i);
     }
+    void become_whole(std::size_t i) { at[i].at = stage::whole, at[i].is_whole_shard = true; }
     void probe(std::size_t i) {
         auto& x = at[i];
-        if (is_whole(x, i) || (flaw == fault::trusts_its_mark_of_another_stay && mark_in(x.copy, i))) {
-            if (!x.known.is_founded() && !is_whole(disk[i], i) && is_whole(x, i)) note(gap::mark_not_on_disk);
-            x.at = stage::whole;
+        bool const has_mark = is_whole(x, i) || (flaw == fault::trusts_its_mark_of_another_stay && mark_in(x.copy, i));
+        if (x.at == stage::whole) {
+            if (!has_mark && flaw != fault::never_marks_again) mark_as_whole(i);
+        } else if (has_mark) {
+            x.at = stage::saving_mark; // the mark may have come back from a peer
+            if (flaw == fault::saves_only_a_new_mark) become_whole(i);
         } else if (founds(i) || has_caught_up(i)) {
             if (founds(i)) ++foundings;
             if (founds(i) && !all_knew_founding) excused = written; // two founders merge later
             mark_as_whole(i);
-            if (x.at == stage::taking)
-                x.at = flaw == fault::publishes_before_the_disk ? stage::whole : stage::saving_mark;
+            x.at = stage::saving_mark;
+            if (flaw == fault::publishes_before_the_disk) become_whole(i);
         }
         x.was_probed |= x.at != stage::saving_mark;
+    }
+    bool is_being_taken(std::size_t i) const {
+        std::size_t listed = 0;
+        for (std::size_t j = 0; j < nodes; ++j) listed += at[i].known.stay_of(j) != 0;
+        return listed > size_of(holders(i));
     }
     void look(std::size_t i) {
         auto& x = at[i];
@@ -228,12 +227,13 @@ struct model {
         if (x.holds && x.at == stage::absent) {
             x.at = stage::taking;
             x.was_probed = false;
+            x.is_shard = true;
         } else if (x.at == stage::dropping) {
             secure(i);
         } else if ((x.at == stage::taking || x.at == stage::whole) && x.known.stay_of(i)) {
-            x.saw_successors = size_of(wanted[i] & holders(i)) >= k;
-            bool const leaves = !is_wanted && (x.saw_successors || flaw == fault::leaves_before_others_are_whole);
-            if (x.at == stage::taking || leaves) probe(i);
+            bool const has_successors = size_of(wanted[i] & holders(i)) >= k;
+            bool const leaves = !is_wanted && (has_successors || flaw == fault::leaves_before_others_are_whole);
+            if (x.at == stage::taking || leaves || is_being_taken(i)) probe(i);
             if (leaves && x.at != stage::saving_mark) x.at = stage::dropping;
         }
         publish(i);
@@ -260,10 +260,9 @@ struct model {
         if (!x.ticket && flaw != fault::counts_old_answers) x.keepers = 0;
         if (!x.ticket) x.ticket = ++clock;
         if (size_of(x.keepers & ~x.known.removed) + (flaw == fault::one_answer_less) < k) return;
-        if (x.saw_successors && !(whole_disks() & ~bit(i))) note(gap::last_whole_copy_leaves);
         ++drops;
         give_up_drop(i);
-        x.holds = false;
+        x.holds = x.is_shard = x.is_whole_shard = false;
         x.copy = 0;
         x.linked = {};
         x.known.stay[i] = {++clock, 0};
@@ -279,6 +278,8 @@ struct model {
             if (m.from > m.to) return;
             x.ticket = 0; // the greater id gives way
         }
+        auto const lets_it_answer = x.is_shard ? fault::answers_while_taking : fault::answers_before_its_first_look;
+        if (!x.is_whole_shard && flaw != lets_it_answer) return;
         auto const has = flaw == fault::answers_from_memory ? x.copy : disk[m.to].copy;
         if (!(m.sender.copy & ~has)) send({kind::kept, m.to, m.from, {}, 0, m.ticket});
     }
@@ -305,7 +306,8 @@ struct model {
         if (m.is == kind::keep) answer(m);
         if (m.is == kind::kept && (m.ticket == x.ticket || flaw == fault::counts_old_answers)) x.keepers |= bit(m.from);
         if (m.is != kind::entries) return;
-        x.linked[m.from] = process::heads{m.sender.copy, m.sender.known.stay_of(m.from)};
+        bool const knows_stay = x.known.stay_of(m.from) == m.sender.known.stay_of(m.from);
+        if (knows_stay || flaw == fault::links_before_it_knows_the_stay) x.linked[m.from] = m.sender.copy;
         if (!x.ticket || flaw == fault::takes_entries_while_dropping) x.copy |= m.part;
     }
     void tell_now(kind is, std::size_t i, std::size_t j, entry_set part = ~entry_set()) {
@@ -316,7 +318,7 @@ struct model {
     // ---- disks and the operator
     void save(std::size_t i) {
         disk[i] = static_cast<file const&>(at[i]);
-        if (at[i].at == stage::saving_mark) at[i].at = stage::whole;
+        if (at[i].at == stage::saving_mark) become_whole(i);
     }
     void crash(std::size_t i) {
         at[i] = {};
@@ -373,10 +375,10 @@ struct model {
     /// The faults end, and all nodes want the same holders.
     void come_to_rest(node_set placement) {
         wanted.fill(placement);
-        for (int round = 0; round < 30 && result == outcome::fine; ++round) {
+        for (int round = 0; round < 40 && result == outcome::fine; ++round) {
             for (std::size_t i = 0; i < nodes; ++i) {
                 if (!(members & bit(i))) continue;
-                if (round % 4 == 3) give_up_drop(i);            // its deadline
+                if (round % 5 == 4) give_up_drop(i);            // its deadline
                 at[i].known.removed = bit(nodes) - 1 - members; // an old file may have undone a removal
                 if (round > 5) refound(i);
                 look(i);
@@ -395,11 +397,6 @@ struct model {
             if (members_that(is_done) == members) return;
         }
         if (result == outcome::fine) result = outcome::never_rests;
-    }
-    /// True if a known gap can have caused the result. None excuses too few copies.
-    bool is_explained() const {
-        if (result == outcome::serves_a_part) return has_met(gap::mark_of_a_former_stay);
-        return result == outcome::never_rests && (gaps & ~bit(std::size_t(gap::mark_of_a_former_stay)));
     }
 };
 
@@ -448,34 +445,29 @@ model walk(std::uint64_t seed, fault flaw) {
 void walk_seeds(std::uint64_t count) {
     char const* const text = std::getenv("DUNLIN_SEED");
     std::uint64_t const first = text && *text ? std::strtoull(text, nullptr, 0) : 1;
-    std::uint64_t drops = 0, refoundings = 0, with_gaps = 0;
+    std::uint64_t drops = 0, refoundings = 0;
     for (auto seed = first; seed < first + count; ++seed) {
         auto const m = walk(seed, fault::none);
-        ASSERT_TRUE(m.result == outcome::fine || m.is_explained())
-            << "outcome " << int(m.result) << ", DUNLIN_SEED=" << seed;
-        drops += m.drops, refoundings += m.refoundings, with_gaps += m.gaps != 0;
+        ASSERT_EQ(m.result, outcome::fine) << "DUNLIN_SEED=" << seed;
+        drops += m.drops, refoundings += m.refoundings;
     }
     EXPECT_GT(drops, count);
     EXPECT_GT(refoundings, count / 200);
-    EXPECT_LT(with_gaps, count / 40) << "the gaps would excuse too much";
 }
 
-TEST(shard_model, keeps_its_promises_outside_the_known_gaps) { walk_seeds(3000); }
-TEST(heavy_shard_model, keeps_its_promises_outside_the_known_gaps) { walk_seeds(40'000); }
+TEST(shard_model, keeps_its_promises) { walk_seeds(3000); }
+TEST(heavy_shard_model, keeps_its_promises) { walk_seeds(40'000); }
 
 /// The seeds are fixed, because some faults show only in about one of a thousand walks.
 TEST(shard_model, needs_each_rule) {
     constexpr std::uint64_t walks_max = 20'000;
-    for (int f = 1; f < int(fault::end); ++f) {
-        auto const finds = [&](model const& m) { return m.result != outcome::fine && !m.gaps; };
+    for (int f = 1; f <= int(fault::never_refounds); ++f) {
         std::uint64_t seed = 1;
-        while (seed < walks_max && !finds(walk(seed, fault(f)))) ++seed;
+        while (seed < walks_max && walk(seed, fault(f)).result == outcome::fine) ++seed;
         EXPECT_LT(seed, walks_max) << "no walk finds fault " << f;
         RecordProperty("fault_" + std::to_string(f), int(seed));
     }
 }
-
-// The known gaps. When the product closes one, change the rule in the model, expect `fine`, and take it out of `gap`.
 
 /// Node i wants the shard, lists itself, and exchanges rosters with those nodes.
 void begin_taking(model& m, std::size_t i, std::initializer_list<std::size_t> tells) {
@@ -494,57 +486,88 @@ void hand_over(model& m, std::size_t i, std::size_t to) {
     m.look(i);
 }
 
-TEST(shard_model, gap_a_node_trusts_the_mark_that_a_peer_made_in_a_former_stay) {
-    model m(4, 2);
+/// The order is fine with all rules, and breaks a promise with the fault.
+void expect_need(fault flaw, outcome broken, std::size_t nodes, std::size_t copies, void (*order)(model&)) {
+    for (auto const f : {fault::none, flaw}) {
+        model m(nodes, copies, f);
+        order(m);
+        EXPECT_EQ(m.result, f == flaw ? broken : outcome::fine) << "with fault " << int(f);
+    }
+}
+
+/// Node 0 drops the shard and takes it again. Node 2 gets its old mark but not the write, and is then level with it.
+void meet_a_former_holder(model& m, bool knows_its_new_stay) {
     m.come_to_rest(0b0011);
     m.write(0);
-    m.come_to_rest(0b1010); // 0 drops the shard, but its mark stays in it
+    auto const old_roster = m.at[0].known;
+    m.come_to_rest(0b1010);
     begin_taking(m, 0, {1});
     begin_taking(m, 2, {0, 1});
+    if (!knows_its_new_stay) m.at[2].known.stay[0] = old_roster.stay[0];
     m.tell_now(kind::entries, 1, 2, m.written - 1); // the link breaks before the write arrives
     m.at[2].linked[1].reset();
     catch_up(m, 2, 0);
     m.check();
-    EXPECT_EQ(m.result, outcome::serves_a_part);
+    m.come_to_rest(0b0101);
 }
 
-TEST(shard_model, gap_a_node_erases_the_mark_of_a_holder_that_it_has_not_heard_of) {
-    model m(3, 1);
-    m.come_to_rest(0b001);
-    begin_taking(m, 1, {0});
-    begin_taking(m, 2, {0});
-    catch_up(m, 2, 0);
-    m.tell_now(kind::entries, 2, 0);
-    catch_up(m, 1, 0);
-    m.come_to_rest(0b100); // 2 takes calls, and does not look at its mark again
-    ASSERT_EQ(m.result, outcome::fine);
-    m.come_to_rest(0b001); // nobody can catch up with it
-    EXPECT_EQ(m.result, outcome::never_rests);
+TEST(shard_model, trusts_no_mark_that_a_peer_made_in_a_former_stay) {
+    expect_need(fault::trusts_a_peers_mark_of_another_stay, outcome::serves_a_part, 4, 2,
+                [](model& m) { meet_a_former_holder(m, true); });
 }
 
-TEST(shard_model, gap_the_last_whole_copy_leaves_on_the_answer_of_a_node_that_is_still_taking) {
-    model m(2, 1);
+TEST(shard_model, links_only_with_a_peer_whose_present_stay_it_knows) {
+    expect_need(fault::links_before_it_knows_the_stay, outcome::serves_a_part, 4, 2,
+                [](model& m) { meet_a_former_holder(m, false); });
+}
+
+TEST(shard_model, marks_again_if_a_node_that_had_not_heard_of_the_holder_erased_its_mark) {
+    expect_need(fault::never_marks_again, outcome::never_rests, 3, 1, [](model& m) {
+        m.come_to_rest(0b001);
+        begin_taking(m, 1, {0});
+        begin_taking(m, 2, {0});
+        catch_up(m, 2, 0);
+        m.tell_now(kind::entries, 2, 0);
+        catch_up(m, 1, 0);
+        m.come_to_rest(0b100);
+        ASSERT_EQ(m.result, outcome::fine);
+        m.come_to_rest(0b001); // 0 can catch up only with 2
+    });
+}
+
+/// Node 0 has the last whole copy, and wants to leave it to node 1, which has begun to take the shard again.
+void leave_to_a_node_that_is_taking(model& m, bool it_restarts) {
     m.come_to_rest(0b01);
     begin_taking(m, 1, {0});
     catch_up(m, 1, 0);
     m.tell_now(kind::roster, 1, 0); // the last that 0 hears of the record of 1
     hand_over(m, 1, 0);
     begin_taking(m, 1, {});
+    if (it_restarts) m.crash(1);
     hand_over(m, 0, 1);
     m.come_to_rest(0b10);
-    EXPECT_EQ(m.result, outcome::never_rests);
 }
 
-TEST(shard_model, gap_a_founder_gets_its_mark_back_from_a_peer_and_does_not_wait_for_its_disk) {
-    model m(3, 2);
-    for (std::size_t i = 0; i < 2; ++i) m.tell_now(kind::roster, 2, i), begin_taking(m, i, {0});
-    m.look(0), m.tell_now(kind::entries, 0, 1);
-    m.crash(0);
-    m.tell_now(kind::roster, 2, 0), m.tell_now(kind::entries, 1, 0);
-    m.look(0), m.look(0), m.tell_now(kind::roster, 0, 2);
-    for (std::size_t i = 0; i < 2; ++i) m.crash(i), m.tell_now(kind::roster, 2, i);
-    m.come_to_rest(0b011);
-    EXPECT_EQ(m.result, outcome::never_rests);
+TEST(shard_model, answers_no_keep_while_it_is_taking) {
+    expect_need(fault::answers_while_taking, outcome::never_rests, 2, 1,
+                [](model& m) { leave_to_a_node_that_is_taking(m, false); });
+}
+
+TEST(shard_model, answers_no_keep_before_its_first_look) {
+    expect_need(fault::answers_before_its_first_look, outcome::never_rests, 2, 1,
+                [](model& m) { leave_to_a_node_that_is_taking(m, true); });
+}
+
+TEST(shard_model, waits_for_the_disk_also_if_a_founder_gets_its_mark_back_from_a_peer) {
+    expect_need(fault::saves_only_a_new_mark, outcome::never_rests, 3, 2, [](model& m) {
+        for (std::size_t i = 0; i < 2; ++i) m.tell_now(kind::roster, 2, i), begin_taking(m, i, {0});
+        m.look(0), m.tell_now(kind::entries, 0, 1);
+        m.crash(0);
+        m.tell_now(kind::roster, 2, 0), m.tell_now(kind::entries, 1, 0);
+        m.look(0), m.look(0), m.tell_now(kind::roster, 0, 2);
+        for (std::size_t i = 0; i < 2; ++i) m.crash(i), m.tell_now(kind::roster, 2, i);
+        m.come_to_rest(0b011);
+    });
 }
 
 } // namespace
