@@ -27,16 +27,20 @@ int backup(call const& c) {
     catch_interrupts();
     auto const& path = c.words[1];
     if (path == "-") throw wrong_arguments{"a backup needs a file, and cannot go to standard output"};
-    auto node = c.connect();
     std::optional<dunlin::backup_writer> file;
-    dunlin::backup_head head;
+    dunlin::backup_head head; // with the size of all parts
     {
         progress shown;
-        std::uint64_t written = 0;
-        head = fetch_snapshot(node, [&](dunlin::bytes_view piece, dunlin::backup_head const& of) {
-            if (!file) file.emplace(path, of);
+        std::uint64_t written = 0; // of the present part
+        auto const take = [&](dunlin::bytes_view piece, dunlin::backup_head const& of) {
+            if (!written) file ? file->begin_next_part(of) : void(file.emplace(path, of));
             file->add(piece);
             shown.show("copying the data file", double(written += piece.size()) / double(of.bytes));
+        };
+        parts_of_cluster(c.words[0], c.key)(take, [&](dunlin::backup_head const& part) {
+            if (!head.bytes) head.made = part.made;
+            head.bytes += std::exchange(written, 0);
+            return true;
         });
         file.value().finish();
     }
@@ -48,19 +52,21 @@ int backup(call const& c) {
 int verify_backup(call const& c) {
     catch_interrupts();
     auto const& path = c.words[0];
-    private_folder const folder;
-    auto const database = folder.file("copy");
-    auto const head = unpack_backup(path, database);
-    check_pages(path, database);
+    dunlin::backup_head head;                                            // with the size of all parts
     std::map<std::pair<std::string, std::string>, std::uint64_t> counts; // by space and type
-    {
-        lone_node node(database, head.made);
+    each_copy(parts_of_backup(path), [&](std::string const& database, dunlin::backup_head const& part) {
+        bool const is_first = !head.bytes;
+        if (is_first) head.made = part.made;
+        head.bytes += part.bytes;
+        check_pages(path, database);
+        lone_node node(database, part.made);
         for (auto const& s : node.open_spaces())
-            node.each_object(s, nullptr, [&](dunlin::object const& o) {
-                if (o.shows() && !o.type->name.starts_with("dunlin")) ++counts[{s.name(), o.type->name}];
-            });
+            if (auto const name = provided_as(s.name(), part, is_first))
+                node.each_object(s, nullptr, [&](dunlin::object const& o) {
+                    if (o.shows() && !o.type->name.starts_with("dunlin")) ++counts[{*name, o.type->name}];
+                });
         node.require_sound();
-    }
+    });
     auto report = describe(path, head);
     auto& types = report["types"].emplace_array();
     table shown({"SPACE", "TYPE", "OBJECTS"});

@@ -66,9 +66,16 @@ void print_status(json::value const& s) {
             std::cout << name << ":" << std::string(9 - std::strlen(name), ' ') << shown_text(text) << "\n";
     std::cout << "\n";
     print_members(members_in(s));
+    auto const sharded = member_of(s, "sharded").is_object() ? s.at("sharded").get_object() : json::object();
+    table shards({"SHARDED SPACE", "SHARDS", "HERE", "MOVING", "TOO FEW COPIES", "UNREACHABLE"});
+    for (auto const& [name, one] : sharded)
+        shards.add({name, plain_text(one.at("shards")), plain_text(one.at("here")), plain_text(one.at("moving")),
+                    plain_text(one.at("too_few_copies")), plain_text(one.at("unreachable"))});
+    shards.print();
     table spaces({"SPACE", "SYNCED", "OBJECTS IN MEMORY", "MEMORY", "WITHHELD RIGHTS"});
     for (auto const& [name, one] : s.at("spaces").as_object()) {
         if (one.as_object().empty()) continue; // it has an executor of its own
+        if (sharded.contains(name.substr(0, name.rfind('#')))) continue;
         auto const withheld = member_of(one, "withheld");
         spaces.add({name, one.at("synced") == true ? "yes" : "no", plain_text(one.at("objects_in_memory")),
                     size_text(one.at("bytes_in_memory").to_number<std::uint64_t>()),

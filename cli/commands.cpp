@@ -36,12 +36,28 @@ bool is_file(std::string const& word) {
 }
 
 std::vector<command> const& commands() {
-    constexpr command_option space{"--space", "NAME", "another space than main"};
+    constexpr command_option space{"--space", "NAME", "another space than main, or a sharded space"};
     constexpr command_option type{"--type", "TYPE", "the type of the objects; CSV needs it"};
     // clang-format off
     static std::vector<command> const all{
         {"key new", "[FILE]", "makes a cluster key in FILE, or prints one", 0, 1, new_key, {},
          "Nobody else can read the file. It is never replaced."},
+        {"serve", "", "runs a node with the gateway and the inspector", 0, 0, serve,
+         {{"--types", "FILE", R"(JSON such as {"page": {"title": "string", "visits": "counter"}})"},
+          {"--index", "TYPE:A,B", "lets clients select by the field A and order by B; may be repeated"},
+          {"--sharded", "NAME", "takes a share of this sharded space; also NAME:SHARDS:COPIES"},
+          {"--http", "ADDRESS", "where the gateway listens; the default is 127.0.0.1:8080"},
+          {"--token-file", "FILE", "clients need one of the secrets in this file"},
+          {"--read-token-file", "FILE", "secrets that allow only reading"},
+          {"--tls-certificate", "FILE", "the certificate with its chain, in PEM format"},
+          {"--tls-key", "FILE", "its private key"},
+          {"--behind-tls-proxy", nullptr, "clients come only through a proxy that speaks TLS"},
+          {"--host", "NAME", "a name under which clients reach the gateway; may be repeated"},
+          {"--origin", "URL", "lets the web pages of this site use the gateway; may be repeated"},
+          {"--decisions", nullptr, "serves claims, sequences and stock"},
+          {"--jobs", nullptr, "lets clients push, retry and cancel jobs"}},
+         "DUNLIN_DATA, DUNLIN_LISTEN, DUNLIN_JOIN and the other variables set up the node. Without DUNLIN_DATA, it\n"
+         "keeps everything in memory. It holds all spaces of the cluster, and stops on SIGTERM or Ctrl-C."},
         {"status", "ADDRESS", "links, spaces, keys and alarms of a node", 1, 1, status,
          {{"--quick", nullptr, "without the digest, which reads all objects; the default on a terminal"},
           {"--digest", nullptr, "with the digest, also on a terminal"}}},
@@ -56,10 +72,10 @@ std::vector<command> const& commands() {
         {"count", "ADDRESS TYPE [PREFIX]", "how many objects there are", 2, 3, count, {space}},
         {"du", "ADDRESS [TYPE]", "the largest types and objects", 1, 2, sizes,
          {space, {"--limit", "N", "so many objects, up to 100; the default is 10"}}},
-        {"get", "ADDRESS TYPE KEY", "an object, as that node sees it", 3, 3, get},
-        {"watch", "ADDRESS TYPE KEY", "the same, and again after each change, until Ctrl-C", 3, 3, watch},
+        {"get", "ADDRESS TYPE KEY", "an object, as that node sees it", 3, 3, get, {space}},
+        {"watch", "ADDRESS TYPE KEY", "the same, and again after each change, until Ctrl-C", 3, 3, watch, {space}},
         {"set", "ADDRESS TYPE KEY PATH OPERATION [VALUE]", "changes an object, and prints it when that is saved",
-         4, 10'000, set, {},
+         4, 10'000, set, {space},
          "PATH is a field, or a field and keys below it: score, bag/sword. VALUE is JSON if the field takes that, and\n"
          "otherwise a string. After a comma follows the next change: all are made together, or none.\n"
          "Put options first, because all behind KEY is a change.\n"
@@ -70,7 +86,8 @@ std::vector<command> const& commands() {
          {{"--timeout", "SECONDS", "stops waiting after this time, while the purge goes on; the default is 600"},
           {"--follow", nullptr, "waits for the last purge, and begins no new one"}},
          "The exit status is 3 if something remains that a purge cannot reach."},
-        {"backup", "ADDRESS FILE", "copies the data of a running node to FILE on this machine", 2, 2, backup},
+        {"backup", "ADDRESS FILE", "copies the data of a running node to FILE on this machine", 2, 2, backup, {},
+         "Shards that this node lacks come from other members, so this machine must reach them too."},
         {"verify", "ADDRESS or FILE", "compares a node with its peers, or checks a backup", 1, 1,
          [](call const& c) { return is_file(c.words[0]) ? verify_backup(c) : verify(c.words[0], c.key); }, {},
          "The exit status is 3 if the nodes differ."},

@@ -74,6 +74,8 @@ int verify_backup(call const& c);
 int restore(call const& c);
 int export_objects(call const& c);
 int import_objects(call const& c);
+// serve.cpp
+int serve(call const& c);
 // completion.cpp
 int completion(call const& c);
 

@@ -9,41 +9,6 @@
 
 namespace cli {
 
-namespace {
-template <class Read> dunlin::backup_head write_database(std::string const& to, Read read) {
-    std::ofstream out(to, std::ios::binary);
-    progress shown;
-    std::uint64_t written = 0;
-    auto const require_written = [&] {
-        if (out) return;
-        throw std::runtime_error("'" + to + "' cannot be written: " + std::generic_category().message(errno) +
-                                 "; that folder needs room for the whole data file");
-    };
-    auto const head = read([&](dunlin::bytes_view piece, dunlin::backup_head const& of) {
-        out.write(piece.data(), std::streamsize(piece.size()));
-        require_written();
-        shown.show("copying the data file", double(written += piece.size()) / double(of.bytes));
-    });
-    out.close();
-    require_written();
-    std::filesystem::permissions(to, std::filesystem::perms::owner_read | std::filesystem::perms::owner_write);
-    return head;
-}
-} // namespace
-
-dunlin::backup_head fetch_snapshot(connection& node, piece_taker const& take) {
-    auto const made = node.json({"backup"});
-    dunlin::backup_head const head{made.at("bytes").to_number<std::uint64_t>(),
-                                   std::chrono::milliseconds(made.at("time").to_number<std::int64_t>())};
-    for (std::uint64_t got = 0; got < head.bytes;) {
-        auto const piece = node.text({"backup", plain_text(made.at("id")), std::to_string(got)});
-        if (piece.empty()) throw std::runtime_error(node.address() + ": the node has sent less than it had announced");
-        take(piece, head);
-        got += piece.size();
-    }
-    return head;
-}
-
 private_folder::private_folder()
     : private_folder([] {
           auto const* const set = std::getenv("TMPDIR");
@@ -75,12 +40,37 @@ void put_in_place(std::string const& from, std::string const& to) {
     dunlin::sync_folder_with(to);
 }
 
-dunlin::backup_head unpack_backup(std::string const& backup, std::string const& to) {
-    return write_database(to, [&](piece_taker const& take) { return dunlin::read_backup(backup, take); });
+void copy_parts(part_reader const& source, std::function<std::string()> const& place,
+                std::function<bool(std::string const&, dunlin::backup_head const&)> const& use) {
+    std::string path;
+    std::ofstream out;
+    std::optional<progress> shown;
+    auto const require_written = [&] {
+        if (out) return;
+        throw std::runtime_error("'" + path + "' cannot be written: " + std::generic_category().message(errno) +
+                                 "; that folder needs room for the whole data file");
+    };
+    auto const take = [&](dunlin::bytes_view piece, dunlin::backup_head const& of) {
+        if (!shown) out.open(path = place(), std::ios::binary), shown.emplace();
+        out.write(piece.data(), std::streamsize(piece.size()));
+        require_written();
+        shown->show("copying the data file", double(out.tellp()) / double(of.bytes));
+    };
+    source(take, [&](dunlin::backup_head const& head) {
+        shown.reset();
+        out.close();
+        require_written();
+        std::filesystem::permissions(path, std::filesystem::perms::owner_read | std::filesystem::perms::owner_write);
+        return use(path, head);
+    });
 }
 
-dunlin::backup_head copy_data_file(connection& node, std::string const& to) {
-    return write_database(to, [&](piece_taker const& take) { return fetch_snapshot(node, take); });
+void each_copy(part_reader const& source,
+               std::function<void(std::string const&, dunlin::backup_head const&)> const& use) {
+    std::optional<private_folder> folder;
+    copy_parts(
+        source, [&] { return folder.emplace().file("copy"); },
+        [&](std::string const& database, dunlin::backup_head const& head) { return use(database, head), true; });
 }
 
 struct lone_node::world final : dunlin::clock {

@@ -1,17 +1,13 @@
 // Copy: a private copy of a data file, taken from a backup or from a running node, and a node without links on it.
 #pragma once
 #include "commands.hpp"
+#include "parts.hpp"
 #include "terminal.hpp"
 #include <boost/asio/io_context.hpp>
-#include <dunlin/lib/backup/backup_file.hpp>
 #include <dunlin/lib/node/node_body.hpp>
 #include <filesystem>
 
 namespace cli {
-
-using piece_taker = std::function<void(dunlin::bytes_view, dunlin::backup_head const&)>;
-/// Passes the database file of a running node to `take`, piece by piece.
-dunlin::backup_head fetch_snapshot(connection& node, piece_taker const& take);
 
 /// A folder that only this user can read. The destructor deletes it with its files.
 class private_folder {
@@ -30,9 +26,13 @@ public:
 /// Syncs a finished file of a private folder, and gives it a path where nothing is.
 void put_in_place(std::string const& from, std::string const& to);
 
-/// Both write the database to the new file `to`.
-dunlin::backup_head unpack_backup(std::string const& backup, std::string const& to);
-dunlin::backup_head copy_data_file(connection& node, std::string const& to);
+/// Writes each part of the source in turn to a file that `place` names, and then calls `use`, and stops if that returns
+/// false.
+void copy_parts(part_reader const& source, std::function<std::string()> const& place,
+                std::function<bool(std::string const& database, dunlin::backup_head const&)> const& use);
+/// The same for a `use` that only reads. The files are in TMPDIR.
+void each_copy(part_reader const& source,
+               std::function<void(std::string const& database, dunlin::backup_head const&)> const& use);
 
 /// A node that neither listens nor joins. It runs only inside of the functions that wait.
 class lone_node {

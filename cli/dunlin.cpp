@@ -130,8 +130,9 @@ void complete_arguments(command const& of, std::vector<std::string>& words) {
                                                                                !looks_like_address(words[0]));
     if (of.takes_address() && !address.empty() && lacks_address) words.insert(words.begin(), address);
     if (words.size() < of.least || words.size() > of.most)
-        throw wrong_arguments{"'" + (of.name == "key new" ? "key' takes new " : of.name + "' takes ") + of.arguments +
-                              ", and got " + (given.empty() ? "nothing" : given)};
+        throw wrong_arguments{"'" + (of.name == "key new" ? "key' takes new " : of.name + "' takes ") +
+                              (of.most ? of.arguments : "only options") + ", and got " +
+                              (given.empty() ? "nothing" : given)};
 }
 
 int run(std::vector<std::string> words) {

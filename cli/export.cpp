@@ -50,6 +50,10 @@ class exporter {
     std::ostream& out_;
     bool const is_csv_;
     std::optional<connection> source_;
+    std::string const space_ = call_.option("--space", is_csv_ ? "main" : ""), type_ = call_.option("--type");
+    bool has_space_ = false, has_type_ = type_.empty();
+    std::map<std::pair<std::string, std::string>, std::optional<dunlin::struct_shapes>> declared_; // by space and type
+    std::vector<field_shape> columns_;                                                             // of a CSV file
     std::uint64_t written_ = 0;
 
     void write(std::string const& line) {
@@ -58,18 +62,35 @@ class exporter {
     }
 
     /// The program of a running node knows the order of the fields, and which are times.
-    dunlin::struct_shapes shapes_of(dunlin::space const& in, dunlin::object_type const& type) {
-        if (source_ && !source_->ask({"fields", in.name(), type.name}).failed)
-            return ask_fields(*source_, in.name(), type.name);
-        return dunlin::shapes_of(in.body()->types().registry, *type.ops);
+    dunlin::struct_shapes shapes_of(dunlin::space const& in, std::string const& space,
+                                    dunlin::object_type const& type) {
+        auto const [it, is_new] = declared_.try_emplace({space, type.name});
+        if (is_new && source_ && !source_->ask({"fields", space, type.name}).failed)
+            it->second = ask_fields(*source_, space, type.name);
+        auto all = dunlin::shapes_of(in.body()->types().registry, *type.ops);
+        for (auto [name, fields] : it->second.value_or(dunlin::struct_shapes())) {
+            for (auto const& f : all[name]) // one shard may have a field that the others lack
+                if (!std::ranges::count(fields, f.name, &field_shape::name)) fields.push_back(f);
+            all[name] = std::move(fields);
+        }
+        return all;
     }
 
-    void write_type(lone_node& node, dunlin::space const& in, std::string const& name) {
+    /// The first shard decides the columns.
+    void set_columns(std::vector<field_shape>& fields) {
+        if (columns_.empty()) write(header_line(columns_ = fields));
+        for (auto const& f : fields)
+            if (!std::ranges::count(columns_, f.name, &field_shape::name))
+                throw std::runtime_error("only some shards have the field '" + f.name + "'; export as JSON Lines");
+        fields = columns_;
+    }
+
+    void write_type(lone_node& node, dunlin::space const& in, std::string const& space, std::string const& name) {
         auto& type = in.body()->types().registry.named(name);
-        auto const shapes = shapes_of(in, type);
+        auto const shapes = shapes_of(in, space, type);
         auto fields = shapes.at(name);
         std::erase_if(fields, [](field_shape const& f) { return !dunlin::is_lasting(f.kind); });
-        if (is_csv_) write(header_line(fields));
+        if (is_csv_) set_columns(fields);
         node.each_object(in, &type, [&](dunlin::object const& o) {
             if (!o.shows()) return;
             json::object value;
@@ -78,7 +99,7 @@ class exporter {
             ++written_;
             if (is_csv_) return write(csv_line(o.key, fields, value));
             json::object line;
-            if (in.name() != "main") line["space"] = in.name();
+            if (space != "main") line["space"] = space;
             line["type"] = name;
             line["key"] = o.key;
             line["value"] = std::move(value);
@@ -86,34 +107,41 @@ class exporter {
         });
     }
 
-public:
-    exporter(call const& c, std::ostream& out, bool is_csv) : call_(c), out_(out), is_csv_(is_csv) {}
-
-    std::uint64_t run() {
-        private_folder const folder;
-        auto const database = folder.file("copy");
-        if (!is_file(call_.words[0])) source_.emplace(call_.words[0], call_.key);
-        auto const head = source_ ? copy_data_file(*source_, database) : unpack_backup(call_.words[0], database);
-        lone_node node(database, head.made);
-        auto const space = call_.option("--space", is_csv_ ? "main" : ""), type = call_.option("--type");
-        bool has_space = false, has_type = type.empty();
+    void write_part(std::string const& database, dunlin::backup_head const& part, bool is_first) {
+        lone_node node(database, part.made);
+        has_space_ = has_space_ || part.sharded.contains(space_);
         for (auto const& in : node.open_spaces()) {
-            if (in.name().starts_with("dunlin") || (!space.empty() && in.name() != space)) continue;
-            has_space = true;
+            auto const space = provided_as(in.name(), part, is_first);
+            if (!space || space->starts_with("dunlin") || (!space_.empty() && space != space_)) continue;
+            has_space_ = true;
             std::set<std::string> names;
             in.body()->types().registry.kinds().each(
                 [&](std::string const& name, auto&, auto&) { names.insert(name); });
             for (auto const& name : names) {
-                if (name.starts_with("dunlin") || (!type.empty() && name != type)) continue;
-                has_type = true;
-                write_type(node, in, name);
+                if (name.starts_with("dunlin") || (!type_.empty() && name != type_)) continue;
+                has_type_ = true;
+                write_type(node, in, *space, name);
             }
         }
-        if (!has_space) throw std::runtime_error("there is no space '" + space + "'; `dunlin status` lists the spaces");
-        if (!has_type)
-            throw std::runtime_error("no object of the type '" + type +
-                                     "' was ever written; `dunlin ls` lists the types");
         node.require_sound();
+    }
+
+public:
+    exporter(call const& c, std::ostream& out, bool is_csv) : call_(c), out_(out), is_csv_(is_csv) {}
+
+    std::uint64_t run() {
+        auto const& from = call_.words[0];
+        if (!is_file(from)) source_.emplace(from, call_.key);
+        bool is_first = true;
+        each_copy(source_ ? parts_of_cluster(from, call_.key) : parts_of_backup(from),
+                  [&](std::string const& database, dunlin::backup_head const& part) {
+                      write_part(database, part, std::exchange(is_first, false));
+                  });
+        if (!has_space_)
+            throw std::runtime_error("there is no space '" + space_ + "'; `dunlin status` lists the spaces");
+        if (!has_type_)
+            throw std::runtime_error("no object of the type '" + type_ +
+                                     "' was ever written; `dunlin ls` lists the types");
         if (!out_.flush()) write("");
         return written_;
     }

@@ -21,6 +21,12 @@ struct object_name {
 
 std::string text_of(object_name const& o) { return o.address + ", " + dunlin::printable(o.type + " '" + o.key + "'"); }
 
+/// Older releases know only the questions without a space.
+std::vector<std::string> in_space(call const& c, std::vector<std::string> question) {
+    if (c.space() != "main") question.insert(question.begin() + 1, c.space());
+    return question;
+}
+
 /// Parses the word as JSON. If it is not valid JSON, it is taken as a string.
 boost::json::value value_of(std::string const& word) {
     boost::system::error_code no_json;
@@ -59,7 +65,7 @@ int print_new(dunlin::tool_reply answer, object_name const& o, char const* comma
 
 int get(call const& c) {
     object_name const o(c);
-    auto answer = c.connect().ask({"get", o.type, o.key});
+    auto answer = c.connect().ask(in_space(c, {"get", o.type, o.key}));
     if (answer.failed || answer.text != "null") return print(answer, text_of(o));
     std::cerr << "dunlin: " << o.address << ": " << dunlin::printable(o.type + " '" + o.key + "'")
               << " does not exist there\n";
@@ -73,9 +79,10 @@ int set(call const& c) {
     std::vector<std::string> question{"set", o.type, o.key, operations({c.words.begin() + 3, c.words.end()}, values)};
     question.push_back(dunlin::json_text(values));
     auto node = c.connect();
-    auto answer = node.ask(question);
+    auto answer = node.ask(in_space(c, question));
     question.pop_back(); // an older release takes only the JSON
-    if (answer.failed && (answer.text == dunlin::unknown_question || answer.text.starts_with("the question has")))
+    if (c.space() == "main" && answer.failed &&
+        (answer.text == dunlin::unknown_question || answer.text.starts_with("the question has")))
         answer = node.ask(question);
     return print_new(answer, o, "set");
 }
@@ -86,7 +93,7 @@ int erase(call const& c) {
 
 int watch(call const& c) {
     object_name const o(c);
-    std::vector<std::string> question{"watch", o.type, o.key, ""};
+    auto question = in_space(c, {"watch", o.type, o.key, ""});
     int status = 0;
     ask_on(o.address, c.key, question, [&](dunlin::tool_reply const& answer) {
         // An empty answer means that the object has not changed. Ask the same question again.

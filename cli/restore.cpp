@@ -6,12 +6,16 @@
 //   - The decisions keep their records, but have no voters. Their epoch grows, so tokens and sequences jump.
 //   - Jobs are paused.
 //   - The log is cut, because it does not show these rights. New peers then get the state.
+//   - Each further part (parts.hpp) becomes the file of another node, with only the shards that it provides. All shards
+//     count as founded, so none begins empty while its node is away.
 #include "copy.hpp"
 #include <boost/json.hpp>
 #include <dunlin/crdt/bounded_counter.hpp>
 #include <dunlin/lib/decide/pause.hpp>
 #include <dunlin/lib/decide/space_values.hpp>
 #include <dunlin/lib/node/file_purge.hpp>
+#include <dunlin/lib/shards/placement.hpp>
+#include <dunlin/lib/shards/shard_records.hpp>
 #include <dunlin/lib/store/store_file.hpp>
 #include <dunlin/net/system.hpp>
 #include <iostream>
@@ -21,7 +25,7 @@ namespace cli {
 namespace {
 using namespace dunlin;
 
-void leave_old_cluster(std::string const& database) {
+void leave_old_cluster(std::string const& database, std::uint64_t new_cluster, backup_head const& part, bool is_first) {
     store_options options;
     options.path = database;
     options.only_existing = true;
@@ -31,10 +35,10 @@ void leave_old_cluster(std::string const& database) {
     auto failed = file.open(options);
     if (!failed) failed = file.scan(found, summary);
     encoder id;
-    id.u(machine_chance().next() | 1);
+    id.u(new_cluster);
     std::vector<store_write> writes{meta_write{meta_cluster, id.take()}};
     for (auto const& [number, name] : found.names)
-        if (name == "dunlin")
+        if (name == "dunlin" || !provided_as(name, part, is_first))
             writes.emplace_back(name_write{name_kind::space, number, dropped_space_name(number, name)});
     if (!failed) failed = file.write_batch(machine_clock().wall_now().count(), writes).error;
     if (failed) throw std::runtime_error(failed.message());
@@ -104,15 +108,36 @@ void dismiss_voters(deciding::group_entry& group) {
     group.foundings.clear();
 }
 
-void found_new_cluster(std::string const& database) {
-    leave_old_cluster(database);
+void mark_restored_shards(lone_node& node, backup_head const& part) {
+    space const roster(node->body()->spaces().at("dunlin"), node->body());
+    for (auto const& [name, shards] : part.sharded) {
+        change_own<sharding::shards_entry>(node, roster, ("/" + name).c_str(), [count = shards.count](auto& e) {
+            e.count = count;
+            for (std::uint32_t k = 0; k < count; ++k) e.shards.insert(k);
+        });
+        for (auto const k : shards.whole) {
+            auto const shard = node->space(sharding::space_of_shard(name, k));
+            node.await([&](auto done) { shard.when_synced(done); });
+            change_own<sharding::whole_copies>(node, shard, "copies", [&](auto& e) {
+                e.stays.clear();
+                e.stays[hex_of(node->id())] = sharding::restored_stay;
+            });
+        }
+    }
+}
+
+void found_new_cluster(std::string const& database, std::uint64_t id, backup_head const& part, bool is_first) {
+    leave_old_cluster(database, id, part, is_first);
     lone_node node(database, std::nullopt);
     auto const closed = node->body()->closed_spaces();
     for (auto const& s : node.open_spaces()) {
         take_over_rights(node, s);
         if (s.name() == deciding::space_name) change_own<deciding::group_entry>(node, s, "group", dismiss_voters);
     }
-    change_own<deciding::pause_entry>(node, node->space("main"), deciding::pause_key, [](auto& e) { e.paused = true; });
+    mark_restored_shards(node, part);
+    if (is_first)
+        change_own<deciding::pause_entry>(node, node->space("main"), deciding::pause_key,
+                                          [](auto& e) { e.paused = true; });
     std::optional<std::string> problem;
     auto const purge = std::make_shared<file_purge>(
         *node->body(), [&](auto const& why, auto const&) { problem = why; }, 1);
@@ -122,6 +147,12 @@ void found_new_cluster(std::string const& database) {
     node.require_sound();
     for (auto const& [name, held] : closed) node.await([&](auto done) { node->space(name).close(done); });
     node.await([&](auto done) { node->stop(done); });
+}
+
+void require_free(std::string const& target) {
+    for (auto const& path : {target, target + "-wal", identity_file(target), target + ".repair"})
+        if (std::filesystem::exists(path))
+            throw std::runtime_error("'" + path + "' exists, and was not touched; restore into an empty folder");
 }
 } // namespace
 
@@ -133,27 +164,43 @@ int restore(call const& c) {
             "or --new-cluster, for the first node of a cluster of its own"};
     catch_interrupts();
     auto const& target = c.words[1];
-    for (auto const& path : {target, target + "-wal", identity_file(target), target + ".repair"})
-        if (std::filesystem::exists(path))
-            throw std::runtime_error("'" + path + "' exists, and was not touched; restore into an empty folder");
+    require_free(target);
     private_folder const folder(target + ".restoring-");
-    auto const database = folder.file("copy");
-    auto const head = unpack_backup(c.words[0], database);
-    if (is_new_cluster) {
-        found_new_cluster(database);
+    auto const cluster = machine_chance().next() | 1;
+    backup_head head;
+    std::vector<std::pair<std::string, std::string>> files; // each copy, and its target
+    auto const place = [&] { return folder.file(("copy" + std::to_string(files.size())).c_str()); };
+    copy_parts(parts_of_backup(c.words[0]), place, [&](std::string const& database, backup_head const& part) {
+        bool const is_first = files.empty();
+        if (is_first) head = part;
+        files.emplace_back(database, is_first ? target : target + "." + std::to_string(files.size() + 1));
+        require_free(files.back().second);
+        if (!is_new_cluster) return false;
+        found_new_cluster(database, cluster, part, is_first);
         if (std::filesystem::exists(database + "-wal"))
             throw std::runtime_error("the new file could not be closed; is the disk full?");
-        put_in_place(identity_file(database), identity_file(target)); // its rights belong to this identity
+        return true;
+    });
+    boost::json::array targets;
+    for (auto const& [database, to] : files) {
+        if (is_new_cluster)
+            put_in_place(identity_file(database), identity_file(to)); // its rights belong to this identity
+        put_in_place(database, to);
+        targets.emplace_back(json_name(to));
     }
-    put_in_place(database, target);
     std::cerr << "Restored the backup of " << time_text(head.made)
               << ". Start a node with DUNLIN_DATA=" << shown_text(target)
               << (is_new_cluster ? ", and without DUNLIN_JOIN. Then let the other nodes join it, with empty folders.\n"
                                    "Its jobs are paused until `dunlin jobs start`.\n"
                                  : ". It is a new member. If it replaces one, `dunlin remove` that.\n");
+    if (files.size() > 1)
+        std::cerr << "The shards are in " << files.size() << " files, up to " << shown_text(files.back().second)
+                  << ". Give each, with its .identity, to one of the nodes that join.\n";
     if (!c.wants_json) return 0;
-    return print_json(boost::json::object{
-        {"file", json_name(target)}, {"made", time_text(head.made)}, {"new_cluster", is_new_cluster}});
+    return print_json(boost::json::object{{"file", json_name(target)},
+                                          {"files", targets},
+                                          {"made", time_text(head.made)},
+                                          {"new_cluster", is_new_cluster}});
 }
 
 } // namespace cli

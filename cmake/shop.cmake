@@ -9,6 +9,6 @@ add_dependencies(long shop)
 
 dunlin_test(long operating_the_shop python3 -B ${PROJECT_SOURCE_DIR}/tests/shop/operating_test.py $<TARGET_FILE:shop>
   $<TARGET_FILE:dunlin>)
-dunlin_test(long deploy_files bash ${PROJECT_SOURCE_DIR}/tests/shop/deploy.sh $<TARGET_FILE:shop> $<TARGET_FILE:dunlin>)
+dunlin_test(long deploy_files bash ${PROJECT_SOURCE_DIR}/tests/shop/deploy.sh $<TARGET_FILE:dunlin>)
 set_tests_properties(deploy_files PROPERTIES SKIP_RETURN_CODE 77)
 add_dependencies(long dunlin)

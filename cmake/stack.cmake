@@ -5,7 +5,9 @@ dunlin_program(stack_service benchmarks/stack/service.cpp)
 target_link_libraries(stack_service PRIVATE dunlin_gateway)
 dunlin_program(spaces_node benchmarks/cluster/spaces_node.cpp)
 dunlin_program(decisions_node benchmarks/cluster/decisions_node.cpp)
-add_dependencies(long stack_service spaces_node decisions_node)
+dunlin_program(shards_node benchmarks/cluster/shards_node.cpp)
+target_link_libraries(shards_node PRIVATE dunlin_gateway)
+add_dependencies(long stack_service shards_node spaces_node decisions_node)
 
 # Only this competitor needs hiredis. Without it, the test compares the other two sides.
 find_path(hiredis_INCLUDE_DIR hiredis/async.h)
@@ -34,7 +36,8 @@ set(ahead tests_ahead)
 
 dunlin_test(long bench_stack /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmarks/stack/bench.py
   $<TARGET_FILE:stack_service> ${redis_side} --seconds 1 --rounds 1)
-dunlin_test(long bench_cluster /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmarks/cluster/cluster.py writes idle spaces
+dunlin_test(long bench_cluster /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmarks/cluster/cluster.py writes shards idle spaces
+  --shards-node $<TARGET_FILE:shards_node> --holders 6
   --service $<TARGET_FILE:stack_service> --spaces-node $<TARGET_FILE:spaces_node> --folder ${PROJECT_BINARY_DIR}
   --rows 3:200,3:max --seconds 1 --rounds 1 --nodes 5 --spaces 20 --wait 1 --window 1)
 set(short_decisions /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmarks/cluster/decisions.py --folder ${PROJECT_BINARY_DIR}

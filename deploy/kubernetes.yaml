@@ -1,45 +1,45 @@
-# Three nodes on Kubernetes, with the shop of examples/ as the program. docs/deploy.md has the steps.
+# Three nodes on Kubernetes. docs/deploy.md has the steps.
 apiVersion: v1
 kind: Service
 metadata:
-  name: shop-peers
+  name: dunlin-peers
 spec:
   clusterIP: None
   publishNotReadyAddresses: true # nodes find each other before they are ready
-  selector: {app: shop}
+  selector: {app: dunlin}
   ports: [{name: peers, port: 7700}]
 ---
 apiVersion: v1
 kind: Service
 metadata:
-  name: shop # for an ingress that speaks TLS
+  name: dunlin # for an ingress that speaks TLS
 spec:
-  selector: {app: shop}
+  selector: {app: dunlin}
   ports: [{name: http, port: 80, targetPort: http}]
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: shop
+  name: dunlin
 spec:
   maxUnavailable: 1 # decisions need two of three voters
   selector:
-    matchLabels: {app: shop}
+    matchLabels: {app: dunlin}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: shop
+  name: dunlin
 spec:
-  serviceName: shop-peers
+  serviceName: dunlin-peers
   replicas: 3
   podManagementPolicy: Parallel # a node that is being refilled or repaired must not keep the others from starting
   minReadySeconds: 10 # an update leaves each node time to take up its work
   selector:
-    matchLabels: {app: shop}
+    matchLabels: {app: dunlin}
   template:
     metadata:
-      labels: {app: shop}
+      labels: {app: dunlin}
     spec:
       terminationGracePeriodSeconds: 60
       securityContext:
@@ -52,11 +52,18 @@ spec:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
-                matchLabels: {app: shop}
+                matchLabels: {app: dunlin}
       containers:
-        - name: shop
-          image: registry.example.org/shop:1
-          command: [shop, "0.0.0.0:8080"]
+        - name: dunlin
+          image: registry.example.org/dunlin:1
+          command:
+            - dunlin
+            - serve
+            - --types=/types/types.json
+            - --token-file=/keys/tokens
+            - --http=0.0.0.0:8080
+            - --behind-tls-proxy
+            - --host=app.example.org
           ports:
             - {name: peers, containerPort: 7700}
             - {name: http, containerPort: 8080}
@@ -64,13 +71,13 @@ spec:
             - {name: DUNLIN_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: DUNLIN_DATA, value: /data/data.db}
             - {name: DUNLIN_LISTEN, value: "0.0.0.0:7700"}
-            - {name: DUNLIN_ANNOUNCE, value: "$(DUNLIN_NAME).shop-peers:7700"}
-            - {name: DUNLIN_JOIN, value: "shop-peers:7700"}
+            - {name: DUNLIN_ANNOUNCE, value: "$(DUNLIN_NAME).dunlin-peers:7700"}
+            - {name: DUNLIN_JOIN, value: "dunlin-peers:7700"}
             - {name: DUNLIN_KEY_FILE, value: /keys/cluster.key}
             - {name: SQLITE_TMPDIR, value: /data} # a purge needs room for a copy of the data file
-            - {name: SHOP_HOST, value: shop.example.org}
           volumeMounts:
             - {name: data, mountPath: /data}
+            - {name: types, mountPath: /types, readOnly: true}
             - {name: keys, mountPath: /keys, readOnly: true} # without subPath, so that a new key arrives
           startupProbe:
             httpGet: {path: /livez, port: http}
@@ -88,8 +95,10 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
       volumes:
+        - name: types
+          configMap: {name: dunlin-types}
         - name: keys
-          secret: {secretName: shop-keys, defaultMode: 288} # 0440
+          secret: {secretName: dunlin-keys, defaultMode: 288} # 0440
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -23,11 +23,6 @@ namespace dunlin {
 
 class any_ref;
 
-struct changed_object {
-    std::string key;     // empty: more objects changed than the watch can remember (1,024); call list() then
-    bool erased = false; // with an empty key: at least one object was erased, so list() no longer shows it
-};
-
 /// Reports the states of one object.
 class any_watch {
     struct state;

@@ -1,5 +1,6 @@
 #include "key_query.hpp"
 #include "call/any_waiter.hpp"
+#include "shards/shard_queries.hpp"
 #include "space/listing.hpp"
 
 namespace dunlin {
@@ -48,8 +49,10 @@ template <class Value, class F> call_start<Value> call_on_type(space const& in, 
 }
 } // namespace
 
-key_query::key_query(space in, struct_ops const& type) : space_(std::move(in)), type_(type.name()) {
-    space_.body()->type_of(type);
+any_io_executor query_scope::executor() const { return shards_ ? shards_->executor : space_.executor(); }
+
+key_query::key_query(query_scope in, struct_ops const& type) : scope_(std::move(in)), type_(type.name()) {
+    scope_.shards() ? sharding::declare(*scope_.shards(), type) : void(scope_.in().body()->type_of(type));
 }
 
 key_query key_query::prefix(std::string_view bytes) const {
@@ -77,6 +80,7 @@ key_query key_query::with_objects() const {
 }
 
 call_start<key_page> key_query::reading() const {
+    if (scope_.shards()) return sharding::listing(*scope_.shards(), {type_, prefix_, after_, with_objects_}, limit_);
     auto read = [range = key_range{prefix_, after_}, limit = limit_,
                  with_objects = with_objects_](auto const& body, object_type& type, auto const& answer) {
         auto const page = std::make_shared<key_page>();
@@ -90,10 +94,11 @@ call_start<key_page> key_query::reading() const {
         };
         walk_keys({body, &type, range, limit + 1, take, [=](error_code ec) { answer(ec, std::move(*page)); }});
     };
-    return call_on_type<key_page>(space_, type_, std::move(read));
+    return call_on_type<key_page>(scope_.in(), type_, std::move(read));
 }
 
 call_start<std::size_t> key_query::counting() const {
+    if (scope_.shards()) return sharding::counting(*scope_.shards(), {type_, prefix_, after_});
     auto count = [range = key_range{prefix_, after_}](auto const& body, object_type& type, auto const& answer) {
         auto const one_by_one = [=, &type] {
             auto const n = std::make_shared<std::size_t>();
@@ -109,7 +114,7 @@ call_start<std::size_t> key_query::counting() const {
             answer(ec || page.exact ? ec : node_errc::object_unknown, page.total);
         });
     };
-    return call_on_type<std::size_t>(space_, type_, std::move(count));
+    return call_on_type<std::size_t>(scope_.in(), type_, std::move(count));
 }
 
 } // namespace dunlin

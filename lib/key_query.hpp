@@ -14,6 +14,27 @@
 
 namespace dunlin {
 
+namespace sharding {
+struct address;
+}
+
+/// Where a query looks: in one space, or in all shards of a sharded space.
+class query_scope {
+public:
+    query_scope(space in) : space_(std::move(in)) {}
+    explicit query_scope(std::shared_ptr<sharding::address const> shards) : shards_(std::move(shards)) {}
+
+    /// Null for an ordinary space.
+    std::shared_ptr<sharding::address const> const& shards() const { return shards_; }
+    /// Empty for a sharded space.
+    space const& in() const { return space_; }
+    any_io_executor executor() const;
+
+private:
+    space space_;
+    std::shared_ptr<sharding::address const> shards_;
+};
+
 struct key_page {
     std::vector<std::string> keys;
     std::vector<std::string> objects; // as JSON, one for each key; only after with_objects()
@@ -26,8 +47,8 @@ public:
 
     ///@{
     /// objects_of::keys() and any_objects::keys() call these.
-    key_query(space in, struct_ops const& type);
-    key_query(space in, std::string type) : space_(std::move(in)), type_(std::move(type)) {}
+    key_query(query_scope in, struct_ops const& type);
+    key_query(query_scope in, std::string type) : scope_(std::move(in)), type_(std::move(type)) {}
     ///@}
 
     /// Only the keys that begin with these bytes.
@@ -50,7 +71,7 @@ public:
     }
 
 private:
-    space space_;
+    query_scope scope_;
     std::string type_, prefix_, after_;
     std::size_t limit_ = 100;
     bool with_objects_ = false;

@@ -84,6 +84,18 @@ public:
         zone_ = std::move(name);
         return *this;
     }
+    /// Nodes with the same name here keep their files on one disk. Together they count as one copy, and have one vote.
+    /// Default: each node has a disk of its own.
+    options& disk(std::string name) {
+        disk_ = std::move(name);
+        return *this;
+    }
+    /// Opens each space that another node holds, except shards. That suits a node for backups. Default: only those
+    /// that the program opens.
+    options& all_spaces(bool holds) {
+        all_spaces_ = holds;
+        return *this;
+    }
     /// At most so many bytes of past changes are kept, for peers that have missed them. Default 256 MiB.
     options& log_budget(std::size_t bytes) {
         log_budget_ = bytes;
@@ -108,10 +120,10 @@ public:
         return *this;
     }
 
-    /// Reads the variables DUNLIN_DATA, _LISTEN, _ANNOUNCE, _JOIN, _KEY_FILE, _NAME; _MEMORY, _NODE_MEMORY and
-    /// _LOG_BUDGET (bytes); _SYNC_DEADLINE and _SAVE_DELAY (milliseconds); _REMOVE_AFTER and _PRESENCE_TIMEOUT
-    /// (seconds); _DETECT_FAILURES and _RELEASE_AFTER_CRASH (0 or 1); and _VOTERS. Throws bad_option with the
-    /// variable's name.
+    /// Reads the variables DUNLIN_DATA, _LISTEN, _ANNOUNCE, _JOIN, _KEY_FILE, _NAME, _ZONE, _DISK; _MEMORY,
+    /// _NODE_MEMORY and _LOG_BUDGET (bytes); _SYNC_DEADLINE and _SAVE_DELAY (milliseconds); _REMOVE_AFTER and
+    /// _PRESENCE_TIMEOUT (seconds); _DETECT_FAILURES and _RELEASE_AFTER_CRASH (0 or 1); and _VOTERS. Throws bad_option
+    /// with the variable's name.
     static options from_env();
 
     ///@{
@@ -133,10 +145,12 @@ public:
     bool release_after_crash() const { return release_after_crash_; }
     std::size_t voters() const { return voters_; }
     std::string const& zone() const { return zone_; }
+    std::string const& disk() const { return disk_; }
+    bool all_spaces() const { return all_spaces_; }
     ///@}
 
 private:
-    std::string data_, listen_, announce_, key_file_, name_, zone_;
+    std::string data_, listen_, announce_, key_file_, name_, zone_, disk_;
     std::vector<std::string> join_;
     std::size_t memory_ = std::size_t(256) << 20, log_budget_ = std::size_t(256) << 20;
     std::chrono::milliseconds sync_deadline_{3000};
@@ -144,7 +158,7 @@ private:
     std::size_t node_memory_ = 0;
     std::chrono::milliseconds save_delay_{100};
     std::chrono::seconds presence_timeout_{90};
-    bool detect_failures_ = false, release_after_crash_ = false;
+    bool detect_failures_ = false, release_after_crash_ = false, all_spaces_ = false;
     std::size_t voters_ = 0;
 };
 

@@ -1,5 +1,8 @@
 #include "query.hpp"
+#include "../crdt/type/shown_value.hpp"
+#include "../net/explain.hpp"
 #include "call/refusal.hpp"
+#include "shards/shard_queries.hpp"
 #include "space/space_body.hpp"
 
 namespace dunlin {
@@ -22,15 +25,35 @@ std::shared_ptr<page_handler> asked_by(page_handler handler, any_io_executor to)
 }
 } // namespace
 
-query_body::query_body(dunlin::space s, struct_ops const& type, indexed_fields const& fields)
-    : space_(std::move(s)), index_(&body().features().indexes.of(body().type_of(type), fields)) {}
+indexed_field indexed_field_named(struct_ops const& type, std::string_view name) {
+    for (auto const& m : type.members())
+        if (m.name == name && std::string_view("iubdsy").find(shown_kind(*m.type)) != std::string_view::npos)
+            return {m.offset, m.number, m.type, nullptr};
+    throw boost::system::system_error(reworded_for_others(
+        node_errc::not_indexed, "'" + printable(type.name()) + "' has no field '" + printable(name) + "' with an order",
+        "this field cannot have an index"));
+}
 
-std::optional<index_page> query_body::local() const { return body().features().indexes.page(*index_, range_); }
+query_body::query_body(query_scope in, struct_ops const& type, indexed_fields const& fields) : scope_(std::move(in)) {
+    if (!scope_.shards()) {
+        index_ = &body().features().indexes.of(body().type_of(type), fields);
+        return;
+    }
+    sharding::declare(*scope_.shards(), type);
+    sharding::index_name name{type.name(), {}};
+    for (auto const& one : fields) name.fields.push_back(type.at_offset(one.offset).name);
+    name_ = std::make_shared<sharding::index_name>(std::move(name));
+}
+
+std::optional<index_page> query_body::local() const {
+    return index_ ? body().features().indexes.page(*index_, range_) : std::nullopt;
+}
 std::optional<std::size_t> query_body::rank(std::string_view key) const {
-    return body().features().indexes.rank(*index_, key, range_);
+    return index_ ? body().features().indexes.rank(*index_, key, range_) : std::nullopt;
 }
 
 call_start<index_page> query_body::reading() const {
+    if (name_) return sharding::reading(*scope_.shards(), *name_, range_);
     return [what = *this](auto who) { what.read(handler_of(std::move(who))); };
 }
 
@@ -38,7 +61,7 @@ call_start<std::optional<index_page>> query_body::next(std::shared_ptr<reported_
     return [what = *this, last = not_empty(last, "watch")](auto who) {
         auto handler = handler_of(std::move(who));
         if (std::exchange(last->waits, true))
-            return refuse_call(what.body().executor(), std::move(handler), second_next());
+            return refuse_call(what.scope_.executor(), std::move(handler), second_next());
         auto slot = boost::asio::get_associated_cancellation_slot(handler);
         auto answer = [last, h = std::move(handler)](boost::system::error_code ec, index_page p) mutable {
             last->waits = false;
@@ -47,13 +70,26 @@ call_start<std::optional<index_page>> query_body::next(std::shared_ptr<reported_
             if (ec == node_errc::stopped || ec == node_errc::closed) ec = {};
             std::move(h)(ec, std::move(rows));
         };
-        what.read_others({last, &last->page}, boost::asio::bind_cancellation_slot(slot, std::move(answer)));
+        page_handler bound = boost::asio::bind_cancellation_slot(slot, std::move(answer));
+        if (what.name_) return what.read_others_of_shards(last, std::move(bound));
+        what.read_others({last, &last->page}, std::move(bound));
     };
+}
+
+/// After an error, the next call begins a new watch.
+void query_body::read_others_of_shards(std::shared_ptr<reported_page> const& last, page_handler handler) const {
+    auto const asked = asked_by(std::move(handler), scope_.executor());
+    if (!last->of_shards) last->of_shards = std::make_shared<sharding::page_watch>(*scope_.shards(), *name_, range_);
+    last->of_shards->await_other(last->page, [asked, &reported = *last](boost::system::error_code ec, index_page p) {
+        if (!*asked) return; // otherwise the handler keeps `reported` alive
+        ec ? reported.of_shards.reset() : void(reported.page = p);
+        std::move (*asked)(ec, std::move(p));
+    });
 }
 
 void query_body::read(page_handler handler) const {
     auto asked = asked_by(std::move(handler), body().executor());
-    space_.when_synced([what = *this, asked](boost::system::error_code failed) {
+    scope_.in().when_synced([what = *this, asked](boost::system::error_code failed) {
         if (!*asked) return;
         if (failed) return std::move(*asked)(failed, index_page());
         what.body().features().indexes.read(*what.index_, what.range_, 0, std::move(*asked));
@@ -66,7 +102,7 @@ void query_body::read(page_handler handler) const {
 void query_body::read_others(std::shared_ptr<index_page> last, page_handler handler) const {
     auto slot = boost::asio::get_associated_cancellation_slot(handler);
     auto asked = asked_by(std::move(handler), body().executor());
-    space_.when_synced([what = *this, last, slot, asked](boost::system::error_code failed) {
+    scope_.in().when_synced([what = *this, last, slot, asked](boost::system::error_code failed) {
         if (!*asked) return;
         if (failed) return std::move(*asked)(failed, index_page());
         auto looked = [what, last, asked](boost::system::error_code ec, index_page p) {

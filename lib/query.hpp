@@ -20,6 +20,7 @@
 //             the index after a change of an object.
 // Bounds      A page has at most 10,000 rows, and 100 if you set no limit.
 // Errors      A query fails with memory_full if the index needs more than half of options().memory.
+// Shards      In a sharded space, a query merges the rows of all shards. local() and rank() return nothing there.
 // Threads     Use it on the executor of the space.
 #pragma once
 #include "../crdt/indexed.hpp"
@@ -73,20 +74,27 @@ public:
     friend bool operator==(ranking const& a, ranking const& b) { return a.rows_ == b.rows_; }
 };
 
+namespace sharding {
+struct index_name;
+class page_watch;
+} // namespace sharding
+
 /// The page that the watch of a query returned last.
 struct reported_page {
     index_page page;
     bool waits = false;
+    std::shared_ptr<sharding::page_watch> of_shards{};
 };
 
 /// The part of a query that does not depend on its types.
 class query_body {
-    space space_;
-    field_index* index_;
+    query_scope scope_;
+    field_index* index_ = nullptr;                     // in an ordinary space
+    std::shared_ptr<sharding::index_name const> name_; // in a sharded one
     index_range range_;
 
 public:
-    query_body(space s, struct_ops const& type, indexed_fields const& fields);
+    query_body(query_scope in, struct_ops const& type, indexed_fields const& fields);
     index_range& range() { return range_; }
     index_range const& range() const { return range_; }
     std::optional<index_page> local() const;
@@ -95,10 +103,11 @@ public:
     call_start<std::optional<index_page>> next(std::shared_ptr<reported_page> const& last) const;
 
 private:
-    space_body& body() const { return *space_.body(); }
+    space_body& body() const { return *scope_.in().body(); }
     void read(page_handler handler) const;
     /// Waits for rows that differ from `last`.
     void read_others(std::shared_ptr<index_page> last, page_handler handler) const;
+    void read_others_of_shards(std::shared_ptr<reported_page> const& last, page_handler handler) const;
 };
 
 template <class V> class query_watch {
@@ -192,6 +201,9 @@ template <class T, class F> indexed_field indexed_field_of(indexed<F> T::*member
     return {at, known.number, known.type, put};
 }
 
+/// The same by the name of the field. Throws not_indexed if the type has no such field, or its values have no order.
+indexed_field indexed_field_named(struct_ops const& type, std::string_view name);
+
 template <class T, class F> class selection;
 
 /// The objects of a type that have given values in some of their fields.
@@ -201,8 +213,8 @@ template <class T> class object_group {
     std::string values_; // see index_range::group
 
 protected:
-    space space_;
-    explicit object_group(space s) : space_(std::move(s)) {}
+    query_scope scope_;
+    explicit object_group(query_scope in) : scope_(std::move(in)) {}
 
 public:
     ///@{
@@ -210,7 +222,7 @@ public:
     template <class F> query<T, F> order_by(indexed<F> T::* member, order by = ascending) const {
         auto fields = fields_;
         fields.push_back(indexed_field_of(member));
-        query_body what(space_, struct_of<T>(), fields);
+        query_body what(scope_, struct_of<T>(), fields);
         what.range().group = values_;
         what.range().descending = by == descending;
         return query<T, F>(std::move(what));
@@ -252,13 +264,14 @@ public:
 /// The objects of a type in a space.
 template <class T> class objects_of : public object_group<T> {
 public:
-    explicit objects_of(space s) : object_group<T>(std::move(s)) {}
+    explicit objects_of(query_scope in) : object_group<T>(std::move(in)) {}
 
     /// Their keys in order, see key_query.hpp. It needs no indexed field.
-    key_query keys() const { return key_query(this->space_, struct_of<T>()); }
+    key_query keys() const { return key_query(this->scope_, struct_of<T>()); }
 };
 
 template <class T> objects_of<T> space::all() const { return objects_of<T>(*this); }
+template <class T> objects_of<T> sharded::all() const { return objects_of<T>(scope()); }
 template <class T> objects_of<T> node::all() const { return main_.all<T>(); }
 
 } // namespace dunlin

@@ -2,6 +2,9 @@
 #include "../net/explain.hpp"
 #include "call/any_waiter.hpp"
 #include "node/node_body.hpp"
+#include "node/tool_data.hpp"
+#include "shards/shard_answers.hpp"
+#include "shards/shard_queries.hpp"
 #include "shards/sharded_spaces.hpp"
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/this_coro.hpp>
@@ -10,9 +13,6 @@
 namespace dunlin {
 
 namespace {
-constexpr char count_function[] = "dunlin.count", keys_function[] = "dunlin.keys";
-constexpr std::chrono::minutes shard_query_time{1};
-
 sharding::shard_keeper& keeper_at(sharding::address const& in) {
     auto const alive = in.node.lock();
     if (!alive) throw boost::system::system_error(node_errc::stopped);
@@ -38,25 +38,6 @@ call_start<Value> call_on_node(sharding::address const& in, any_io_executor cons
             });
         });
     };
-}
-
-/// A shard in which no such object was ever written does not know the type.
-awaitable<std::string> count_in_shard(space here, std::string arguments) {
-    key_query const all(here, std::get<0>(sharding::decoded<std::string>(arguments)));
-    auto [failed, count] = co_await all.count(boost::asio::as_tuple(boost::asio::use_awaitable));
-    if (failed && failed != node_errc::unknown_type) throw boost::system::system_error(failed);
-    co_return sharding::encoded(std::uint64_t(count));
-}
-
-awaitable<std::string> keys_in_shard(space here, std::string arguments) {
-    auto const asked = sharding::decoded<std::string, std::string, std::string, std::uint64_t>(arguments);
-    auto const some = key_query(here, std::get<0>(asked))
-                          .prefix(std::get<1>(asked))
-                          .after(std::get<2>(asked))
-                          .limit(std::get<3>(asked));
-    auto [failed, page] = co_await some.read(boost::asio::as_tuple(boost::asio::use_awaitable));
-    if (failed && failed != node_errc::unknown_type) throw boost::system::system_error(failed);
-    co_return sharding::encoded(page.keys);
 }
 } // namespace
 
@@ -101,17 +82,18 @@ awaitable<std::string> sharding::call(address in, std::uint32_t shard, std::stri
 
 sharded node::sharded(std::string const& name, shard_options const& o) const {
     thread_check::scope const inside(body()->threads());
-    auto& functions = body()->sharded_spaces().named(name, o).functions;
-    functions[count_function] = count_in_shard;
-    functions[keys_function] = keys_in_shard;
+    auto& all = body()->sharded_spaces();
+    all.named(name, o);
+    sharding::offer_answers(all.own_offers());
+    offer_to_tools(all.own_offers());
     return dunlin::sharded({body(), body()->executor(), name, o.shards()});
 }
 
-void sharded::add(std::string const& name, shard_code code) const {
+void sharded::function_of_bytes(std::string const& name, shard_code code) const {
     constexpr std::size_t name_max = 250;
     if (name.empty() || name.size() > name_max || name.starts_with("dunlin"))
         throw boost::system::system_error(node_errc::bad_name, "function '" + printable(name) + "', at most 250 bytes");
-    if (!keeper_at(in_).functions.emplace(name, std::move(code)).second)
+    if (!keeper_at(in_).offered.functions.emplace(name, std::move(code)).second)
         throw_bad_call("this node offers the function '" + printable(name) +
                        "' already: offer it once, and keep the result");
 }
@@ -136,33 +118,17 @@ awaitable<space> sharded::visit(sharding::address in, std::uint32_t shard) {
     co_return co_await wait_for<void(boost::system::error_code, space)>(boost::asio::use_awaitable, begin);
 }
 
-awaitable<std::size_t> sharded::counting(sharding::address in, std::string type) {
-    std::size_t sum = 0;
-    for (std::uint32_t shard = 0; shard < in.shards; ++shard) {
-        auto asking = sharding::call(in, shard, count_function, sharding::encoded(type), shard_query_time);
-        std::string const bytes = co_await std::move(asking);
-        sum += std::get<0>(sharding::decoded<std::uint64_t>(bytes));
-    }
-    co_return sum;
+void sharding::declare(address const& in, struct_ops const& type) { keeper_at(in).declare(type); }
+
+void sharded::declare(struct_ops const& type) const { sharding::declare(in_, type); }
+
+query_scope sharded::scope() const { return query_scope(std::make_shared<sharding::address const>(in_)); }
+
+awaitable<shard_watch> sharded::watch(struct_ops const& type) const {
+    declare(type);
+    return sharding::watch_type(in_, type.name());
 }
 
-/// Each shard is asked for one key more than the page has, to learn whether there are more.
-awaitable<key_page> sharded::listing(sharding::address in, std::string type, std::string prefix, std::string after,
-                                     std::size_t limit) {
-    constexpr std::size_t limit_max = 1000;
-    limit = std::clamp<std::size_t>(limit, 1, limit_max);
-    auto const arguments = sharding::encoded(type, prefix, after, std::uint64_t(limit + 1));
-    key_page page;
-    for (std::uint32_t shard = 0; shard < in.shards; ++shard) {
-        auto asking = sharding::call(in, shard, keys_function, arguments, shard_query_time);
-        std::string const bytes = co_await std::move(asking);
-        auto more = std::get<0>(sharding::decoded<std::vector<std::string>>(bytes));
-        std::ranges::move(more, std::back_inserter(page.keys));
-        std::ranges::sort(page.keys);
-        page.has_more = page.has_more || page.keys.size() > limit;
-        page.keys.resize(std::min(page.keys.size(), limit));
-    }
-    co_return page;
-}
+call_start<std::optional<changed_object>> shard_watch::waiting() const { return not_empty(of_, "watch")->next(); }
 
 } // namespace dunlin

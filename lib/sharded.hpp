@@ -24,6 +24,8 @@ namespace dunlin {
 using shard_code = std::function<awaitable<std::string>(space here, std::string arguments)>;
 
 namespace sharding {
+class change_watch;
+
 /// Names a sharded space on a node, without keeping the node alive.
 struct address {
     std::weak_ptr<node_body> node;
@@ -91,12 +93,32 @@ private:
     }
 };
 
+/// Reports which objects of a type have changed in any shard. Like other watches it has no queue.
+class shard_watch {
+public:
+    shard_watch() = default;
+    /// sharded::watch() calls this.
+    explicit shard_watch(std::shared_ptr<sharding::change_watch> of) : of_(std::move(of)) {}
+
+    /// Waits for the next change. If a shard has moved or its holder has failed, the key is empty and `erased` is true.
+    /// The result is empty when the node has stopped. Only one next() may wait at a time.
+    template <class Token = default_token> auto next(Token&& token = Token()) {
+        return wait_for<void(boost::system::error_code, std::optional<changed_object>)>(std::forward<Token>(token),
+                                                                                        waiting());
+    }
+
+private:
+    std::shared_ptr<sharding::change_watch> of_;
+    call_start<std::optional<changed_object>> waiting() const;
+};
+
 class sharded {
 public:
     /// node::sharded() calls this.
     explicit sharded(sharding::address in) : in_(std::move(in)) {}
 
     std::string const& name() const { return in_.name; }
+    sharding::address const& address() const { return in_; }
 
     /// Offers `f` to all nodes, and returns what calls it. `f` takes the shard, the key as a std::string, and further
     /// values, and returns an awaitable. The values and the result are of types that fields can hold. Every node
@@ -104,6 +126,9 @@ public:
     template <class F> auto function(std::string name, F f) const {
         return offer(std::move(name), std::function(std::move(f)));
     }
+
+    /// The same for code that encodes its values itself, as sharding::encoded() does. Call it with sharding::call().
+    void function_of_bytes(std::string const& name, shard_code code) const;
 
     /// The shard of the key, as a space. A node that does not hold it fetches it first, and keeps it until it has had
     /// no ref there for ten minutes. Fails with no_holder.
@@ -116,13 +141,19 @@ public:
     /// The nodes that take calls for the key, the best first. It is empty until this node has heard from the cluster.
     std::vector<node_id> holders(std::string_view key) const;
 
+    /// Makes these types known in all shards. Queries, the gateway and tools need that on every node.
+    template <class... T> void declare() const { (declare(struct_of<T>()), ...); }
+    void declare(struct_ops const& type) const;
+    /// The objects of a type in all shards, for queries and listings: see query.hpp.
+    template <class T> objects_of<T> all() const;
     /// Adds up the counts of all shards.
-    template <class T> awaitable<std::size_t> count() const { return counting(in_, struct_of<T>().name()); }
-    /// Up to `limit` keys of all shards, in their order, that begin with `prefix` and come behind `after`.
-    template <class T>
-    awaitable<key_page> keys(std::string prefix = {}, std::string after = {}, std::size_t limit = 100) const {
-        return listing(in_, struct_of<T>().name(), std::move(prefix), std::move(after), limit);
+    template <class T, class Token = default_token> auto count(Token&& token = Token()) const {
+        return all<T>().keys().count(std::forward<Token>(token));
     }
+    /// Watches all objects of a type. The watch reports what changes after this call has ended.
+    template <class T> awaitable<shard_watch> watch() const { return watch(struct_of<T>()); }
+    awaitable<shard_watch> watch(struct_ops const& type) const;
+    query_scope scope() const;
 
     /// Begins to hand all shards of this node to others, or takes that back. It lasts across restarts. Open refs then
     /// fail with `closed`. Throws last_copy if too few nodes would remain.
@@ -132,11 +163,7 @@ public:
 private:
     sharding::address in_;
 
-    void add(std::string const& name, shard_code code) const;
     static awaitable<space> visit(sharding::address in, std::uint32_t shard);
-    static awaitable<std::size_t> counting(sharding::address in, std::string type);
-    static awaitable<key_page> listing(sharding::address in, std::string type, std::string prefix, std::string after,
-                                       std::size_t limit);
 
     template <class T> static awaitable<ref<T>> open_in(awaitable<space> shard, std::string key) {
         space const here = co_await std::move(shard);
@@ -158,7 +185,7 @@ private:
 
     template <class Result, class Here, class Key, class... A> shard_function<Result, std::decay_t<A>...>
     offer(std::string name, std::function<awaitable<Result>(Here, Key, A...)> f) const {
-        add(name, [kept = std::make_shared<decltype(f)>(std::move(f))](space here, std::string bytes) {
+        function_of_bytes(name, [kept = std::make_shared<decltype(f)>(std::move(f))](space here, std::string bytes) {
             return run<Result, std::decay_t<A>...>(kept, std::move(here), std::move(bytes));
         });
         return {in_, std::move(name)};

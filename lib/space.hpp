@@ -20,6 +20,7 @@ struct page_cursor { // where the next page of a listing begins; a default curso
 using listed_keys = std::pair<std::vector<std::string>, page_cursor>;
 
 class space {
+    friend class dynamic_objects;
     std::shared_ptr<space_body> body_;
     std::weak_ptr<node_body> node_;
 

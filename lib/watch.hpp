@@ -17,6 +17,12 @@ namespace dunlin {
 
 inline constexpr auto saved = object_watch::when::saved;
 
+/// A change, for watches that do not know the struct.
+struct changed_object {
+    std::string key;     // empty: more objects changed than the watch can remember (1,024); call list() then
+    bool erased = false; // with an empty key: at least one object was erased, so list() no longer shows it
+};
+
 /// The contents of a change<T>, without the type T. next_change() returns this, so that it need not be a template.
 struct reported_change {
     std::shared_ptr<space_body> space;

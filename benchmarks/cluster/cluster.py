@@ -1,6 +1,7 @@
 """Measures what whole clusters of real processes cost, on loopback. It reads /proc, so it needs Linux.
 
   writes  the CPU time of all nodes for one increment, in dunlin and in Redis with replicas
+  shards  the same for a sharded space and for Redis Cluster; and the time of a call to another node
   idle    what each node of a large cluster uses while nothing changes
   spaces  what each of three nodes uses for many spaces in which nothing changes
 
@@ -18,9 +19,11 @@ from typing import NamedTuple
 
 import usage
 from clusters import PATIENCE, TOP, Cluster, Dunlin, Redis, cpu_of, servers, settle
+from sharded import RedisCluster, ShardedDunlin
 
 NODES_WITH_SPACES = 3
 TOOLS = {"writes": {"wrk": "wrk", "redis-benchmark": "redis-tools"}, "idle": {"ss": "iproute2"},
+         "shards": {"redis-cli": "redis-tools"},
          "spaces": {"ss": "iproute2"}}  # the programs that each part needs, and their Debian packages
 figure = servers.figure
 
@@ -62,32 +65,46 @@ def cost_of_a_round(cluster: Cluster, rate: int | None, seconds: int) -> Cost:
     return Cost((cpu_of(cluster.side) - before) / count * 1e6, count / passed)
 
 
-def measure_row(row: Row, wanted: argparse.Namespace, folder: str) -> list[Cost]:
-    """The medians of Redis and of dunlin."""
-    with ExitStack() as stack:
-        clusters = [Redis(new_side(stack, "Redis", folder), row.nodes),
-                    Dunlin(new_side(stack, "dunlin", folder), wanted.service, row.nodes)]
-        for cluster in clusters:
-            cost_of_a_round(cluster, row.rate, 1)  # creates the counters
-        rounds = []
-        for _ in range(wanted.rounds):
-            rounds.append([cost_of_a_round(cluster, row.rate, wanted.seconds) for cluster in clusters])
-            say(f"  {row.title()}: " + " / ".join(figure(cost.cpu) for cost in rounds[-1]) + " µs")
-        for cluster in clusters:
-            cluster.check()
-            if cluster.refused:
-                say(f"  {cluster.side.name} refused {cluster.refused} increments. Only their CPU time counts.")
-    return [Cost(*map(statistics.median, zip(*costs, strict=True))) for costs in zip(*rounds, strict=True)]
+def measure_row(row: Row, clusters: list[Cluster], wanted: argparse.Namespace) -> str:
+    """A line with the medians of Redis and of dunlin."""
+    for cluster in clusters:
+        cost_of_a_round(cluster, row.rate, 1)  # creates the counters
+    rounds = []
+    for _ in range(wanted.rounds):
+        rounds.append([cost_of_a_round(cluster, row.rate, wanted.seconds) for cluster in clusters])
+        say(f"  {row.title()}: " + " / ".join(figure(cost.cpu) for cost in rounds[-1]) + " µs")
+    for cluster in clusters:
+        cluster.check()
+        if cluster.refused:
+            say(f"  {cluster.side.name} refused {cluster.refused} increments. Only their CPU time counts.")
+    redis, dunlin = (Cost(*map(statistics.median, zip(*costs, strict=True))) for costs in zip(*rounds, strict=True))
+    return (f"| {row.title()} | {figure(redis.cpu)} | {figure(dunlin.cpu)} | **{dunlin.cpu / redis.cpu:.2f}** "
+            f"| {figure(redis.rate)} | {figure(dunlin.rate)} |")
+
+
+def print_costs(lines: list[str]) -> None:
+    head = "| Cluster and load | CPU time per write, µs: Redis | dunlin | Ratio | Writes per second: Redis | dunlin |"
+    print("\n".join([head, "|---" * 6 + "|", *lines]), end="\n\n", flush=True)
 
 
 def writes(wanted: argparse.Namespace, folder: str) -> None:
-    head = "| Cluster and load | CPU time per write, µs: Redis | dunlin | Ratio | Writes per second: Redis | dunlin |"
-    lines = [head, "|---" * 6 + "|"]
+    lines = []
     for row in wanted.rows:
-        redis, dunlin = measure_row(row, wanted, folder)
-        lines.append(f"| {row.title()} | {figure(redis.cpu)} | {figure(dunlin.cpu)} | **{dunlin.cpu / redis.cpu:.2f}** "
-                     f"| {figure(redis.rate)} | {figure(dunlin.rate)} |")
-    print("\n".join(lines), end="\n\n", flush=True)
+        with ExitStack() as stack:
+            clusters = [Redis(new_side(stack, "Redis", folder), row.nodes),
+                        Dunlin(new_side(stack, "dunlin", folder), wanted.service, row.nodes)]
+            lines.append(measure_row(row, clusters, wanted))
+    print_costs(lines)
+
+
+def shards(wanted: argparse.Namespace, folder: str) -> None:
+    nodes = wanted.holders
+    with ExitStack() as stack:
+        redis = RedisCluster(new_side(stack, "Redis Cluster", folder), nodes)
+        dunlin = ShardedDunlin(new_side(stack, "shards", folder), wanted.shards_node, nodes)
+        print_costs([measure_row(Row(nodes, rate), [redis, dunlin], wanted) for rate in (1000, None)])
+        times = [float(dunlin.page(dunlin.ports[0], "/latency")) for _ in range(wanted.rounds)]
+        print(f"A call to another node takes {figure(statistics.median(times))} µs.\n", flush=True)
 
 
 # ---- while nothing changes ------------------------------------------------------------------------------------------
@@ -151,7 +168,7 @@ def spaces(wanted: argparse.Namespace, folder: str) -> None:
 
 # ---- the command line -----------------------------------------------------------------------------------------------
 
-PARTS = {"writes": writes, "idle": idle, "spaces": spaces}
+PARTS = {"writes": writes, "shards": shards, "idle": idle, "spaces": spaces}
 
 
 def positive(text: str) -> int:
@@ -173,13 +190,16 @@ def read_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="./run bench cluster", description=__doc__, allow_abbrev=False,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
-    add("parts", nargs="*", metavar="PART", help="writes (the default), idle or spaces")
+    add("parts", nargs="*", metavar="PART", help="writes (the default), shards, idle or spaces")
     add("--service", type=Path, default=TOP / "build/release/stack_service", metavar="PROGRAM",
         help="use this build of benchmarks/stack/service.cpp")
     add("--spaces-node", type=Path, default=TOP / "build/release/spaces_node", metavar="PROGRAM",
         help="use this build of benchmarks/cluster/spaces_node.cpp")
+    add("--shards-node", type=Path, default=TOP / "build/release/shards_node", metavar="PROGRAM",
+        help="use this build of benchmarks/cluster/shards_node.cpp")
     add("--folder", type=Path, default=TOP / "build", help="where the nodes keep their data (default: build)")
-    add = parser.add_argument_group("writes").add_argument
+    add = parser.add_argument_group("writes and shards").add_argument
+    add("--holders", type=positive, default=12, help="the nodes of the part shards, 6 or more (default: %(default)s)")
     add("--rows", type=rows, default="3:1000,6:1000,3:max,12:max", metavar="NODES:RATE,...",
         help="RATE is writes a second, or max (default: %(default)s)")
     add("--rounds", type=positive, default=3, help="default: %(default)s")
@@ -193,10 +213,11 @@ def read_arguments() -> argparse.Namespace:
     wanted = parser.parse_args()
     wanted.parts = wanted.parts or ["writes"]
     wanted.service, wanted.spaces_node = wanted.service.resolve(), wanted.spaces_node.resolve()
+    wanted.shards_node = wanted.shards_node.resolve()
     for part in wanted.parts:
         if part not in PARTS:
             parser.error(f"There is no part {part}. The parts are {', '.join(PARTS)}.")
-        program = wanted.spaces_node if part == "spaces" else wanted.service
+        program = {"spaces": wanted.spaces_node, "shards": wanted.shards_node}.get(part, wanted.service)
         if not program.is_file():
             parser.error(f"There is no program {program}.")
     return wanted

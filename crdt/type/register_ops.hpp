@@ -1,4 +1,4 @@
-// The operations (type_ops.hpp) of a register. Only these files, which implement them, include this header:
+// The operations (type_ops.hpp) of a register. These files implement them:
 //
 //   register_ops.cpp    deltas and states, and which of the writes are kept and shown
 //   register_json.cpp   the register as JSON, and operations that come as JSON
@@ -105,6 +105,19 @@ public:
     void to_json(void const* v, boost::json::value& out) const override;
     void apply(applying& a) const override;
     std::size_t heap_bytes(void const* v) const override;
+
+    /// The bytes of the value that the program sees.
+    std::string shown(void const* v) const {
+        encoder out;
+        live(v) ? access_.put(v, out) : out.raw(nothing());
+        return out.take();
+    }
+    /// Writes the value, unless a maximum or a minimum has a better one. Returns whether it has written.
+    bool offer(void* v, bytes_view value) const {
+        bool const is_ordered = view_ == register_view::maximum || view_ == register_view::minimum;
+        if (is_ordered && !exceeds(v, value)) return false;
+        return write(v, value), true;
+    }
 
 private:
     class old_value;

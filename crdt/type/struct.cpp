@@ -59,6 +59,16 @@ template <class F> void struct_ops::each(void const* v, F f) const {
         for (auto& i : *x) f(*i.type, i.value);
 }
 
+void struct_ops::make(void* v) const {
+    if (make_) return make_(v);
+    for (auto& m : members_) m.type->make(at(v, m.offset));
+}
+
+void struct_ops::destroy(void* v) const {
+    if (destroy_) return destroy_(v);
+    for (auto& m : members_) m.type->destroy(at(v, m.offset));
+}
+
 void struct_ops::attach(void* v, header& h, unsigned) const {
     for (auto& m : members_) m.type->attach(at(v, m.offset), h, m.number);
 }

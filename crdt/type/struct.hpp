@@ -32,7 +32,7 @@ public:
     };
     /// A type without members of its own: all fields are undeclared.
     explicit struct_ops(std::string name);
-    /// `maker` and `destroyer` construct and destroy the C++ struct.
+    /// `maker` and `destroyer` construct and destroy the C++ struct. They are null for a type that has none.
     struct_ops(std::string name, std::size_t size, void (*maker)(void*), void (*destroyer)(void*),
                std::vector<member> members);
 
@@ -43,8 +43,8 @@ public:
     unsigned number_at(std::size_t offset) const { return at_offset(offset).number; }
 
     struct_ops const* nested() const override { return this; }
-    void make(void* at) const override { make_(at); }
-    void destroy(void* v) const override { destroy_(v); }
+    void make(void* v) const override;
+    void destroy(void* v) const override;
     void attach(void* v, header& h, unsigned member) const override;
     bool live(void const* v) const override;
     bool may_end() const override { return may_end_; }

@@ -4,6 +4,7 @@
 //
 //   POST /report   the body is the id of a device. Answers how often it has reported, when two disks have this report
 //   POST /reports  the same, without a new report
+//   GET /v1/devices/device?order=temperature&descending&limit=10     the warmest devices of all shards
 #include "page.hpp"
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
@@ -23,7 +24,7 @@ using namespace std::chrono_literals;
 using dunlin::awaitable;
 
 struct device {
-    dunlin::latest<double> temperature;
+    dunlin::indexed<dunlin::latest<double>> temperature;
     dunlin::counter reports;
 };
 DUNLIN_OBJECT(device, temperature, reports)
@@ -88,6 +89,8 @@ public:
 
     awaitable<void> run(int each_second) {
         asio::signal_set stop(node_.executor(), SIGINT, SIGTERM);
+        devices_.declare<device>();
+        web_.order_by(&device::temperature);
         co_await node_.start();
         web_.page("/", [](dunlin::gateway_page& a) { a.type = "text/html; charset=utf-8", a.body = page; });
         web_.page("/shards", [this](dunlin::gateway_page& a) { show_shards(a); });

@@ -14,7 +14,8 @@
 namespace dunlin {
 
 namespace {
-constexpr bytes_view backup_magic = "dunlin-backup-1\n";
+constexpr bytes_view backup_magic = "dunlin-backup-1\n", sharded_magic = "dunlin-backup-2\n";
+constexpr std::uint64_t database_page_bytes = 4096;
 
 [[noreturn]] void fail_backup(std::string const& path, std::string const& problem) {
     throw boost::system::system_error(node_errc::backup_failed, "'" + printable(path) + "' " + problem);
@@ -32,7 +33,68 @@ std::string next_bytes(std::istream& in, std::size_t size) {
     bytes.resize(std::size_t(in.gcount()));
     return bytes;
 }
+
+/// With the zeros, each part is one byte longer than some number of pages. is_backup() relies on that.
+std::string head_bytes(backup_head const& head) {
+    constexpr std::uint64_t rest_of_part = 16 + 3 * 8 + 32;
+    encoder out;
+    out.raw(head.sharded.empty() ? backup_magic : sharded_magic);
+    out.u64(head.bytes);
+    out.u64(std::uint64_t(head.made.count()));
+    if (head.sharded.empty()) return out.take();
+    auto shards = contents_bytes(head.sharded);
+    while ((shards.size() + rest_of_part) % database_page_bytes != 1) shards += '\0';
+    out.u64(shards.size());
+    out.raw(shards);
+    return out.take();
+}
+
+backup_head read_head(std::string const& path, std::istream& in, hasher<32>& sum, bool is_first) {
+    constexpr std::uint64_t shards_bytes_max = 16 << 20;
+    auto const next = [&](std::size_t size) {
+        auto bytes = next_bytes(in, size);
+        return sum.update(bytes), bytes;
+    };
+    auto const magic = next(backup_magic.size());
+    if (magic != sharded_magic && (magic != backup_magic || !is_first))
+        fail_backup(path, is_first ? "is no backup; make one with `dunlin backup`" : "is damaged; use another backup");
+    backup_head head;
+    head.bytes = decoder(next(8)).u64();
+    head.made = std::chrono::milliseconds(decoder(next(8)).u64());
+    if (magic == backup_magic) return head;
+    auto found = read_contents(next(std::min(decoder(next(8)).u64(), shards_bytes_max)));
+    if (!found || found->empty()) fail_backup(path, "is damaged or not complete; use another backup");
+    head.sharded = std::move(*found);
+    return head;
+}
 } // namespace
+
+std::string contents_bytes(backup_contents const& all) {
+    encoder out;
+    out.u(all.size());
+    for (auto const& [name, shards] : all) {
+        out.bytes(name);
+        out.u(shards.count);
+        out.u(shards.whole.size());
+        for (auto const k : shards.whole) out.u(k);
+    }
+    return out.take();
+}
+
+std::optional<backup_contents> read_contents(bytes_view bytes) {
+    constexpr std::uint64_t shards_max = 4096;
+    decoder in(bytes);
+    backup_contents all;
+    for (auto n = in.count(3); n && in.ok(); --n) {
+        auto& shards = all[std::string(in.bytes())];
+        auto const count = in.u();
+        if (!count || count > shards_max || shards.count) return std::nullopt;
+        shards.count = std::uint32_t(count);
+        for (auto m = in.count(1); m && in.ok(); --m)
+            if (auto const k = in.u(); k >= count || !shards.whole.insert(std::uint32_t(k)).second) in.fail();
+    }
+    return in.ok() ? std::optional(std::move(all)) : std::nullopt;
+}
 
 backup_writer::backup_writer(std::string path, backup_head const& head)
     : path_(std::move(path)), partial_(path_ + ".partial"), missing_(head.bytes) {
@@ -53,11 +115,7 @@ backup_writer::backup_writer(std::string path, backup_head const& head)
         fail_to_write(path_, error);
     }
     file_ = opened;
-    encoder out;
-    out.raw(backup_magic);
-    out.u64(head.bytes);
-    out.u64(std::uint64_t(head.made.count()));
-    head_ = out.take();
+    head_ = head_bytes(head);
 }
 
 backup_writer::~backup_writer() {
@@ -90,10 +148,21 @@ void backup_writer::add(bytes_view bytes) {
     if (::fsync(file_) != 0) fail_to_write(path_, errno);
 }
 
-void backup_writer::finish() {
+void backup_writer::end_part() {
     if (missing_) fail_backup(path_, "got fewer bytes than the node had announced; try again");
     auto const sum = sum_.finish();
     write(view_of(sum));
+}
+
+void backup_writer::begin_next_part(backup_head const& head) {
+    end_part();
+    sum_ = hasher<32>();
+    head_ = head_bytes(head);
+    missing_ = head.bytes;
+}
+
+void backup_writer::finish() {
+    end_part();
     if (::fsync(file_) != 0 || ::rename(partial_.c_str(), path_.c_str()) != 0) fail_to_write(path_, errno);
     ::close(std::exchange(file_, -1));
     sync_folder_with(path_);
@@ -101,37 +170,37 @@ void backup_writer::finish() {
 
 bool is_backup(std::string const& path) {
     // Closing a data file would drop the locks that a node of this process has on it. Only a backup has this size.
-    constexpr std::uintmax_t page_bytes = 4096;
     std::error_code failed;
     auto const size = std::filesystem::file_size(path, failed);
-    if (failed || size % page_bytes == 0) return false;
+    if (failed || size % database_page_bytes == 0) return false;
     std::ifstream in(path, std::ios::binary);
-    return next_bytes(in, backup_magic.size()) == backup_magic;
+    auto const magic = next_bytes(in, backup_magic.size());
+    return magic == backup_magic || magic == sharded_magic;
 }
 
-backup_head read_backup(std::string const& path, std::function<void(bytes_view, backup_head const&)> const& take) {
+backup_head read_backup(std::string const& path, std::function<void(bytes_view, backup_head const&)> const& take,
+                        std::function<bool(backup_head const&)> const& ended) {
     constexpr std::uint64_t piece_bytes = 1 << 20;
     std::ifstream in(path, std::ios::binary);
     if (!in) fail_backup(path, "cannot be read" + path_problem(path, file_use::read));
-    auto const first = next_bytes(in, backup_magic.size() + 16);
-    if (!first.starts_with(backup_magic)) fail_backup(path, "is no backup; make one with `dunlin backup`");
-    decoder numbers(bytes_view(first).substr(backup_magic.size()));
-    backup_head head;
-    head.bytes = numbers.u64();
-    head.made = std::chrono::milliseconds(numbers.u64());
-    hasher<32> sum;
-    sum.update(first);
-    for (auto left = head.bytes; left && in;) {
-        auto const piece = next_bytes(in, std::min(left, piece_bytes));
-        sum.update(piece);
-        left -= piece.size();
-        take(piece, head);
+    for (std::optional<backup_head> first;;) {
+        hasher<32> sum;
+        auto const head = read_head(path, in, sum, !first);
+        if (!first) first = head;
+        for (auto left = head.bytes; left && in;) {
+            auto const piece = next_bytes(in, std::min(left, piece_bytes));
+            sum.update(piece);
+            left -= piece.size();
+            take(piece, head);
+        }
+        auto const right = sum.finish();
+        auto const stored = next_bytes(in, right.size());
+        if (stored.size() < right.size()) fail_backup(path, "is not complete; use another backup");
+        bool const goes_on = in.peek() != std::char_traits<char>::eof();
+        if (stored != view_of(right) || (goes_on && head.sharded.empty()))
+            fail_backup(path, "is damaged: its checksum is wrong; use another backup");
+        if (!ended || !ended(head) || !goes_on) return *first;
     }
-    auto const right = sum.finish();
-    auto const stored = next_bytes(in, right.size() + 1);
-    if (stored.size() < right.size()) fail_backup(path, "is not complete; use another backup");
-    if (stored != view_of(right)) fail_backup(path, "is damaged: its checksum is wrong; use another backup");
-    return head;
 }
 
 } // namespace dunlin

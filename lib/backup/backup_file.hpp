@@ -1,7 +1,10 @@
-// Backup file: writes and reads the file that holds a backup. It is the database file of a node, with a head and a
-// checksum (notation: crdt/bytes/codec.hpp):
+// Backup file: writes and reads the file that holds a backup. Each part is the database file of a node, with a head and
+// a checksum. Only a backup of sharded spaces has several parts (notation: crdt/bytes/codec.hpp):
 //
-//   backup := "dunlin-backup-1\n", u64 size, u64 time in ms since 1970, database, BLAKE2b-256 of all before
+//   backup := part, ...
+//   part   := "dunlin-backup-1\n", u64 size, u64 time in ms since 1970, database, BLAKE2b-256 of the part so far
+//           | "dunlin-backup-2\n", u64 size, u64 time, u64 length, shards, database, BLAKE2b-256
+//   shards := u n, n x {bytes name, u count, u m, m x u shard}, zeros
 //
 // The head keeps every release from opening a backup as its data file, which would join the cluster that it is from.
 // Threads  All functions wait for the disk, so do not call them on the executor of a node.
@@ -12,12 +15,22 @@
 #include "../../net/system/crypto.hpp"
 #include <chrono>
 #include <functional>
+#include <map>
+#include <optional>
+#include <set>
 
 namespace dunlin {
+
+struct backup_shards {
+    std::uint32_t count = 0;
+    std::set<std::uint32_t> whole; // the shards that this part provides
+};
+using backup_contents = std::map<std::string, backup_shards>; // by the name of the sharded space
 
 struct backup_head {
     std::uint64_t bytes = 0; // of the database
     std::chrono::milliseconds made{};
+    backup_contents sharded{};
 };
 
 /// Writes to PATH.partial, which gets its real name when it is complete and on the disk. The destructor deletes it.
@@ -30,6 +43,7 @@ public:
 
     /// Adds the next bytes of the database.
     void add(bytes_view bytes);
+    void begin_next_part(backup_head const& head);
     void finish();
 
 private:
@@ -40,11 +54,18 @@ private:
     std::uint64_t missing_, unsynced_ = 0;
 
     void write(bytes_view bytes);
+    void end_part();
 };
 
 /// True if the file begins like a backup.
 bool is_backup(std::string const& path);
-/// Passes the database to `take`, piece by piece. Throws at the end if the checksum is wrong.
-backup_head read_backup(std::string const& path, std::function<void(bytes_view, backup_head const&)> const& take);
+/// Passes each database to `take`, piece by piece, and then calls `ended`. Throws instead if its checksum is wrong.
+/// Reads the next part if `ended` returns true. Returns the first head.
+backup_head read_backup(std::string const& path, std::function<void(bytes_view, backup_head const&)> const& take,
+                        std::function<bool(backup_head const&)> const& ended = {});
+
+std::string contents_bytes(backup_contents const& all);
+/// Nothing if the bytes are damaged.
+std::optional<backup_contents> read_contents(bytes_view bytes);
 
 } // namespace dunlin

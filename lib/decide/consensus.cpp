@@ -187,13 +187,20 @@ node_set consensus::wanted_voters(instant now) const {
     auto const& present = values_.latest().voters;
     if (!roster_.is_known) return present;
     node_set wanted{own_.node};
+    auto const add = [&](node_id const& n) {
+        auto const disk = roster_.disks.find(n);
+        auto const shares_it = [&](node_id const& voter) {
+            return roster_.disks.contains(voter) && roster_.disks.at(voter) == disk->second;
+        };
+        if (disk == roster_.disks.end() || std::ranges::none_of(wanted, shares_it)) wanted.insert(n);
+    };
     for (auto const& n : present) {
         bool const stays =
             roster_.candidates.contains(n) && last_round_ < std::max(last_answer(n), elected_at_) + voter_silence;
-        if (stays && wanted.size() < roster_.voters) wanted.insert(n);
+        if (stays && wanted.size() < roster_.voters) add(n);
     }
     for (auto const& n : roster_.candidates)
-        if (now < last_answer(n) + round_patience && wanted.size() < roster_.voters) wanted.insert(n);
+        if (now < last_answer(n) + round_patience && wanted.size() < roster_.voters) add(n);
     return wanted;
 }
 

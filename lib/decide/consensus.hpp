@@ -53,6 +53,7 @@ struct electorate {
     node_set members;    // all nodes with a file
     node_set candidates; // the members that can vote, because they listen and have a release that knows decisions
     std::size_t voters = 3;
+    std::map<node_id, std::string> disks{}; // of the nodes that name one. A disk has one vote
 };
 
 /// The answer of one run in a round.

@@ -1,4 +1,5 @@
 // Keeps the indexes up to date when objects change. indexes_queries.cpp answers the queries.
+#include "../../crdt/type/shown_value.hpp"
 #include "../error.hpp"
 #include "../object/deadlines.hpp"
 #include "indexed_type.hpp"
@@ -71,11 +72,14 @@ bool indexes::put(field_index& x, object const& o) {
     for (auto const& one : x.fields) {
         auto const* const field = static_cast<char const*>(o.value()) + one.offset;
         held = held || one.type->live(field);
+        auto const put_to = [&](encoder& out) {
+            one.put ? one.put(field, out) : put_shown_value(*one.type, field, out);
+        };
         if (&one == &x.fields.back()) {
-            one.put(field, value);
+            put_to(value);
         } else {
             encoder part;
-            one.put(field, part);
+            put_to(part);
             value.bytes(part.view());
         }
     }

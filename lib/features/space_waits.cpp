@@ -131,8 +131,12 @@ space_waits::wait& space_waits::add_with_deadline(std::vector<wait>& to, nanosec
 /// Counts only copies that are on a disk, not those in the memory of nodes without a file.
 std::size_t space_waits::copies_of(dot change) const {
     auto& writer = context_.table.id(change.slot());
-    std::size_t others = gossip_.has_machine() ? gossip_.machine().copies(writer, change.number()) : 0;
-    return others + (file_.exists() && log_.is_saved(change) ? 1 : 0);
+    bool const is_here = file_.exists() && log_.is_saved(change);
+    if (!gossip_.has_machine()) return is_here;
+    if (context_.cluster.disks.empty()) return gossip_.machine().copies(writer, change.number()) + is_here;
+    auto holders = gossip_.machine().holders(writer, change.number());
+    if (is_here) holders.push_back(context_.setup.node);
+    return context_.cluster.disks_of(holders);
 }
 
 void space_waits::entries_saved() {

@@ -1,4 +1,6 @@
 #include "earlier_changes.hpp"
+#include "../call/change_token.hpp"
+#include "../shards/shard_queries.hpp"
 #include "../space/space_body.hpp"
 #include <boost/asio/use_awaitable.hpp>
 
@@ -14,12 +16,29 @@ earlier_changes::earlier_changes(target& t, std::string_view more) {
     if (count > tokens_max) t.refuse("A request has at most 64 tokens of changes. Send only the latest ones.");
 }
 
-awaitable<void> earlier_changes::wait(space in) const {
-    auto& time = *in.body()->context().setup.clock;
+std::string earlier_changes::split_off_others(std::string_view space) {
+    std::string others;
+    auto const all = std::exchange(tokens_, {});
+    for (auto one : items_of(all)) {
+        auto& list = change_token::read(one, space) ? tokens_ : others;
+        list.append(list.empty() ? "" : ",").append(one);
+    }
+    return others;
+}
+
+awaitable<void> earlier_changes::wait(query_scope in) const {
+    if (in.shards()) {
+        for (auto one : items_of(tokens_)) {
+            auto reaching = sharding::reach(*in.shards(), std::string(one), deadline());
+            co_await std::move(reaching);
+        }
+        co_return;
+    }
+    auto& time = *in.in().body()->context().setup.clock;
     auto const end = time.steady_now() + deadline();
     for (auto one : items_of(tokens_)) {
         std::string token(one);
-        co_await in.reach(token, end - time.steady_now(), boost::asio::use_awaitable);
+        co_await in.in().reach(token, end - time.steady_now(), boost::asio::use_awaitable);
     }
 }
 

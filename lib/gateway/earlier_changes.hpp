@@ -2,7 +2,7 @@
 // (receipt::token), and its request waits until this node has them.
 // Bounds   A request has at most 64 tokens.
 #pragma once
-#include "../space.hpp"
+#include "../key_query.hpp"
 #include "target.hpp"
 
 namespace dunlin::web {
@@ -22,8 +22,10 @@ public:
     /// How long each wait of the request may take.
     std::chrono::milliseconds deadline() const { return deadline_.value_or(std::chrono::seconds(10)); }
     bool has_deadline() const { return deadline_.has_value(); }
+    /// Keeps only the tokens of this space, and returns the others.
+    std::string split_off_others(std::string_view space);
     /// Call it on the executor of the space.
-    awaitable<void> wait(space in) const;
+    awaitable<void> wait(query_scope in) const;
 };
 
 } // namespace dunlin::web

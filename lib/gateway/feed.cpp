@@ -1,6 +1,7 @@
 #include "feed.hpp"
 #include "../../net/explain.hpp"
 #include "../../net/system/crypto.hpp"
+#include "../shards/shard_queries.hpp"
 #include "../space/space_body.hpp"
 #include "response.hpp"
 #include "run_on.hpp"
@@ -19,12 +20,87 @@ awaitable<std::optional<change_record>> next_of(object_watch& changes) {
     return asio::async_initiate<asio::use_awaitable_t<> const, changed>(wait, asio::use_awaitable);
 }
 
-class type_feed final : public feed {
-    static constexpr std::size_t page = 100;
+constexpr std::size_t keys_at_once = 100;
+
+/// The objects of one type, as a feed needs them.
+class watched_type {
+public:
+    virtual ~watched_type() = default;
+    /// The next keys. After the last ones, is_listed() is true until list_again().
+    virtual awaitable<std::vector<std::string>> list_more() = 0;
+    virtual bool is_listed() const = 0;
+    virtual void list_again() = 0;
+    virtual awaitable<void> begin_watch() = 0;
+    virtual awaitable<std::optional<changed_object>> next_change() = 0;
+    /// Appends the object, or `null`.
+    virtual awaitable<void> append(std::string key, std::string& out) = 0;
+};
+
+class type_in_space final : public watched_type {
     any_objects const in_;
     std::string const type_;
     std::optional<object_watch> watch_;
     page_cursor listed_;
+
+public:
+    type_in_space(space in, std::string type) : in_(std::move(in)), type_(std::move(type)) {}
+
+    awaitable<std::vector<std::string>> list_more() override {
+        auto [keys, next] = co_await in_.list(type_, listed_, keys_at_once, asio::use_awaitable);
+        listed_ = next;
+        co_return std::move(keys);
+    }
+    bool is_listed() const override { return listed_.end; }
+    void list_again() override { listed_ = {}; }
+    awaitable<void> begin_watch() override {
+        auto& body = in_.space().body();
+        watch_.emplace(body, nullptr, body->find_type(type_), object_watch::when::applied);
+        co_return;
+    }
+    awaitable<std::optional<changed_object>> next_change() override {
+        auto change = co_await next_of(*watch_);
+        std::optional<changed_object> what;
+        if (change) what = changed_object{std::move(change->key), change->erased};
+        co_return what;
+    }
+    awaitable<void> append(std::string key, std::string& out) override {
+        auto const held = co_await in_.open(type_, key, asio::use_awaitable);
+        auto& body = *in_.space().body();
+        watch_->append_json(*body.find(*body.find_type(type_), key), out);
+    }
+};
+
+class type_in_shards final : public watched_type {
+    query_scope const in_;
+    std::string const type_;
+    shard_watch watch_;
+    std::optional<std::string> after_{""}; // empty when all is listed
+
+public:
+    type_in_shards(query_scope in, std::string type) : in_(std::move(in)), type_(std::move(type)) {}
+
+    /// The pages are large, because each asks all shards.
+    awaitable<std::vector<std::string>> list_more() override {
+        auto const keys = key_query(in_, type_).after(after_.value()).limit(10 * keys_at_once);
+        key_page page = co_await keys.read(asio::use_awaitable);
+        after_ = page.has_more ? std::optional(page.keys.back()) : std::nullopt;
+        co_return std::move(page.keys);
+    }
+    bool is_listed() const override { return !after_; }
+    void list_again() override { after_ = ""; }
+    awaitable<void> begin_watch() override {
+        auto beginning = sharding::watch_type(*in_.shards(), type_);
+        watch_ = co_await std::move(beginning);
+    }
+    awaitable<std::optional<changed_object>> next_change() override { return watch_.next(asio::use_awaitable); }
+    awaitable<void> append(std::string key, std::string& out) override {
+        std::string const json = co_await read_object(in_, type_, key);
+        out += json;
+    }
+};
+
+class type_feed final : public feed {
+    std::unique_ptr<watched_type> const from_;
     std::deque<std::string> keys_; // keys of the objects that are still to be reported
     bool tells_listed_;
     std::shared_ptr<permit> const only_;
@@ -41,43 +117,37 @@ class type_feed final : public feed {
         }
     }
 
-    awaitable<void> list_more() {
-        auto [keys, next] = co_await in_.list(type_, listed_, page, asio::use_awaitable);
-        keys_.assign(keys.begin(), keys.end());
-        listed_ = next;
-    }
     /// Called when more objects have changed than the watch can remember. Lists all objects again. A listing cannot
     /// report erased objects, so this throws if any object was erased.
-    void list_again(change_record const& change) {
+    void list_again(changed_object const& change) {
         if (change.erased)
             throw boost::system::system_error(reworded(make_error_code(node_errc::overloaded),
-                                                       "more objects were erased than this watch can name: forget what "
-                                                       "it has told, and watch again"));
-        listed_ = {};
+                                                       "more objects were erased than this watch can name, or a shard "
+                                                       "has moved: forget what it has told, and watch again"));
+        from_->list_again();
     }
 
 public:
-    type_feed(any_objects in, std::string type, bool tells_listed, std::shared_ptr<permit> only)
-        : in_(std::move(in)), type_(std::move(type)), tells_listed_(tells_listed), only_(std::move(only)) {}
+    type_feed(std::unique_ptr<watched_type> from, bool tells_listed, std::shared_ptr<permit> only)
+        : from_(std::move(from)), tells_listed_(tells_listed), only_(std::move(only)) {}
 
     /// The listing here only checks that the type exists, and its result is discarded. changed() lists the objects
     /// again after the watch has begun, so no change is missed.
     awaitable<void> begin() override {
-        co_await list_more(); // throws if there is no such type
-        auto& body = in_.space().body();
-        watch_.emplace(body, nullptr, body->find_type(type_), object_watch::when::applied);
-        listed_ = {};
-        keys_.clear();
+        co_await from_->list_more(); // throws if there is no such type
+        co_await from_->begin_watch();
+        from_->list_again();
     }
     awaitable<bool> changed() override {
         for (;;) {
             if (only_) co_await drop_forbidden();
-            if (!keys_.empty() || (listed_.end && tells_listed_)) co_return true;
-            if (!listed_.end) {
-                co_await list_more();
+            if (!keys_.empty() || (from_->is_listed() && tells_listed_)) co_return true;
+            if (!from_->is_listed()) {
+                auto const keys = co_await from_->list_more();
+                keys_.assign(keys.begin(), keys.end());
                 continue;
             }
-            auto change = co_await next_of(*watch_);
+            auto change = co_await from_->next_change();
             if (!change) co_return false;
             if (change->key.empty())
                 list_again(*change);
@@ -93,14 +163,15 @@ public:
         }
         auto key = std::move(keys_.front());
         keys_.pop_front();
-        auto object = co_await in_.open(type_, key, asio::use_awaitable);
         out += "{\"key\":";
         append_json(key, out);
         out += ",\"value\":";
-        auto& body = *in_.space().body();
-        is_hidden_ ? void(out += "null") : watch_->append_json(*body.find(*body.find_type(type_), key), out);
+        if (is_hidden_)
+            out += "null";
+        else
+            co_await from_->append(key, out);
+        if (only_) out.ends_with("null") ? void(shown_.erase(hash64(key))) : void(shown_.insert(hash64(key)));
         out += '}';
-        if (only_) object.exists() && !is_hidden_ ? void(shown_.insert(hash64(key))) : void(shown_.erase(hash64(key)));
     }
 };
 
@@ -122,11 +193,11 @@ public:
 class admitted_feed final : public feed {
     std::unique_ptr<feed> const from_;
     std::shared_ptr<permit> const asks_;
-    space const in_;
+    query_scope const in_;
     earlier_changes const earlier_;
 
 public:
-    admitted_feed(std::unique_ptr<feed> from, std::shared_ptr<permit> asks, space in, earlier_changes earlier)
+    admitted_feed(std::unique_ptr<feed> from, std::shared_ptr<permit> asks, query_scope in, earlier_changes earlier)
         : from_(std::move(from)), asks_(std::move(asks)), in_(std::move(in)), earlier_(std::move(earlier)) {}
 
     awaitable<void> begin() override {
@@ -168,11 +239,23 @@ awaitable<void> object_feed::read(std::string& out) {
     co_return;
 }
 
-std::unique_ptr<feed> feed_of(any_objects const& in, std::string type, bool tells_listed,
-                              std::shared_ptr<permit> only) {
-    return std::make_unique<type_feed>(in, std::move(type), tells_listed, std::move(only));
+awaitable<std::string> read_object(query_scope in, std::string type, std::string key) {
+    if (in.shards()) co_return co_await sharding::read_object(*in.shards(), type, key);
+    any_objects const all(in.in());
+    any_ref const found = co_await all.open(type, key, asio::use_awaitable);
+    co_return found.exists() ? found.json() : "null";
 }
-std::unique_ptr<feed> feed_when_admitted(std::unique_ptr<feed> from, std::shared_ptr<permit> asks, space in,
+
+std::unique_ptr<feed> feed_of(query_scope const& in, std::string type, bool tells_listed,
+                              std::shared_ptr<permit> only) {
+    std::unique_ptr<watched_type> from;
+    if (in.shards())
+        from = std::make_unique<type_in_shards>(in, std::move(type));
+    else
+        from = std::make_unique<type_in_space>(in.in(), std::move(type));
+    return std::make_unique<type_feed>(std::move(from), tells_listed, std::move(only));
+}
+std::unique_ptr<feed> feed_when_admitted(std::unique_ptr<feed> from, std::shared_ptr<permit> asks, query_scope in,
                                          earlier_changes earlier) {
     return std::make_unique<admitted_feed>(std::move(from), std::move(asks), std::move(in), std::move(earlier));
 }

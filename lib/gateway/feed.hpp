@@ -43,14 +43,17 @@ private:
     std::optional<object_watch> watch_;
 };
 
+/// An object as JSON, or `null`.
+awaitable<std::string> read_object(query_scope in, std::string type, std::string key);
+
 /// A feed that first reports every object of a type, and then each object that changes. An example of one report:
 /// {"key":"alice","value":{"score":3}}
 /// `tells_listed`: the report {"listed":true} follows the first objects. `only` hides what it does not allow.
-std::unique_ptr<feed> feed_of(any_objects const& in, std::string type, bool tells_listed = false,
+std::unique_ptr<feed> feed_of(query_scope const& in, std::string type, bool tells_listed = false,
                               std::shared_ptr<permit> only = nullptr);
 /// Wraps a feed so that it begins only when the client may watch, and the node has the client's earlier changes.
 /// `asks` may be null.
-std::unique_ptr<feed> feed_when_admitted(std::unique_ptr<feed> from, std::shared_ptr<permit> asks, space in,
+std::unique_ptr<feed> feed_when_admitted(std::unique_ptr<feed> from, std::shared_ptr<permit> asks, query_scope in,
                                          earlier_changes earlier);
 /// Wraps a feed that belongs to another executor. All calls of `from` run on `executor`.
 std::unique_ptr<feed> feed_elsewhere(any_io_executor executor, std::unique_ptr<feed> from);

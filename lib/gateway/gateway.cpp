@@ -1,4 +1,5 @@
 #include "gateway.hpp"
+#include "../../crdt/type/shown_value.hpp"
 #include "../call/any_waiter.hpp"
 #include "../node/node_body.hpp"
 #include "program_pages.hpp"
@@ -30,7 +31,9 @@ bool parse(gateway::request const& q, web::request& out) {
 }
 } // namespace
 
-gateway::gateway(node const& n, gateway_options o) : server_(std::make_shared<web::server>(n.body(), std::move(o))) {}
+gateway::gateway(node const& n, gateway_options o) : server_(std::make_shared<web::server>(n.body(), std::move(o))) {
+    server_->router().serve_shards(server_);
+}
 gateway::~gateway() {
     if (server_) server_->drop();
 }
@@ -61,6 +64,14 @@ void gateway::add_type(struct_ops const& type) const { server_->router().declare
 
 void gateway::add_index(struct_ops const& type, indexed_fields fields, std::string kinds) const {
     server_->router().add(web::served_index{&type, std::move(fields), std::move(kinds)});
+}
+
+void gateway::order_by(struct_ops const& type, std::vector<std::string> const& fields) const {
+    if (fields.empty()) throw_bad_call("order_by() needs at least one field");
+    indexed_fields found;
+    std::string kinds;
+    for (auto const& name : fields) kinds += shown_kind(*found.emplace_back(indexed_field_named(type, name)).type);
+    add_index(type, std::move(found), std::move(kinds));
 }
 
 awaitable<gateway::response> gateway::handle(request q, asio::ip::tcp::endpoint client) const {

@@ -71,6 +71,8 @@ public:
 
     /// Lets clients use these types in the space `main`, also before the program has opened an object of them.
     template <class... T> void declare() const { (add_type(struct_of<T>()), ...); }
+    /// The same for a type that is declared at run time.
+    void declare(struct_ops const& type) const { add_type(type); }
     /// Lets clients order the objects of a type by this field: GET /v1/SPACE/player?order=score. The node keeps an
     /// index from the first such request on. They can also select by it: ?where.score=5. With several fields, they give
     /// a value for each but the last: order_by(&order::user, &order::placed) allows ?where.user=ada&order=placed.
@@ -79,6 +81,9 @@ public:
                   {value_codec<typename indexed<F>::value_type>::kind,
                    value_codec<typename indexed<More>::value_type>::kind...});
     }
+
+    /// The same by the names of the fields. Throws not_indexed.
+    void order_by(struct_ops const& type, std::vector<std::string> const& fields) const;
 
     /// Answers a request that a server of your own has received from `client`. For ?watch and WebSockets use serve().
     awaitable<response> handle(request q, boost::asio::ip::tcp::endpoint client) const;

@@ -95,8 +95,9 @@ void write_node(node_body& node, response& a) {
                      {"memory_limit_bytes", stats.memory_limit_bytes},
                      {"save_queue_bytes", stats.save_queue_bytes}};
     out["decisions"] = decisions_json(stats.decisions);
+    out["sharded"] = shards_json(stats.sharded);
     auto& spaces = out["spaces"].emplace_array();
-    for (auto& s : stats.spaces) spaces.push_back(space_json(s));
+    for (auto& s : stats.spaces) spaces.emplace_back(space_json(s)).as_object()["is_shard"] = node.is_shard(s.name);
     auto& peers = out["peers"].emplace_array();
     auto const links = node.links() ? node.links()->links() : std::vector<link_status>();
     for (auto& p : stats.peers) peers.push_back(peer_json(p, links));

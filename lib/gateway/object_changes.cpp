@@ -56,7 +56,23 @@ void describe_answer(request const& q, response& a) {
 std::vector<operation> operations_of(request const& q) {
     return q.method == verb::patch ? read_operations(q.body) : std::vector<operation>();
 }
+
+/// Throws if the program refuses the change. Returns whether the answer may show the object.
+awaitable<bool> require_change(permit& asks, request const& q, bool is_edit) {
+    co_await asks.require();
+    bool may_read = true;
+    bool const shows = q.method == verb::patch && !is_edit && !q.prefers_minimal;
+    if (shows || q.is_conditional) may_read = co_await asks.allows(access::read);
+    if (q.is_conditional && !may_read) throw permit::refusal(); // the answer would show what the object holds
+    co_return may_read;
+}
 } // namespace
+
+awaitable<bool> objects::ask_for_change(permit& asks, request const& q, target& t) {
+    auto const text = q.method == verb::patch ? t.take("text") : std::nullopt;
+    asks.what.operations = text ? std::vector{text_edit(q.body).at_path(read_path(*text))} : operations_of(q);
+    return require_change(asks, q, text.has_value());
+}
 
 /// The fast path for a change of an object that is in memory. It shares one entry and one save with other requests
 /// (shared_save.hpp). Requests that cannot use this path are left to change().
@@ -107,12 +123,8 @@ class objects::change_call {
     bool repeats_current() const { return c_.q.prefers_current && !edit_; }
 
     awaitable<void> ask_program() {
-        auto& asks = *c_.asks;
-        asks.what.operations = operations_;
-        co_await asks.require();
-        bool shows = c_.q.method == verb::patch && !edit_ && !c_.q.prefers_minimal;
-        if (shows || c_.q.is_conditional) may_read_ = co_await asks.allows(access::read);
-        if (c_.q.is_conditional && !may_read_) throw permit::refusal(); // the answer would show what the object holds
+        c_.asks->what.operations = operations_;
+        may_read_ = co_await require_change(*c_.asks, c_.q, edit_.has_value());
     }
 
     receipt repeat() {
@@ -152,7 +164,8 @@ public:
     awaitable<void> prepare() {
         std::string type(c_.t[2]), key(c_.t[3]);
         if (c_.asks) co_await ask_program();
-        if (!c_.earlier.empty()) co_await c_.earlier.wait(space_);
+        query_scope const in(space_);
+        if (!c_.earlier.empty()) co_await c_.earlier.wait(in);
         object_ = co_await c_.s.all.open(type, key, asio::use_awaitable);
         // Users choose their keys independently. Those who may change the same object can share its replies.
         std::string scope = c_.asks ? type + "/" + key : "";

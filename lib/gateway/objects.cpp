@@ -1,6 +1,8 @@
 #include "objects.hpp"
 #include "../../net/explain.hpp"
 #include "../node/node_body.hpp"
+#include "../shards/shard_queries.hpp"
+#include "../shards/sharded_spaces.hpp"
 #include "conditions.hpp"
 #include "inspector.hpp"
 #include "run_on.hpp"
@@ -38,6 +40,15 @@ std::shared_ptr<permit> permit_for(std::shared_ptr<applicant const> const& who, 
     return std::make_shared<permit>(who, access{std::string(t[1]), std::string(t[2]), std::string(t[3]), action});
 }
 
+/// The name of the shard with this object, if this node takes calls for it. Otherwise it is empty.
+std::string shard_held_here(node_body& node, target const& t) {
+    auto& keeper = *node.sharded_spaces().keepers().at(std::string(t[1]));
+    auto const number = sharding::shard_of_key(t[3], keeper.options().shards());
+    auto const shard = keeper.begin_call(number);
+    if (shard) keeper.end_call(number);
+    return shard ? shard->name() : "";
+}
+
 access::action_type action_of(request const& q, target const& t) {
     if (is_write(q)) return q.method == verb::patch ? access::change : access::erase;
     return t.size() == 4 ? access::read : access::list;
@@ -73,6 +84,11 @@ std::shared_ptr<objects::served_space> objects::find(std::string_view space) {
                served_space{found->first, any_objects(itself), std::make_shared<shared_save>(itself), is_here, {}});
 }
 
+std::shared_ptr<objects::served_space> objects::find_for_client(std::string_view space) {
+    bool const is_shard = space.find('#') != space.npos && node_->is_shard(std::string(space));
+    return is_shard ? nullptr : find(space);
+}
+
 /// Returns false if the path or the method is invalid, and writes the error to `a`.
 bool objects::check(request const& q, target const& t, response& a) const {
     for (std::size_t n = 1; n < t.size(); ++n)
@@ -100,8 +116,8 @@ bool objects::check(request const& q, target const& t, response& a) const {
 outcome objects::begin(request const& q, target& t, bool is_free, response& a) {
     if (!check(q, t, a)) return outcome::answered;
     if (t.size() == 1) return wants_websocket(q) ? outcome::upgrades : outcome::waits;
-    auto s = find(t[1]);
-    if (!s) {
+    auto s = find_for_client(t[1]);
+    if (!s && !node_->sharded_address(t[1])) {
         a.problem(404, "This node has no space " + in_quotes(t[1]) + ". GET /v1 lists those that it has.");
         return outcome::answered;
     }
@@ -111,7 +127,9 @@ outcome objects::begin(request const& q, target& t, bool is_free, response& a) {
     }
     if (t.why()) return a.problem(t.why()), outcome::answered;
     bool is_plain = is_free && !q.is_conditional && !q.has_tokens && !t.has("text") && !t.has("reach");
-    if (t.size() < 4 || !s->is_here || !is_plain) return outcome::waits;
+    if (t.size() < 4 || !is_plain) return outcome::waits;
+    if (!s) s = find(shard_held_here(*node_, t));
+    if (!s || !s->is_here) return outcome::waits;
     if (is_write(q)) return change_now(*s, q, t, a);
     return !t.has_query() && read_now(*s, t, a) ? outcome::answered : outcome::waits;
 }
@@ -135,11 +153,18 @@ awaitable<void> objects::finish(request const& q, target& t, std::shared_ptr<app
             co_return;
         }
         auto asks = permit_for(who, t, action_of(q, t));
+        auto const tokens = q.has_tokens ? q.field(token_field).value_or("") : "";
+        auto const served = find_for_client(t[1]);
+        auto const shards = served ? nullptr : node_->sharded_address(t[1]);
         if (t.size() == 1) {
             co_await name_spaces(t, asks, a);
+        } else if (shards && t.size() == 4) {
+            co_await forward(*shards, q, t, asks, a);
+        } else if (shards) {
+            earlier_changes const earlier(t, tokens);
+            query_scope const in(shards);
+            co_await answer_about_many(in, t, asks, earlier, a);
         } else {
-            auto const tokens = q.has_tokens ? q.field(token_field).value_or("") : "";
-            auto const served = find(t[1]);
             if (!served) throw boost::system::system_error(make_error_code(node_errc::closed));
             call c{*served, q, t, a, asks, earlier_changes(t, tokens)};
             auto work = c.s.is_here ? answer(c) : run_on(c.s.all.space().executor(), answer(c));
@@ -153,12 +178,23 @@ awaitable<void> objects::finish(request const& q, target& t, std::shared_ptr<app
 }
 
 awaitable<void> objects::answer(call& c) const {
+    query_scope const in(c.s.all.space());
     if (is_write(c.q)) co_return co_await change(c);
+    if (c.t.size() < 4) co_return co_await answer_about_many(in, c.t, c.asks, c.earlier, c.a);
     c.t.take_switch("watch"); // it is false, or the method is HEAD
     if (c.t.why()) co_return c.a.problem(c.t.why());
     if (c.asks) co_await c.asks->require();
-    if (!c.earlier.empty()) co_await c.earlier.wait(c.s.all.space());
-    auto work = c.t.size() == 4 ? read(c) : c.t.size() == 3 ? list(c) : name_types(c);
+    if (!c.earlier.empty()) co_await c.earlier.wait(in);
+    co_await read(c);
+}
+
+awaitable<void> objects::answer_about_many(query_scope in, target& t, std::shared_ptr<permit> asks,
+                                           earlier_changes const& earlier, response& a) const {
+    t.take_switch("watch");
+    if (t.why()) co_return a.problem(t.why());
+    if (asks) co_await asks->require();
+    if (!earlier.empty()) co_await earlier.wait(in);
+    auto work = t.size() == 3 ? list(in, t, asks, a) : name_types(in, t, a);
     co_await std::move(work);
 }
 
@@ -167,17 +203,20 @@ awaitable<void> objects::name_spaces(target& t, std::shared_ptr<permit> asks, re
     if (t.why()) co_return a.problem(t.why());
     if (asks) co_await asks->require();
     std::vector<std::string> names;
-    for (auto& [name, s] : node_->spaces()) names.push_back(name);
+    for (auto& [name, s] : node_->spaces())
+        if (!node_->is_shard(name)) names.push_back(name);
+    for (auto& one : node_->shard_figures()) names.push_back(std::move(one.name));
     append_names("spaces", names, a.body);
     a.body += "}\n";
 }
 
-awaitable<void> objects::name_types(call& c) {
-    c.t.finish("reach, deadline");
-    if (c.t.why()) co_return c.a.problem(c.t.why());
-    auto names = co_await c.s.all.types(asio::use_awaitable);
-    append_names("types", names, c.a.body);
-    c.a.body += "}\n";
+awaitable<void> objects::name_types(query_scope in, target& t, response& a) {
+    t.finish("reach, deadline");
+    if (t.why()) co_return a.problem(t.why());
+    auto naming = in.shards() ? sharding::type_names(*in.shards()) : any_objects(in.in()).types(asio::use_awaitable);
+    auto names = co_await std::move(naming);
+    append_names("types", names, a.body);
+    a.body += "}\n";
 }
 
 /// The read of a text is the first report of its feed.
@@ -202,28 +241,27 @@ awaitable<void> objects::read(call& c) {
                          (is_linked ? "." : " on this node, which has not heard from the others yet."));
 }
 
-awaitable<void> objects::list(call& c) const {
-    auto& t = c.t;
-    auto& a = c.a;
+awaitable<void> objects::list(query_scope in, target& t, std::shared_ptr<permit> asks, response& a) const {
     if (asks_for_index(t)) {
         auto index = index_for(t, indexes_);
         if (t.why()) co_return a.problem(t.why());
-        ordered_list rows(c.s.all.space(), *index, t, c.asks);
+        ordered_list rows(in, *index, t, asks);
         if (t.why()) co_return a.problem(t.why());
         co_return co_await rows.read(a);
     }
-    if (is_type_request(t)) co_return co_await answer_type_request(c.s.all, t, c.asks, a);
+    if (is_type_request(t) || in.shards()) co_return co_await answer_type_request(in, t, asks, a);
     page_cursor cursor;
     if (auto after = t.take_number("cursor", 0, std::uint64_t(INT64_MAX))) cursor.after = std::int64_t(*after);
     auto limit = t.take_number("limit", 1, page_max).value_or(page_usual);
     t.finish("cursor, limit, prefix, after, objects, count, fields, usage, order, where.FIELD, watch, reach, deadline");
     if (t.why()) co_return a.problem(t.why());
     std::string type(t[2]);
-    auto [keys, next] = co_await c.s.all.list(type, cursor, limit, asio::use_awaitable);
+    any_objects const all(in.in());
+    auto [keys, next] = co_await all.list(type, cursor, limit, asio::use_awaitable);
     std::vector<std::string> shown;
     for (auto& key : keys) {
         bool is_allowed = true;
-        if (c.asks) is_allowed = co_await c.asks->allows_key(key);
+        if (asks) is_allowed = co_await asks->allows_key(key);
         if (is_allowed) shown.push_back(std::move(key));
     }
     append_names("keys", shown, a.body);
@@ -235,39 +273,50 @@ awaitable<void> objects::list(call& c) const {
     }
 }
 
-/// May return null if it sets t.why().
-std::unique_ptr<feed> objects::feed_for(served_space& s, target& t, earlier_changes const& earlier,
-                                        std::shared_ptr<permit> const& asks) const {
+std::unique_ptr<feed> objects::feed_of_object(any_objects const& in, target& t, earlier_changes const& earlier) {
     std::string type(t[2]), key(t[3]);
-    if (is_inspected(t)) return inspect(s.all, type, key);
-    if (t.size() == 4 && t.has("text")) return feed_of_text(s.all, t, text_query(t), earlier.deadline());
-    if (t.size() == 4) return std::make_unique<object_feed>(s.all, type, key);
-    if (!asks_for_index(t)) return feed_of(s.all, type, t.take_switch("listed"), asks);
-    if (!s.is_here) return t.refuse("The order of a space with an executor of its own cannot be watched."), nullptr;
+    if (is_inspected(t)) return inspect(in, type, key);
+    if (t.has("text")) return feed_of_text(in, t, text_query(t), earlier.deadline());
+    return std::make_unique<object_feed>(in, type, key);
+}
+
+/// May return null if it sets t.why().
+std::unique_ptr<feed> objects::feed_of_type(query_scope const& in, target& t,
+                                            std::shared_ptr<permit> const& asks) const {
+    if (!asks_for_index(t)) return feed_of(in, std::string(t[2]), t.take_switch("listed"), asks);
+    if (in.executor() != node_->executor())
+        return t.refuse("The order of a space with an executor of its own cannot be watched."), nullptr;
     if (t.has("objects")) return t.refuse("A watch of an order has no objects. Watch those that you show."), nullptr;
     auto index = index_for(t, indexes_);
-    return index ? ordered_list(s.all.space(), *index, t, asks).watch() : nullptr;
+    return index ? ordered_list(in, *index, t, asks).watch() : nullptr;
 }
 
 std::unique_ptr<feed> objects::watch(target& t, std::string_view tokens, std::shared_ptr<applicant const> const& who,
                                      response& a) {
     if (t.why()) return a.problem(t.why()), nullptr;
     bool has_names = t.size() >= 3 && t.size() <= 4 && !t[2].empty() && (t.size() == 3 || !t[3].empty());
-    auto s = has_names && (t[0] == "v1" || is_inspected(t)) ? find(t[1]) : nullptr;
-    if (!s && is_inspected(t)) return a.problem(404, "This node has no space " + in_quotes(t[1]) + "."), nullptr;
-    if (!s)
+    bool const is_target = has_names && (t[0] == "v1" || is_inspected(t));
+    auto const s = is_target ? find_for_client(t[1]) : nullptr;
+    auto const shards = is_target && !s ? node_->sharded_address(t[1]) : nullptr;
+    if (!s && !shards && is_inspected(t))
+        return a.problem(404, "This node has no space " + in_quotes(t[1]) + "."), nullptr;
+    if (!s && !shards)
         return a.problem(404, "Objects can be watched at /v1/SPACE/TYPE/KEY, and all of a type at /v1/SPACE/TYPE."),
                nullptr;
     t.take_switch("watch");
     earlier_changes earlier(t, tokens);
     auto asks = permit_for(who, t, access::watch);
-    auto made = feed_for(*s, t, earlier, asks);
+    auto const in = s ? query_scope(s->all.space()) : query_scope(shards);
+    auto made = t.size() == 3 ? feed_of_type(in, t, asks)
+                : s           ? feed_of_object(s->all, t, earlier)
+                              : forwarded_feed(*shards, t, earlier);
     t.finish(t.size() == 4 ? "watch, reach, deadline, text, and with text also since and unit"
                            : "watch, reach, deadline, listed, order");
     if (t.why()) return a.problem(t.why()), nullptr;
-    if (!s->is_here) made = feed_elsewhere(s->all.space().executor(), std::move(made));
+    if (s && !s->is_here) made = feed_elsewhere(in.executor(), std::move(made));
+    if (shards && t.size() == 4) earlier = earlier_changes(t, {}); // the holder waits for them
     if (!asks && earlier.empty()) return made;
-    return feed_when_admitted(std::move(made), asks, s->all.space(), std::move(earlier));
+    return feed_when_admitted(std::move(made), asks, in, std::move(earlier));
 }
 
 } // namespace dunlin::web

@@ -9,9 +9,11 @@
 //   DELETE /v1/SPACE/TYPE/KEY   erases the object
 //   GET    ...?watch            sends the present state, and then each change
 //
+// SPACE may be a sharded space. A request for one object then travels to a holder (forwarding.cpp).
 // Threads  It runs on the node's executor. If a space has its own executor, the work on that space runs there.
 #pragma once
 #include "../any_objects.hpp"
+#include "../shards/offers.hpp"
 #include "feed.hpp"
 #include "kept_reply.hpp"
 #include "options.hpp"
@@ -34,6 +36,8 @@ public:
     /// Returns the feed for a watch. On failure, throws, or returns null and writes the error to `a`.
     std::unique_ptr<feed> watch(target& t, std::string_view tokens, std::shared_ptr<applicant const> const& who,
                                 response& a);
+    /// Answers the requests that other gateways pass on to this node, as long as `owner` and the result exist.
+    std::shared_ptr<sharding::offers const> offer_to_gateways(std::weak_ptr<void> owner);
     void add(served_index index) { indexes_.push_back(std::move(index)); }
     /// The bytes of the answers that are kept in the space `main`. Null if the node has ended.
     std::shared_ptr<daily_total> kept_in_main() {
@@ -68,18 +72,32 @@ private:
 
     /// Null if the space is not open. Keep the result while you wait, because the space may be closed meanwhile.
     std::shared_ptr<served_space> find(std::string_view space);
+    /// Like find(), but not a shard: it could get keys of other shards, and the program knows it by another name.
+    std::shared_ptr<served_space> find_for_client(std::string_view space);
     bool check(request const& q, target const& t, response& a) const;
     bool read_now(served_space& s, target const& t, response& a) const;
     outcome change_now(served_space& s, request const& q, target& t, response& a) const;
-    std::unique_ptr<feed> feed_for(served_space& s, target& t, earlier_changes const& earlier,
-                                   std::shared_ptr<permit> const& asks) const;
+    std::unique_ptr<feed> feed_of_type(query_scope const& in, target& t, std::shared_ptr<permit> const& asks) const;
+    static std::unique_ptr<feed> feed_of_object(any_objects const& in, target& t, earlier_changes const& earlier);
 
     awaitable<void> name_spaces(target& t, std::shared_ptr<permit> asks, response& a) const;
     awaitable<void> answer(call& c) const;
-    static awaitable<void> name_types(call& c);
-    awaitable<void> list(call& c) const;
+    /// For all requests but those for one object.
+    awaitable<void> answer_about_many(query_scope in, target& t, std::shared_ptr<permit> asks,
+                                      earlier_changes const& earlier, response& a) const;
+    static awaitable<void> name_types(query_scope in, target& t, response& a);
+    awaitable<void> list(query_scope in, target& t, std::shared_ptr<permit> asks, response& a) const;
     static awaitable<void> read(call& c);
     awaitable<void> change(call& c) const;
+    /// Asks the program for a change that another node will make. Returns whether the answer may show the object.
+    static awaitable<bool> ask_for_change(permit& asks, request const& q, target& t);
+
+    // forwarding.cpp
+    static awaitable<void> forward(sharding::address to, request const& q, target& t, std::shared_ptr<permit> asks,
+                                   response& a);
+    awaitable<std::string> answer_forwarded(std::weak_ptr<void> owner, std::string shard, std::string arguments);
+    static std::unique_ptr<feed> forwarded_feed(sharding::address const& to, target& t, earlier_changes const& earlier);
+    static awaitable<void> stream_feed(space here, std::string arguments, sharding::sink send);
 };
 
 } // namespace dunlin::web

@@ -94,7 +94,7 @@ std::optional<std::string> ordered_list::take_value(target& t, std::string const
     return value;
 }
 
-ordered_list::ordered_list(space const& in, served_index const& index, target& t, std::shared_ptr<permit> only)
+ordered_list::ordered_list(query_scope const& in, served_index const& index, target& t, std::shared_ptr<permit> only)
     : index_(index), in_(in), what_(in, *index.type, index.fields), only_(std::move(only)) {
     link_ = "/v1/" + percent_encoded(t[1]) + "/" + percent_encoded(t[2]) + "?order=" + percent_encoded(index.name());
     auto& range = what_.range();
@@ -144,9 +144,9 @@ awaitable<std::string> ordered_list::json_of(std::vector<index_row> rows, std::s
         if (with_objects_) {
             bool is_allowed = true;
             if (only_) is_allowed = co_await only_->allows_reading(row.key);
-            any_ref found;
-            if (is_allowed) found = co_await in_.open(index_.type->name(), row.key, asio::use_awaitable);
-            out.append(",\"object\":").append(found && found.exists() ? found.json() : "null");
+            std::string object = "null";
+            if (is_allowed) object = co_await read_object(in_, index_.type->name(), row.key);
+            out.append(",\"object\":").append(object);
         }
         out += '}';
     }

@@ -28,7 +28,7 @@ served_index const* index_for(target& t, std::deque<served_index> const& allowed
 /// The rows that a client asks for in its URL query. The constructor sets t.why() if the query is invalid.
 class ordered_list {
     served_index const& index_;
-    any_objects in_;
+    query_scope in_;
     query_body what_;
     bool with_objects_ = false;
     std::string link_; // the URL of the next page, without the cursor
@@ -42,7 +42,7 @@ class ordered_list {
     awaitable<page_of> read_allowed() const;
 
 public:
-    ordered_list(space const& in, served_index const& index, target& t, std::shared_ptr<permit> only);
+    ordered_list(query_scope const& in, served_index const& index, target& t, std::shared_ptr<permit> only);
 
     awaitable<void> read(response& a) const;
     std::unique_ptr<feed> watch() const;

@@ -27,7 +27,7 @@ unsigned status_of(boost::system::error_code const& ec) {
     if (ec == crdt_errc::too_few_rights || ec == node_errc::rights_elsewhere) return 409;
     if (ec == node_errc::turn_too_large) return 413;
     if (ec == crdt_errc::out_of_bound) return 422;
-    if (ec == node_errc::timed_out) return 504;
+    if (ec == node_errc::timed_out || ec == node_errc::unknown_outcome) return 504;
     return ec.category() == node_category() ? 503 : 500;
 }
 } // namespace

@@ -43,12 +43,15 @@ public:
     void declare(struct_ops const& type);
     void add(page p) { pages_.push_back(std::move(p)); }
     void add(served_index index) { objects_.add(index); }
+    /// From now on this node answers the requests for its shards that other gateways pass on. `owner` owns the router.
+    void serve_shards(std::weak_ptr<void> owner) { offers_ = objects_.offer_to_gateways(std::move(owner)); }
 
 private:
     std::shared_ptr<node_body> node_;
     gateway_options const& options_;
     guard guard_;
     objects objects_;
+    std::shared_ptr<sharding::offers const> offers_;
     std::deque<page> pages_;                     // a deque, so that pages do not move when the program adds one
     std::shared_ptr<authority const> authority_; // null if the program does not authorize requests
 

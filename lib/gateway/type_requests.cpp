@@ -1,6 +1,7 @@
 #include "type_requests.hpp"
 #include "../call/any_waiter.hpp"
 #include "../schema/shapes.hpp"
+#include "../shards/shard_queries.hpp"
 #include "../space/listing.hpp"
 #include "../space/usage.hpp"
 #include <boost/asio/use_awaitable.hpp>
@@ -45,7 +46,7 @@ awaitable<shown_keys> allowed_keys(key_query query, std::size_t limit, std::size
     }
 }
 
-awaitable<void> list_in_key_order(any_objects const& in, target& t, permit const* only, response& a) {
+awaitable<void> list_in_key_order(query_scope const& in, target& t, permit const* only, response& a) {
     auto const prefix = t.take("prefix").value_or("");
     auto after = t.take("after").value_or("");
     bool const with_objects = t.take_switch("objects");
@@ -53,7 +54,7 @@ awaitable<void> list_in_key_order(any_objects const& in, target& t, permit const
     auto const skip = only ? t.take_number("cursor", 0, std::uint64_t(INT64_MAX)).value_or(0) : 0;
     t.finish("prefix, after, objects, limit, count, reach, deadline");
     if (t.why()) co_return a.problem(t.why());
-    auto query = in.keys(std::string(t[2])).prefix(prefix).after(after).limit(limit + (only ? 1 : 0));
+    auto query = key_query(in, std::string(t[2])).prefix(prefix).after(after).limit(limit + (only ? 1 : 0));
     if (with_objects) query = query.with_objects();
     shown_keys shown;
     if (only)
@@ -74,8 +75,8 @@ awaitable<void> list_in_key_order(any_objects const& in, target& t, permit const
     a.body += R"(],"next":)" + (shown.page.has_more ? next : "null") + "}\n";
 }
 
-awaitable<void> count_keys(any_objects const& in, target& t, permit const* only, response& a) {
-    auto const query = in.keys(std::string(t[2])).prefix(t.take("prefix").value_or("")).limit(keys_max);
+awaitable<void> count_keys(query_scope const& in, target& t, permit const* only, response& a) {
+    auto const query = key_query(in, std::string(t[2])).prefix(t.take("prefix").value_or("")).limit(keys_max);
     t.finish("prefix, count, reach, deadline");
     if (t.why()) co_return a.problem(t.why());
     std::size_t count = 0;
@@ -104,10 +105,10 @@ call_start<std::string> describing(space const& in, std::string const& name, std
     };
 }
 
-awaitable<void> describe_type(any_objects const& in, target& t, permit const* only, response& a) {
+awaitable<void> describe_type(query_scope const& in, target& t, permit const* only, response& a) {
     std::optional<std::int64_t> after;
     if (t.take("usage")) {
-        auto const cursor = t.take_number("cursor", 0, hash_max);
+        auto const cursor = t.take_number("cursor", 0, in.shards() ? std::uint64_t(INT64_MAX) : hash_max);
         after = cursor ? std::int64_t(*cursor) : -1;
     } else {
         t.take("fields");
@@ -117,8 +118,12 @@ awaitable<void> describe_type(any_objects const& in, target& t, permit const* on
     bool is_allowed = true;
     if (only && after) is_allowed = co_await only->allows(access::inspect); // the usage names keys of all users
     if (!is_allowed) throw permit::refusal();
-    auto const call = describing(in.space(), std::string(t[2]), after);
-    a.body = co_await wait_for<void(boost::system::error_code, std::string)>(boost::asio::use_awaitable, call);
+    std::string const type(t[2]);
+    auto reading = !in.shards() ? wait_for<void(boost::system::error_code, std::string)>(
+                                      boost::asio::use_awaitable, describing(in.in(), type, after))
+                   : after ? sharding::read_usage(*in.shards(), type, *after)
+                           : sharding::read_fields(*in.shards(), type);
+    a.body = co_await std::move(reading);
     a.body += '\n';
 }
 } // namespace
@@ -128,7 +133,7 @@ bool is_type_request(target const& t) {
                                [&](char const* name) { return t.has(name); });
 }
 
-awaitable<void> answer_type_request(any_objects in, target& t, std::shared_ptr<permit> only, response& a) {
+awaitable<void> answer_type_request(query_scope in, target& t, std::shared_ptr<permit> only, response& a) {
     auto const answer = t.has("fields") || t.has("usage") ? describe_type
                         : t.take_switch("count")          ? count_keys
                                                           : list_in_key_order;

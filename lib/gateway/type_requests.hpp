@@ -16,6 +16,6 @@ namespace dunlin::web {
 
 bool is_type_request(target const& t);
 /// If `only` is set, the client learns nothing of the keys that it does not allow.
-awaitable<void> answer_type_request(any_objects in, target& t, std::shared_ptr<permit> only, response& a);
+awaitable<void> answer_type_request(query_scope in, target& t, std::shared_ptr<permit> only, response& a);
 
 } // namespace dunlin::web

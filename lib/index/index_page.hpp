@@ -20,7 +20,7 @@ struct indexed_field {
     std::size_t offset;
     unsigned number;
     type_ops const* type;
-    void (*put)(void const* field, encoder& out);
+    void (*put)(void const* field, encoder& out); // null: see put_shown_value()
 };
 
 /// The fields of an index. The rows are sorted by the last one, within each group that has equal values in the others.

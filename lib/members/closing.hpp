@@ -89,10 +89,20 @@ struct cluster_view {
     std::string older;
     std::set<node_id> older_nodes{};     // the nodes whose release does not list the spaces that it holds
     std::set<node_id> without_address{}; // the nodes that do not listen, and so have no links to each other
+    std::map<node_id, std::string> disks{}; // of the nodes that name one (options::disk)
 
     // In a space that only some nodes hold, `members`, `others` and `absent` name only these.
     std::set<node_id> absent_anywhere{}; // the members of the whole cluster that are not linked
     std::uint64_t stays = 0;             // the sum of the stays of the holders (lib/node/space_directory.hpp)
+
+    /// How many disks these nodes have.
+    template <class Nodes> std::size_t disks_of(Nodes const& nodes) const {
+        std::set<std::string_view> named;
+        return std::size_t(std::ranges::count_if(nodes, [&](node_id const& n) {
+            auto const it = disks.find(n);
+            return it == disks.end() || named.insert(it->second).second;
+        }));
+    }
 
     bool operator==(cluster_view const&) const = default;
 };

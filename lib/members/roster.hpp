@@ -40,6 +40,12 @@ struct guest_entry { // object key: the node id in hex
 };
 DUNLIN_OBJECT_AS("dunlin.guest", guest_entry, here)
 
+/// Only for a member with options::disk. The node writes this object itself, before it says that it is a member.
+struct disk_entry { // object key: the node id in hex
+    latest<std::string> name;
+};
+DUNLIN_OBJECT_AS("dunlin.disk", disk_entry, name)
+
 /// Says that a node holds a space (lib/node/space_directory.hpp).
 struct holder_entry {           // object key: the node id, and a hash of the space's name, both in hex
     latest<std::string> space;  // empty in the entry that says that the node has listed all its spaces

@@ -304,7 +304,7 @@ void departures::remove(node_id const& n, std::function<void(std::string const&)
         if (!written)
             return then("member '" + hex_of(n) + "' cannot be removed now: the disk of this node is behind; try again");
         change(silent_type_, n, erase);
-        for (auto entry_struct : {struct_of<reader_entry>, struct_of<guest_entry>})
+        for (auto entry_struct : {struct_of<reader_entry>, struct_of<guest_entry>, struct_of<disk_entry>})
             change(roster_->type_of(entry_struct(), true), n, erase);
         change(roster_->type_of(struct_of<roster_entry>(), true), n, erase, [this, then](bool) {
             roster_->seal();

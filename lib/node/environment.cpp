@@ -37,7 +37,8 @@ constexpr std::string_view known[] = {"DUNLIN_DATA",
                                       "DUNLIN_DETECT_FAILURES",
                                       "DUNLIN_RELEASE_AFTER_CRASH",
                                       "DUNLIN_VOTERS",
-                                      "DUNLIN_ZONE"};
+                                      "DUNLIN_ZONE",
+                                      "DUNLIN_DISK"};
 /// The longest time that a variable can set: nearly 100 years. Clocks count nanoseconds in 64 bits, so a much longer
 /// time would overflow.
 constexpr std::size_t for_ever_ms = 3'000'000'000'000;
@@ -181,6 +182,7 @@ options options::from_env() {
     flag("DUNLIN_RELEASE_AFTER_CRASH", [&](bool on) { o.release_after_crash(on); });
     text("DUNLIN_VOTERS", [&](std::string const& v) { o.voters(number("DUNLIN_VOTERS", v, "voters, such as 3")); });
     text("DUNLIN_ZONE", [&](std::string const& v) { o.zone(v); });
+    text("DUNLIN_DISK", [&](std::string const& v) { o.disk(v); });
     was_read = true;
     return o;
 }

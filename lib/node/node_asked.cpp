@@ -74,6 +74,7 @@ std::string node_body::status() {
     out["closed_spaces"] = ended_.closed.size();
     out["detects_failures"] = links_ && links_->detects_failures();
     out["decisions"] = decisions_json(decision_figures());
+    if (sharded_) out["sharded"] = shard_summary_json(shard_figures());
     auto& spaces = out["spaces"].emplace_object();
     for (auto& [name, s] : spaces_) {
         auto& one = spaces[name].emplace_object();

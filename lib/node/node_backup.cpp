@@ -26,6 +26,18 @@ boost::system::error_code snapshot_error(boost::system::error_code ec) {
     return backup_error("the data file cannot be copied; ask another member. The cause is " + ec.message());
 }
 
+backup_contents whole_shards(node_body const& node, backup_contents const* before) {
+    backup_contents all;
+    for (auto const& one : node.shard_figures()) {
+        auto& shards = all[one.name] = {std::uint32_t(one.shards.size()), {}};
+        for (std::uint32_t k = 0; k < shards.count; ++k) {
+            bool const was_whole = !before || (before->contains(one.name) && before->at(one.name).whole.contains(k));
+            if (was_whole && std::ranges::count(one.shards[k].holders, node.id())) shards.whole.insert(k);
+        }
+    }
+    return all;
+}
+
 void node_body::snapshot(std::function<void(boost::system::error_code, store::snapshot_handle)> done) {
     auto const refuse = [done](std::string const& why) { done(backup_error(why), nullptr); };
     if (stopped_) return done(node_errc::stopped, nullptr);
@@ -89,13 +101,13 @@ node_backup::node_backup(node_body& node, std::string path, std::unique_ptr<stor
 node_backup::~node_backup() { end(node_errc::stopped); }
 
 void node_backup::begin() {
-    node_.snapshot(while_alive(weak_from_this(), [this](boost::system::error_code ec, store::snapshot_handle made) {
+    auto const held = [this, before = whole_shards(node_)](boost::system::error_code ec, store::snapshot_handle made) {
         if (ec) return end(ec);
         snapshot_ = std::move(made);
-        write([this, head = backup_head{snapshot_->bytes, node_.seams().clock.wall_now()}] {
-            writer_.emplace(path_, head);
-        });
-    }));
+        backup_head const head{snapshot_->bytes, node_.seams().clock.wall_now(), whole_shards(node_, &before)};
+        write([this, head] { writer_.emplace(path_, head); });
+    };
+    node_.snapshot(while_alive(weak_from_this(), held));
 }
 
 void node_backup::read_on() {

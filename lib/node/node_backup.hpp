@@ -10,6 +10,9 @@ namespace dunlin {
 /// The error for a failed step of a snapshot, with advice.
 boost::system::error_code snapshot_error(boost::system::error_code ec);
 
+/// The shards that the node has whole. With `before`, only those that it had then too, and so in between.
+backup_contents whole_shards(node_body const& node, backup_contents const* before = nullptr);
+
 class node_backup : public std::enable_shared_from_this<node_backup> {
 public:
     node_backup(node_body& node, std::string path, std::unique_ptr<store_runner> runner, done_handler handler);

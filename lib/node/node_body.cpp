@@ -91,6 +91,7 @@ std::shared_ptr<space_body> node_body::make_space(std::string const& name, any_i
     setup.memory_setting = setting_text("memory", std::to_string(options_.memory()));
     setup.log_bytes = options_.log_budget();
     setup.alone = is_alone_in(name);
+    setup.is_shard = is_shard(name);
     setup.has_own_members = space_directory::lists(name);
     setup.presence_timeout = options_.presence_timeout();
     setup.release_after_crash = options_.release_after_crash();

@@ -33,10 +33,14 @@ class node_links;
 class node_purge;
 namespace sharding {
 class sharded_spaces;
-}
+struct offers;
+} // namespace sharding
 
 /// The alarms for the status and the inspector, the latest first.
 boost::json::array alarms_json(recent_alarms const& alarms);
+/// Each shard with its holders; and only how many are in each state (node_shards.cpp).
+boost::json::object shards_json(std::vector<sharded_stats> const& all);
+boost::json::object shard_summary_json(std::vector<sharded_stats> const& all);
 
 class node_body : public std::enable_shared_from_this<node_body> {
 public:
@@ -135,6 +139,12 @@ public:
     /// Called when the node has started, or the members may have changed.
     void tell_shards();
     std::vector<sharded_stats> shard_figures() const;
+    /// Null unless the program has named this sharded space.
+    std::shared_ptr<sharding::address const> sharded_address(std::string_view name);
+    /// True for the name of a shard of such a space.
+    bool is_shard(std::string const& space) const;
+    /// What dunlin itself and the gateways offer in all sharded spaces.
+    std::vector<std::weak_ptr<sharding::offers const>> shard_offers;
     void send_in_roster(peer_number to, space_message&& content) { send("dunlin", to, std::move(content)); }
     void use_detector(std::string const& space, bool is_needed);
 

@@ -36,6 +36,7 @@ void node_body::tell_decisions() {
     auto& e = facts.electorate;
     if (options_.voters()) e.voters = options_.voters();
     e.members = view.members;
+    e.disks = view.disks;
     for (auto const& n : view.members)
         if (!view.older_nodes.contains(n) && !view.without_address.contains(n)) e.candidates.insert(n);
     facts.older = view.older_nodes;

@@ -4,6 +4,8 @@
 // there itself. So a crash cannot make it forget a node that has entries of the space (lib/members/closing.hpp).
 #include "../call/while_alive.hpp"
 #include "../decide/space_values.hpp"
+#include "../ref.hpp"
+#include "../shards/shard_records.hpp"
 #include "node_links.hpp"
 #include <boost/asio/post.hpp>
 
@@ -50,9 +52,25 @@ void node_links::tell_holders() {
 void node_links::match_own_entry(std::string const& name) {
     if (directory_->is_pending(name)) return;
     bool const is_listed = directory_->holders(name).contains(node_.id());
+    if (!is_listed && !node_.holds(name) && node_.settings().all_spaces()) return take_unless_shard(name);
     if (is_listed == node_.holds(name)) return;
     if (!is_listed) return directory_->hold(name, true);
     if (name != deciding::space_name) node_.take_up(name);
+}
+
+/// The record of a sharded space is written before any of its shards is listed.
+void node_links::take_unless_shard(std::string const& name) {
+    if (name == deciding::space_name || !has_other_holders(name)) return;
+    std::function<void()> const take = while_alive(std::weak_ptr(alive_), [this, name] {
+        if (!leaving_ && !node_.holds(name)) node_.take_up(name);
+    });
+    auto const mark = name.rfind('#');
+    if (mark == name.npos) return boost::asio::post(node_.executor(), take);
+    auto& type = roster_space_->type_of(struct_of<sharding::shards_entry>(), true);
+    roster_space_->open(type, "/" + name.substr(0, mark), [space = roster_space_, take](auto failed, object* o) {
+        ref<sharding::shards_entry> const record(space, o);
+        if (!failed && !record.exists()) boost::asio::post(space->executor(), take);
+    });
 }
 
 void node_links::tell_holders(std::string const& name) {
@@ -63,6 +81,7 @@ void node_links::tell_holders(std::string const& name) {
     view.is_known = all.is_known;
     view.older = all.older;
     view.older_nodes = all.older_nodes;
+    view.disks = all.disks;
     view.absent_anywhere = all.absent;
     std::set<node_id> members, awaited;
     std::size_t guests = 0;

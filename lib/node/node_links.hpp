@@ -143,6 +143,7 @@ private:
     void tell_holders();
     void tell_holders(std::string const& name);
     void match_own_entry(std::string const& name);
+    void take_unless_shard(std::string const& name);
     void admit_holders();
     void forget_departed();
     // node_roster.cpp
@@ -156,10 +157,13 @@ private:
         std::string name, address;
         bool member = false;
     };
+    std::map<node_id, std::string> disks_;                 // as in the roster
     using roster_rows = std::map<std::string, roster_row>; // by the key of the object
     using rows_read = std::function<void(boost::system::error_code, roster_rows const&)>;
     void read_rows(rows_read const& done);
+    void read_disks(rows_read const& done, roster_rows const& rows);
     void note_readers(std::map<std::string, std::uint64_t> const& readers, roster_rows const& roster);
+    bool has_new_disk() const;
     std::uint64_t kinds_of(node_id const& n) const;
     void read_roster(roster_rows const& rows);
     void register_nodes();
@@ -170,6 +174,7 @@ private:
     bool founds_the_roster() const;
     void write(known_peer const& who, bool member);
     void write_reader(known_peer const& who, std::function<void()> then);
+    void write_disk(node_id const& who, std::function<void()> then);
     void write_guest_entry();
     void erase_own(std::vector<object_type*> types, std::function<void()> then);
     // node_asked.cpp

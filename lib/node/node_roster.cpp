@@ -72,13 +72,31 @@ void node_links::read_rows(rows_read const& done) {
             if (readers_ec.category() == store_category()) return done(readers_ec, rows);
             has_all_readers_ = !readers_ec;
             note_readers(readers, rows);
-            done({}, rows);
+            read_disks(done, rows);
         };
         read_all<reader_entry>(
             roster_space_, [](reader_entry const& e) { return e.kinds.value(); },
             while_alive(std::weak_ptr(alive_), std::move(readers_read)));
     };
     read_all<roster_entry>(roster_space_, row_of, while_alive(std::weak_ptr(alive_), roster_read));
+}
+
+void node_links::read_disks(rows_read const& done, roster_rows const& rows) {
+    auto disks_read = [this, done, rows](boost::system::error_code ec, std::map<std::string, std::string> const& all) {
+        if (ec.category() == store_category()) return done(ec, rows);
+        if (!ec) disks_.clear();
+        for (auto const& [key, name] : all)
+            if (node_id n; read_hex(key, n) && !name.empty()) disks_[n] = name;
+        done({}, rows);
+    };
+    read_all<disk_entry>(
+        roster_space_, [](disk_entry const& e) { return e.name.value(); },
+        while_alive(std::weak_ptr(alive_), std::move(disks_read)));
+}
+
+bool node_links::has_new_disk() const {
+    auto const known = disks_.find(node_.id());
+    return node_.has_file() && node_.settings().disk() != (known == disks_.end() ? "" : known->second);
 }
 
 /// A guest may have erased both of its objects since `roster` was read. So a record stays while the roster names it.
@@ -217,7 +235,7 @@ void node_links::sponsor() {
     // roster, or to update its data.
     if (!known ? founds_the_roster()
                : mine->addresses != self.addresses || mine->name != self.name || mine->kinds != self.kinds ||
-                     members_.contains(self.node) != node_.has_file())
+                     members_.contains(self.node) != node_.has_file() || has_new_disk())
         write(self, node_.has_file());
     if (known) directory_->allow_writes();
     if (known && !node_.has_file() && !guests_.contains(self.node)) write_guest_entry();
@@ -258,6 +276,18 @@ void node_links::write_reader(known_peer const& who, std::function<void()> then)
                         });
 }
 
+void node_links::write_disk(node_id const& who, std::function<void()> then) {
+    if (who != node_.id() || !has_new_disk()) return then();
+    auto const opened = [space = roster_space_, name = node_.settings().disk(), then](auto failed, object* o) {
+        if (failed) return;
+        bool const can = !space->stopped() && !space->overloaded();
+        if (can) static_cast<disk_entry*>(o->value())->name = name;
+        space->unpin(*o);
+        if (can) then();
+    };
+    roster_space_->open(roster_space_->type_of(struct_of<disk_entry>(), true), hex_of(who), opened);
+}
+
 void node_links::write(known_peer const& who, bool member) {
     // An overloaded space throws on a change. So retry when it has room, unless 256 callers already wait on the space.
     if (roster_space_->overloaded()) {
@@ -267,7 +297,7 @@ void node_links::write(known_peer const& who, bool member) {
             }));
         return;
     }
-    write_reader(who, [this, alive = std::weak_ptr(alive_), who, member] {
+    auto const write_entry = [this, alive = std::weak_ptr(alive_), who, member] {
         if (!alive.lock()) return;
         roster_space_->open(*roster_type_, hex_of(who.node),
                             [alive, space = roster_space_, who, member](boost::system::error_code ec, object* o) {
@@ -275,7 +305,9 @@ void node_links::write(known_peer const& who, bool member) {
                                 if (alive.lock() && !space->stopped() && !space->overloaded()) fill_in(*o, who, member);
                                 space->unpin(*o);
                             });
-    });
+    };
+    write_reader(who,
+                 while_alive(std::weak_ptr(alive_), [this, who, write_entry] { write_disk(who.node, write_entry); }));
 }
 
 void node_links::leave(std::function<void()> done) {
@@ -304,6 +336,8 @@ void node_links::erase_own(std::vector<object_type*> types, std::function<void()
 void node_links::tell_cluster() {
     cluster_view view;
     name_older_nodes(view);
+    view.disks = disks_;
+    if (!node_.settings().disk().empty()) view.disks[node_.id()] = node_.settings().disk();
     for (auto& p : roster_)
         if (p.addresses.empty()) view.without_address.insert(p.node);
     if (whole_) name_nodes(view);

@@ -41,8 +41,32 @@ std::vector<sharded_stats> node_body::shard_figures() const {
     return all;
 }
 
-namespace {
-std::string shards_json(std::vector<sharded_stats> const& all) {
+std::shared_ptr<sharding::address const> node_body::sharded_address(std::string_view name) {
+    if (!sharded_) return nullptr;
+    auto const it = sharded_->keepers().find(std::string(name));
+    if (it == sharded_->keepers().end()) return nullptr;
+    return std::make_shared<sharding::address const>(
+        sharding::address{weak_from_this(), executor_, it->first, it->second->options().shards()});
+}
+
+bool node_body::is_shard(std::string const& space) const { return sharded_ && sharded_->executor_of(space); }
+
+boost::json::object shard_summary_json(std::vector<sharded_stats> const& all) {
+    boost::json::object out;
+    for (auto const& one : all) {
+        auto const count = [&](auto is) { return std::ranges::count_if(one.shards, is); };
+        out[one.name] = {{"shards", one.shards.size()},
+                         {"copies", one.copies},
+                         {"draining", one.is_draining},
+                         {"here", count(&shard_stats::is_here)},
+                         {"moving", count([](auto const& s) { return !s.waits_for.empty(); })},
+                         {"too_few_copies", count([&](auto const& s) { return s.answering < one.copies; })},
+                         {"unreachable", count([](auto const& s) { return !s.answering; })}};
+    }
+    return out;
+}
+
+boost::json::object shards_json(std::vector<sharded_stats> const& all) {
     boost::json::object out;
     for (auto const& one : all) {
         boost::json::array shards;
@@ -57,9 +81,8 @@ std::string shards_json(std::vector<sharded_stats> const& all) {
         out[one.name] =
             boost::json::object{{"copies", one.copies}, {"draining", one.is_draining}, {"shards", std::move(shards)}};
     }
-    return json_text(std::move(out));
+    return out;
 }
-} // namespace
 
 bool node_links::answer_about_shards(std::vector<std::string> const& words,
                                      std::function<void(tool_reply)> const& reply) {
@@ -79,7 +102,7 @@ bool node_links::answer_about_shards(std::vector<std::string> const& words,
         for (auto const& [other, undone] : keepers) undone->drain(false);
         return reply({true, failed.message()}), true;
     }
-    return reply({false, shards_json(node_.shard_figures())}), true;
+    return reply({false, json_text(shards_json(node_.shard_figures()))}), true;
 }
 
 } // namespace dunlin

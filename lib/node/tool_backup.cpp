@@ -2,6 +2,7 @@
 #include "../../crdt/json/json_text.hpp"
 #include "../call/while_alive.hpp"
 #include "node_backup.hpp"
+#include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <cstdlib>
 
@@ -9,7 +10,8 @@ namespace dunlin {
 
 void tool_backup::begin(std::function<bool()> is_linked, reply const& done) {
     end_if_left();
-    auto const made = [this, is_linked, done](boost::system::error_code ec, store::snapshot_handle snapshot) {
+    auto const made = [this, is_linked, done, before = whole_shards(node_)](boost::system::error_code ec,
+                                                                            store::snapshot_handle snapshot) {
         if (ec) return done({true, ec.message()});
         auto& seams = node_.seams();
         snapshot_ = std::move(snapshot);
@@ -17,8 +19,11 @@ void tool_backup::begin(std::function<bool()> is_linked, reply const& done) {
         is_linked_ = is_linked;
         heard_ = seams.clock.steady_now();
         if (!watch_) watch_ = seams.clock.make_timer(node_.executor());
-        boost::json::object const answer{
-            {"id", id_}, {"bytes", snapshot_->bytes}, {"time", seams.clock.wall_now().count()}};
+        boost::json::object answer{{"id", id_}, {"bytes", snapshot_->bytes}, {"time", seams.clock.wall_now().count()}};
+        auto& sharded = answer["sharded"].emplace_object();
+        for (auto const& [name, shards] : whole_shards(node_, &before))
+            sharded[name] = {{"count", shards.count},
+                             {"whole", boost::json::array(shards.whole.begin(), shards.whole.end())}};
         end_if_left();
         done({false, json_text(answer)});
     };

@@ -1,6 +1,7 @@
 // Tool backup: sends a snapshot of the data file to a tool (`dunlin backup`, `dunlin export`). The requests are:
 //
-//   ["backup"]                   answers {"id":"17","bytes":81920,"time":1766361600000}
+//   ["backup"]                   answers {"id":"17","bytes":81920,"time":1766361600000,
+//                                         "sharded":{"devices":{"count":256,"whole":[3,17]}}}
 //   ["backup", id, offset]       answers with the next bytes, at most 512 KiB
 //
 // The snapshot ends with its last bytes, when the tool's link has ended, or when the tool is silent for a minute.

@@ -41,7 +41,7 @@ std::string call_message::bytes() const {
         out.u(deadline_ms);
     }
     if (kind == failed) write_error(out, error);
-    if (kind >= call && kind != cancel && kind != busy) out.bytes(payload);
+    if (has_payload()) out.bytes(payload);
     return out.take();
 }
 
@@ -50,7 +50,7 @@ std::optional<call_message> call_message::read(bytes_view bytes) {
     decoder in(bytes);
     auto const small = [&] { return std::uint32_t(std::min<std::uint64_t>(in.u(), UINT32_MAX)); };
     auto const code = in.u8();
-    if (code > busy) return std::nullopt;
+    if (code > more) return std::nullopt;
     call_message m{kind_type(code)};
     if (m.kind >= call) m.id = in.u();
     if (m.kind == call) {
@@ -60,7 +60,7 @@ std::optional<call_message> call_message::read(bytes_view bytes) {
         m.deadline_ms = small();
     }
     if (m.kind == failed) m.error = read_error(in);
-    if (m.kind >= call && m.kind != cancel && m.kind != busy) m.payload = in.bytes(payload_max);
+    if (m.has_payload()) m.payload = in.bytes(payload_max);
     return in.ok() ? std::optional(std::move(m)) : std::nullopt;
 }
 

@@ -9,6 +9,8 @@
 //     5 failed                u id, u category, i code, bytes text
 //     6 not_here              u id, bytes reason: the function did not run, so another holder may be asked
 //     7 busy                  u id: the function did not run
+//     8 part                  u id, bytes result: one of the results of a stream. The next follows only after `more`
+//     9 more                  u id
 // Threads  These functions only compute.
 #pragma once
 #include "../../crdt/bytes/codec.hpp"
@@ -18,7 +20,7 @@
 namespace dunlin::sharding {
 
 struct call_message {
-    enum kind_type : std::uint8_t { hello, hello_back, call, cancel, done, failed, not_here, busy };
+    enum kind_type : std::uint8_t { hello, hello_back, call, cancel, done, failed, not_here, busy, part, more };
     static constexpr std::size_t payload_max = (1 << 20) - 2048; // the rest of a frame's text is for the names
 
     kind_type kind = hello;
@@ -28,6 +30,7 @@ struct call_message {
     std::uint32_t shard = 0, deadline_ms = 0;
     boost::system::error_code error{}; // a category that cannot travel becomes node_errc::call_failed
 
+    bool has_payload() const { return kind >= call && kind != cancel && kind != busy && kind != more; }
     std::string bytes() const;
     /// Nothing if the bytes are damaged, or of a later release.
     static std::optional<call_message> read(bytes_view bytes);

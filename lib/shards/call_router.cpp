@@ -1,9 +1,11 @@
 #include "call_router.hpp"
 #include "../../net/explain.hpp"
+#include "../call/any_waiter.hpp"
 #include "../call/while_alive.hpp"
 #include "../node/node_body.hpp"
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/co_spawn.hpp>
+#include <boost/asio/use_awaitable.hpp>
 
 namespace dunlin::sharding {
 
@@ -34,6 +36,12 @@ call_message outcome_of(std::exception_ptr const& thrown, std::string result) {
             .payload = "it has ended, but its result has more than 1 MiB",
             .error = node_errc::call_failed};
 }
+
+awaitable<std::string> run_stream(stream_code code, space here, std::string arguments, sink send) {
+    auto work = code(std::move(here), std::move(arguments), std::move(send));
+    co_await std::move(work);
+    throw boost::system::system_error(node_errc::closed);
+}
 } // namespace
 
 std::chrono::nanoseconds call_router::now() const { return node_.seams().clock.steady_now(); }
@@ -50,6 +58,8 @@ void call_router::peer_down(peer p) {
     auto const was = links_.find(p);
     if (was == links_.end()) return;
     give_up_on(p, "the link to the holder has ended");
+    for (auto& [name, c] : running_)
+        if (name.first == p && !c.keeper) interrupt(c);
     std::erase_if(peers_, [&](auto const& one) { return one.second == p; });
     links_.erase(was);
     for (auto const& [other, l] : links_) peers_.emplace(l.node, other);
@@ -89,12 +99,24 @@ void call_router::take(peer from, call_message m) {
         if (m.kind == call_message::hello) send(from, {call_message::hello_back});
         return host_.reach_has_changed();
     }
-    if (m.kind == call_message::cancel) {
-        if (auto const it = running_.find({from, m.id}); it != running_.end()) interrupt(it->second);
+    if (m.kind == call_message::cancel || m.kind == call_message::more) {
+        auto const it = running_.find({from, m.id});
+        if (it == running_.end()) return;
+        if (m.kind == call_message::cancel) return interrupt(it->second);
+        if (auto resume = std::exchange(it->second.resume, nullptr))
+            boost::asio::post(it->second.executor, [resume = std::move(resume)] { resume({}); });
         return;
     }
     auto const it = calls_.find(m.id);
-    if (it == calls_.end() || it->second.at != from) return;
+    if (it == calls_.end() || it->second.at != from)
+        return m.kind == call_message::part ? send(from, {call_message::cancel, m.id}) : void();
+    if (m.kind == call_message::part) {
+        auto& c = it->second;
+        if (from != here) links_.at(from).bytes -= std::exchange(c.request.payload, {}).size();
+        c.is_stream = true;
+        c.next->cancel();
+        return handler(c.done)({}, std::move(m.payload));
+    }
     if (m.kind == call_message::busy) return finish(m.id, node_errc::shard_busy, {});
     if (m.kind != call_message::not_here) return finish(m.id, m.error, std::move(m.payload));
     take_back(it->second);
@@ -165,6 +187,11 @@ void call_router::finish(std::uint64_t id, boost::system::error_code ec, std::st
     c.done(ec, std::move(bytes));
 }
 
+void call_router::want_more(std::uint64_t id) {
+    if (auto const it = calls_.find(id); it != calls_.end() && it->second.at)
+        send(*it->second.at, {call_message::more, id});
+}
+
 void call_router::cancel(std::uint64_t id) {
     auto const it = calls_.find(id);
     if (it == calls_.end()) return;
@@ -177,7 +204,10 @@ void call_router::give_up_on(peer p, char const* why) {
     std::vector<std::uint64_t> lost;
     for (auto const& [id, c] : calls_)
         if (c.at == p) lost.push_back(id);
-    for (auto const id : lost) finish(id, node_errc::unknown_outcome, why);
+    for (auto const id : lost) {
+        if (calls_.at(id).is_stream) send(p, {call_message::cancel, id});
+        finish(id, node_errc::unknown_outcome, why);
+    }
 }
 
 void call_router::retry_waiting() {
@@ -188,54 +218,115 @@ void call_router::fail_waiting(boost::system::error_code why) {
     for (auto const id : std::exchange(waiting_, {})) finish(id, why, {});
 }
 
+bool call_router::is_idle() const {
+    return running_.size() == streams_ && std::ranges::all_of(calls_, [](auto const& c) { return c.second.is_stream; });
+}
+
 void call_router::stop() {
     is_stopped_ = true;
     fail_waiting(node_errc::stopped);
     while (!calls_.empty()) finish(calls_.begin()->first, node_errc::unknown_outcome, "this node has stopped");
-    for (auto const& [from, c] : std::exchange(running_, {})) interrupt(c);
+    streams_ = 0;
+    for (auto& [name, c] : std::exchange(running_, {})) interrupt(c);
 }
 
 // ---- the calls that run here
 
+/// Null if neither the program nor dunlin offers it.
+shard_code call_router::code_for(shard_keeper const& keeper, std::string const& function, call_name name,
+                                 any_io_executor const& executor) {
+    auto const find_in = [&](offers const& all) -> shard_code {
+        if (auto const it = all.functions.find(function); it != all.functions.end()) return it->second;
+        auto const it = all.streams.find(function);
+        if (it == all.streams.end()) return nullptr;
+        return [code = it->second, to = sink_for(name, executor)](space in, std::string arguments) {
+            return run_stream(code, std::move(in), std::move(arguments), to);
+        };
+    };
+    auto code = find_in(keeper.offered);
+    for (auto const& weak : node_.shard_offers)
+        if (auto const all = code ? nullptr : weak.lock()) code = find_in(*all);
+    return code;
+}
+
 void call_router::run(peer from, call_message m) {
-    constexpr std::size_t running_max = 10'000;
+    constexpr std::size_t calls_max = 10'000, streams_max = 100'000;
     auto const refuse = [&](std::string why) { send(from, {call_message::not_here, m.id, std::move(why)}); };
+    call_name const name{from, m.id};
     auto* const keeper = is_stopped_ ? nullptr : host_.keeper(m.sharded);
-    if (!keeper || running_.contains({from, m.id})) return refuse({});
-    auto const function = keeper->functions.find(m.function);
-    if (function == keeper->functions.end()) return refuse("a holder has no function '" + printable(m.function) + "'");
-    if (running_.size() >= running_max) return send(from, {call_message::busy, m.id});
+    if (!keeper || running_.contains(name)) return refuse({});
+    auto const executor = keeper->executor_of(m.shard);
+    auto code = code_for(*keeper, m.function, name, executor);
+    if (!code) return refuse("a holder has no function '" + printable(m.function) + "'");
+    if (running_.size() - streams_ >= calls_max || streams_ >= streams_max)
+        return send(from, {call_message::busy, m.id});
     auto const shard = keeper->begin_call(m.shard);
     if (!shard) return refuse({});
 
     auto const signal = std::make_shared<stop_signal>(shard->executor());
-    auto& c = running_[{from, m.id}] = {signal, shard->executor(), node_.seams().clock.make_timer(node_.executor())};
+    auto& c =
+        running_[name] = {signal, shard->executor(), node_.seams().clock.make_timer(node_.executor()), keeper, m.shard};
     c.deadline->expires_after(std::chrono::milliseconds(m.deadline_ms), [&c] { interrupt(c); });
-    auto const answer =
-        while_alive(weak_from_this(), [this, keeper, from, id = m.id, number = m.shard](call_message outcome) {
-            if (!running_.erase({from, id})) return;
-            keeper->end_call(number);
-            outcome.id = id;
-            from == here ? take(here, std::move(outcome)) : send(from, std::move(outcome));
-        });
-    auto ended = [signal, answer, to = node_.executor()](std::exception_ptr const& thrown, std::string result) {
-        boost::asio::dispatch(to, [reply = answer, outcome = outcome_of(thrown, std::move(result))]() mutable {
-            reply(std::move(outcome));
+    auto ended = [signal, name, weak = weak_from_this(), to = node_.executor()](std::exception_ptr const& thrown,
+                                                                                std::string result) {
+        boost::asio::dispatch(to, [weak, name, outcome = outcome_of(thrown, std::move(result))]() mutable {
+            if (auto const self = weak.lock()) self->end(name, std::move(outcome));
         });
     };
     // The message came inside of an event of the roster's space, where no object may be changed.
-    auto work = [code = function->second, in = *shard, arguments = std::move(m.payload)] {
-        return code(in, arguments);
+    auto work = [code = std::move(code), in = *shard, arguments = std::move(m.payload)]() mutable {
+        return code(in, std::move(arguments));
     };
     boost::asio::post(c.executor,
-                      [executor = c.executor, signal, work = std::move(work), ended = std::move(ended)]() mutable {
-                          boost::asio::co_spawn(executor, std::move(work),
+                      [on = c.executor, signal, work = std::move(work), ended = std::move(ended)]() mutable {
+                          boost::asio::co_spawn(on, std::move(work),
                                                 boost::asio::bind_cancellation_slot(signal->slot(), std::move(ended)));
                       });
 }
 
-void call_router::interrupt(running_call const& c) {
-    boost::asio::post(c.executor, [signal = c.signal] { signal->emit(boost::asio::cancellation_type::terminal); });
+void call_router::end(call_name name, call_message outcome) {
+    auto const was = running_.extract(name);
+    if (!was) return;
+    was.mapped().keeper ? was.mapped().keeper->end_call(was.mapped().shard) : void(--streams_);
+    outcome.id = name.second;
+    name.first == here ? take(here, std::move(outcome)) : send(name.first, std::move(outcome));
+}
+
+/// The waiting coroutine is always resumed, so that it ends on its own executor.
+sink call_router::sink_for(call_name name, any_io_executor const& executor) {
+    return [weak = weak_from_this(), name, executor, to = node_.executor()](std::string bytes) {
+        if (bytes.size() > call_message::payload_max) throw_bad_call("a result has more than 1 MiB");
+        call_start<nothing> begin = [=, bytes = std::move(bytes)](auto who) mutable {
+            auto const h = std::make_shared<any_handler_of<nothing>::type>(handler_of(std::move(who)));
+            resumer resume = [h](boost::system::error_code ec) { std::move (*h)(ec); };
+            boost::asio::post(to, [=, bytes = std::move(bytes), resume = std::move(resume)]() mutable {
+                auto const self = weak.lock();
+                if (self && self->running_.contains(name))
+                    return self->send_part(name, std::move(bytes), std::move(resume));
+                boost::asio::post(executor, [resume = std::move(resume)] { resume(node_errc::stopped); });
+            });
+        };
+        return wait_for<void(boost::system::error_code)>(boost::asio::use_awaitable, std::move(begin));
+    };
+}
+
+void call_router::send_part(call_name name, std::string bytes, resumer resume) {
+    auto& c = running_.at(name);
+    c.resume = std::move(resume);
+    if (auto* const keeper = std::exchange(c.keeper, nullptr)) {
+        ++streams_;
+        c.deadline->cancel();
+        keeper->end_call(c.shard);
+    }
+    if (name.first != here && !links_.contains(name.first)) return interrupt(c);
+    send(name.first, {call_message::part, name.second, std::move(bytes)});
+}
+
+void call_router::interrupt(running_call& c) {
+    boost::asio::post(c.executor, [signal = c.signal, resume = std::exchange(c.resume, nullptr)] {
+        signal->emit(boost::asio::cancellation_type::terminal);
+        if (resume) resume(boost::asio::error::operation_aborted);
+    });
 }
 
 } // namespace dunlin::sharding

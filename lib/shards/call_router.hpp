@@ -2,7 +2,9 @@
 //
 // A call is sent again only after the answer `not_here`, so its function runs at most once. If the link ends, the peer
 // is suspected, or the deadline passes while a node has the call, its outcome is unknown.
-// Bounds   100,000 calls of this node may be open, with 2 MiB of arguments for each peer. 10,000 may run here.
+// A stream is a call until its first result. From then on it has no deadline, and does not keep its shard here.
+// Bounds   100,000 calls and streams of this node may be open, with 2 MiB of arguments for each peer. 10,000 calls and
+//          100,000 streams may run here.
 // Threads  Used only on the executor of the node. A function runs on the executor of its shard.
 #pragma once
 #include "../../net/system/stop_signal.hpp"
@@ -14,7 +16,7 @@ namespace dunlin::sharding {
 class call_router : public std::enable_shared_from_this<call_router> {
 public:
     using peer = std::uint32_t;
-    /// `bytes` is the result, or says more about the error.
+    /// `bytes` is the result, or says more about the error. For a stream it is called until there is an error.
     using handler = std::function<void(boost::system::error_code, std::string bytes)>;
     struct host {
         std::function<shard_keeper*(std::string const& name)> keeper;
@@ -26,6 +28,8 @@ public:
 
     /// `request` has the names, the shard, the arguments and the deadline. Returns the id of the call.
     std::uint64_t begin(call_message request, handler done);
+    /// Asks a stream for its next result.
+    void want_more(std::uint64_t id);
     /// The handler is not called any more.
     void cancel(std::uint64_t id);
     /// Tries the calls again that have found no holder.
@@ -39,7 +43,8 @@ public:
     /// This node, and those that answer calls now.
     std::set<node_id> reached() const;
 
-    bool is_idle() const { return running_.empty() && calls_.empty(); }
+    /// True if only streams are open.
+    bool is_idle() const;
     /// Cancels the functions that run, and fails all calls.
     void stop();
 
@@ -58,11 +63,17 @@ private:
         std::optional<peer> at{}; // who has the call
         std::set<peer> refused{};
         std::string reason{}; // of the last refusal
+        bool is_stream = false;
     };
+    using call_name = std::pair<peer, std::uint64_t>;
+    using resumer = std::function<void(boost::system::error_code)>;
     struct running_call {
         std::shared_ptr<stop_signal> signal;
         any_io_executor executor;
         std::unique_ptr<timer> deadline;
+        shard_keeper* keeper = nullptr; // null once it is a stream
+        std::uint32_t shard = 0;
+        resumer resume{}; // of a stream that waits for `more`; call it on `executor`
     };
 
     node_body& node_;
@@ -71,7 +82,8 @@ private:
     std::map<node_id, peer> peers_; // the newest link to each node
     std::map<std::uint64_t, open_call> calls_;
     std::set<std::uint64_t> waiting_;
-    std::map<std::pair<peer, std::uint64_t>, running_call> running_;
+    std::map<call_name, running_call> running_;
+    std::size_t streams_ = 0; // among those that run
     std::uint64_t last_id_ = 0;
     bool is_stopped_ = false;
 
@@ -85,7 +97,12 @@ private:
     void send(peer to, call_message m);
     void take(peer from, call_message m);
     void run(peer from, call_message m);
-    static void interrupt(running_call const& c);
+    shard_code code_for(shard_keeper const& keeper, std::string const& function, call_name name,
+                        any_io_executor const& executor);
+    sink sink_for(call_name name, any_io_executor const& executor);
+    void send_part(call_name name, std::string bytes, resumer resume);
+    void end(call_name name, call_message outcome);
+    static void interrupt(running_call& c);
 };
 
 } // namespace dunlin::sharding

@@ -152,8 +152,27 @@ void shard_keeper::take(shard& s) {
         s.body = open != node_.spaces().end() ? open->second : node_.space_named(s.space, executor_of(s.number)).body();
         s.at = stage::taking;
         s.was_probed = false;
-        boost::asio::post(s.body->executor(), [body = s.body] { body->context().setup.is_shard = true; });
+        prepare(s);
     } catch (boost::system::system_error const& e) { s.waits_for = e.code().message(); }
+}
+
+void shard_keeper::prepare(shard const& s) const {
+    boost::asio::post(s.body->executor(), [body = s.body, types = types_] {
+        body->context().setup.is_shard = true;
+        for (auto const* const type : types) try {
+                if (!body->stopped()) body->type_of(*type);
+            } catch (boost::system::system_error const& e) {
+                body->context().setup.alarm({alarm_kind::setting, e.what()});
+            }
+    });
+}
+
+void shard_keeper::declare(struct_ops const& type) {
+    if (std::ranges::count(types_, &type)) return;
+    check_type_of_shard(type);
+    types_.push_back(&type);
+    for (auto const& s : shards_)
+        if (s.body) prepare(s);
 }
 
 void shard_keeper::step(shard& s) {
@@ -164,7 +183,9 @@ void shard_keeper::step(shard& s) {
     } else if (stays || !obstacle.empty()) {
         if (s.at == stage::leaving) s.at = stage::taking;
         s.waits_for = s.at == stage::taking ? "the data of a holder" : obstacle;
-        if (s.at == stage::taking) probe(s);
+        // A node that did not know of our stay may have erased our mark, and those that take the shard need it.
+        bool const is_being_taken = node_.links()->directory().holders(s.space).size() > s.holders.size();
+        if (s.at == stage::taking || is_being_taken) probe(s);
     } else if (s.at == stage::leaving) {
         s.waits_for = "running calls";
         if (!s.calls) drop(s);
@@ -189,7 +210,7 @@ void shard_keeper::probe(shard& s) {
     s.is_probing = true;
     auto const take_result = while_alive(weak_from_this(), [this, &s](probe_result const& found) {
         if (refusal_) return;
-        if (!found.has_marked) return probed(s, found);
+        if (!found.is_whole || s.at != stage::taking) return probed(s, found);
         // Otherwise a crash could leave a shard that was founded, but of which nobody has a whole copy.
         node_.when_written(while_alive(weak_from_this(), [this, &s, found](error_code failed) {
             if (!refusal_) probed(s, failed ? probe_result() : found);
@@ -198,8 +219,8 @@ void shard_keeper::probe(shard& s) {
     auto const done = [take_result, to = node_.executor()](probe_result const& found) {
         boost::asio::post(to, [answer = take_result, found]() mutable { answer(found); });
     };
-    boost::asio::post(s.body->executor(), [body = s.body, stays, is_founder = founds(s), done] {
-        probe_shard(body, stays, is_founder, done);
+    boost::asio::post(s.body->executor(), [body = s.body, stays, is_sure = s.at == stage::whole || founds(s), done] {
+        probe_shard(body, stays, is_sure, done);
     });
 }
 
@@ -208,7 +229,13 @@ void shard_keeper::probed(shard& s, probe_result const& found) {
     s.is_probing = false;
     s.was_probed = true;
     s.next_step = now() + probe_pause;
-    if (s.at == stage::taking && found.is_whole) s.at = stage::whole;
+    if (s.at == stage::taking && found.is_whole) {
+        s.at = stage::whole;
+        boost::asio::post(s.body->executor(), [body = s.body] {
+            body->context().setup.is_whole_shard = true;
+            body->machine().check_rarely();
+        });
+    }
     // The refs of a function end with its call.
     if (!is_wanted(s) && found.has_refs && s.visited_until != instant()) s.visited_until = now() + visit_time;
     bool const is_visited = !*drains_ && (now() < s.visited_until || !s.visitors.empty());

@@ -11,7 +11,7 @@
 // Threads  Used only on the executor of the node.
 #pragma once
 #include "../shard_options.hpp"
-#include "../sharded.hpp"
+#include "offers.hpp"
 #include "placement.hpp"
 #include "shard_probe.hpp"
 #include "shard_records.hpp"
@@ -49,7 +49,9 @@ public:
     sharded_stats stats() const;
 
     // ---- for calls
-    std::map<std::string, shard_code, std::less<>> functions;
+    offers offered; // by the program
+    /// Makes the type known in each shard that is here, or comes here. Throws bad_struct.
+    void declare(struct_ops const& type);
     /// The nodes that take calls for the shard, the best first.
     std::vector<node_id> const& holders(std::uint32_t number) const { return shards_.at(number).holders; }
     /// Nothing if this node takes no calls for the shard. Otherwise the shard stays until end_call().
@@ -89,6 +91,7 @@ private:
     shard_options const options_;
     host const host_;
     std::vector<shard> shards_;
+    std::vector<struct_ops const*> types_;
     cluster_facts facts_;
     shard_records records_;
     std::vector<candidate> candidates_;
@@ -106,6 +109,7 @@ private:
     void place();
     void take_some();
     void take(shard& s);
+    void prepare(shard const& s) const;
     void step(shard& s);
     std::string obstacle_to_leaving(shard const& s) const;
     void probe(shard& s);

@@ -14,12 +14,12 @@ namespace dunlin::sharding {
 
 struct probe_result {
     bool is_whole = false;
-    bool has_marked = false; // the mark is new, and not on disk yet
     bool has_refs = false;
 };
 
-/// `stays` is what the directory says about the holders, this node among them. A founder needs no other copy.
-void probe_shard(std::shared_ptr<space_body> const& shard, std::map<node_id, std::uint64_t> stays, bool founds,
+/// `stays` is what the directory says about the holders, this node among them. `is_sure`: the node founds the
+/// shard or is whole already, so it needs no other copy.
+void probe_shard(std::shared_ptr<space_body> const& shard, std::map<node_id, std::uint64_t> stays, bool is_sure,
                  std::function<void(probe_result)> done);
 
 } // namespace dunlin::sharding

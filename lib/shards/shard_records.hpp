@@ -39,5 +39,7 @@ struct whole_copies {
     map<std::string, latest<std::uint64_t>> stays; // by the node id in hex
 };
 DUNLIN_OBJECT_AS("dunlin.copies", whole_copies, stays)
+/// The stay of a node whose copy was restored for a new cluster. No real stay has this number.
+inline constexpr std::uint64_t restored_stay = 0;
 
 } // namespace dunlin::sharding

@@ -16,6 +16,7 @@ sharded_spaces::sharded_spaces(node_body& node)
         node_.send_in_roster(to, word::call{std::move(bytes)});
     };
     calls_ = std::make_shared<call_router>(node, call_router::host{keeper, send, [this] { wake(); }});
+    node.shard_offers.emplace_back(own_offers_);
 }
 
 shard_keeper& sharded_spaces::named(std::string const& name, shard_options const& o) {
@@ -28,6 +29,9 @@ shard_keeper& sharded_spaces::named(std::string const& name, shard_options const
         throw boost::system::system_error(node_errc::bad_option, std::to_string(o.shards()) + " shards with " +
                                                                      std::to_string(o.copies()) +
                                                                      " copies; the limits are 1 to 4,096, and 1 to 9");
+    if (!keepers_.contains(name) && node_.holds(name))
+        throw boost::system::system_error(node_errc::bad_name,
+                                          "sharded space '" + printable(name) + "', which is an ordinary space here");
     auto& keeper = keepers_[name];
     if (keeper && (keeper->options().shards() != o.shards() || keeper->options().copies() != o.copies()))
         throw_bad_call("the sharded space '" + printable(name) +

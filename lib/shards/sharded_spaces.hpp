@@ -17,6 +17,8 @@ public:
     shard_keeper& named(std::string const& name, shard_options const& o);
     std::map<std::string, std::shared_ptr<shard_keeper>> const& keepers() const { return keepers_; }
     call_router& calls() { return *calls_; }
+    /// For the functions of dunlin itself.
+    offers& own_offers() { return *own_offers_; }
     /// Nothing unless the space is a shard.
     std::optional<any_io_executor> executor_of(std::string const& space) const;
 
@@ -36,6 +38,7 @@ private:
     std::shared_ptr<space_body> roster_; // null until the node has started
     std::map<std::string, std::shared_ptr<shard_keeper>> keepers_;
     std::shared_ptr<call_router> calls_;
+    std::shared_ptr<offers> own_offers_ = std::make_shared<offers>();
     std::unique_ptr<timer> next_look_;
     std::unique_ptr<object_watch> watch_;
     std::map<std::string, shard_records> records_;

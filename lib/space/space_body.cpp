@@ -20,6 +20,13 @@ space_body::space_body(space_setup setup)
 
 // ---- work for several parts
 
+void check_type_of_shard(struct_ops const& ops) {
+    if (std::ranges::any_of(ops.members(), [](auto const& m) { return m.type->kind() == "B"; }))
+        throw_bad_struct("'" + ops.name() +
+                         "' has a bounded_counter, whose rights cannot move with a shard: keep it in another space, or "
+                         "use node.stock()");
+}
+
 object_type& space_body::type_of(struct_ops const& ops, bool reserved) {
     constexpr std::size_t name_bytes_max = 512;
     thread_check::scope inside(context_.threads());
@@ -31,11 +38,7 @@ object_type& space_body::type_of(struct_ops const& ops, bool reserved) {
     if (known && known->known)
         throw_bad_struct("two structs of this program have the public name '" + name +
                          "': rename one, or use DUNLIN_OBJECT_AS");
-    auto const has_rights = [](auto const& m) { return m.type->kind() == "B"; };
-    if (context_.setup.is_shard && std::ranges::any_of(ops.members(), has_rights))
-        throw_bad_struct("'" + name +
-                         "' has a bounded_counter, whose rights cannot move with a shard: keep it in another space, or "
-                         "use node.stock()");
+    if (context_.setup.is_shard) check_type_of_shard(ops);
     if (known && turns_.in_atomic())
         throw_bad_call("the first use of the type '" + name + "' is inside an atomic: open it before");
     auto& type = types_.registry.of(ops);

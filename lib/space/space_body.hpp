@@ -23,6 +23,9 @@
 
 namespace dunlin {
 
+/// Throws bad_struct if a shard cannot hold objects of this type.
+void check_type_of_shard(struct_ops const& ops);
+
 class space_body final : public parts_owner, public replica, public object_host {
     space_context context_;      // the settings, the state, the writers and the observer
     space_file file_;            // its share of the node's file, and whether that works

@@ -39,6 +39,7 @@ public:
         until_ = now + holds;
     }
     bool is_known(instant now) const { return now < until_; }
+    bool is_less_than(load_of_a_peer const& log) const { return all_.cost() < log.cost(); }
     bool is_much_less_than(load_of_a_peer const& log) const {
         return is_worth_a_look(log) && all_.cost() * much <= log.cost();
     }

@@ -65,13 +65,23 @@ bool durable_copies::has_exactly(node_id const& node, version_vector const& dura
     return !std::exchange(h.durable, durable).covers(durable) && h.counted;
 }
 
+bool durable_copies::has_copy(node_id const& node, holder const& held, std::uint32_t slot, std::uint64_t number) const {
+    if (slot == writers::none || !held.counted || node == own_.node) return false;
+    return known_.is_closed(slot) || held.durable[slot] >= number; // every node has all entries of a closed run
+}
+
 std::size_t durable_copies::copies(writer_id const& w, std::uint64_t number) const {
-    auto slot = known_.table().find(w);
-    if (slot == writers::none) return 0;
-    bool closed = known_.is_closed(slot); // then every node has all its entries
-    return std::size_t(std::count_if(holders_.begin(), holders_.end(), [&](auto& h) {
-        return h.second.counted && (closed || h.second.durable[slot] >= number) && h.first != own_.node;
-    }));
+    auto const slot = known_.table().find(w);
+    return std::size_t(
+        std::ranges::count_if(holders_, [&](auto& h) { return has_copy(h.first, h.second, slot, number); }));
+}
+
+std::vector<node_id> durable_copies::holders(writer_id const& w, std::uint64_t number) const {
+    auto const slot = known_.table().find(w);
+    std::vector<node_id> all;
+    for (auto& [node, held] : holders_)
+        if (has_copy(node, held, slot, number)) all.push_back(node);
+    return all;
 }
 
 std::vector<node_id> durable_copies::counted() const {

@@ -22,6 +22,8 @@ class durable_copies {
     std::size_t nodes_max_;
     std::map<node_id, holder> holders_;
 
+    bool has_copy(node_id const& node, holder const& held, std::uint32_t slot, std::uint64_t number) const;
+
 public:
     /// Pairs of (slot, number).
     using slot_numbers = std::vector<std::pair<std::uint32_t, std::uint64_t>>;
@@ -46,6 +48,8 @@ public:
     }
     /// How many counted nodes have the entry on disk.
     std::size_t copies(writer_id const& w, std::uint64_t number) const;
+    /// Which these are.
+    std::vector<node_id> holders(writer_id const& w, std::uint64_t number) const;
     /// The counted nodes, sorted.
     std::vector<node_id> counted() const;
     /// The counted nodes that are witnesses of the entry `number` of our present run, sorted. A witness has that entry

@@ -264,6 +264,10 @@ void replication::ask(instant now, chance& random, actions& out) {
     if (!ready) return;
     auto pick = random.below(std::uint64_t(ready));
     next_told_ = std::size_t(pick); // otherwise all nodes would tell the same peers
+    // A peer's first heads are lost if it admits us before we admit it. A wrong digest makes it send them again.
+    for (auto& p : peers_)
+        if (!p.heard && !p.congested && !p.apart && bounds_.pull_quiet > bounds_.pull_every)
+            send_digest(p, ~space_.known().digest(), out);
     for (auto& p : peers_) {
         if (p.congested || pick--) continue;
         // A peer of release 0.2 drops `closed` while it joins a state, and never asks for it. So it is repeated.

@@ -339,6 +339,7 @@ public:
 
     /// How many other nodes have the entry on disk. Only counted nodes are included (see count()).
     std::size_t copies(writer_id const& w, std::uint64_t number) const { return copies_.copies(w, number); }
+    std::vector<node_id> holders(writer_id const& w, std::uint64_t number) const { return copies_.holders(w, number); }
     /// Counts the peers that have our entry `number` on disk, and no more of our node's other runs than `seen` lists
     /// (durable_copies.hpp). A peer reports all runs of our node in one message, so its numbers are from one moment.
     std::vector<node_id> witnesses(std::uint64_t number, durable_copies::slot_numbers const& seen) const {
@@ -376,6 +377,12 @@ public:
     void offer_all(actions& out);
     /// These nodes have no links to each other. So each of them is told of the entries of the others.
     void relay_between(std::set<node_id> nodes) { relayed_ = std::move(nodes); }
+    /// For a node with many busy spaces, each of which has few peers. Pushes bring nearly all entries there, and the
+    /// usual digests and announcements would cost more than the entries.
+    void check_rarely() {
+        bounds_.pull_every = std::chrono::seconds(8);
+        bounds_.heads_every = std::chrono::seconds(1);
+    }
     /// True if each peer announces its new heads to all others.
     bool hears_all_heads() const { return peers_.size() <= bounds_.heads_fanout; }
     /// Asks the next peer for its whole state. Call it when data is missing here, for example after a damaged row.

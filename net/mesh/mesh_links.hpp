@@ -388,9 +388,9 @@ public:
         auto it = links.find(to);
         if (it == links.end()) return;
         auto& c = *it->second;
-        // Never drop `ephemerals` or `closed`: no pull would repair the loss. A space queues only one at a time.
-        bool pulled =
-            !std::holds_alternative<word::ephemerals>(content) && !std::holds_alternative<word::closed>(content);
+        // Never drop these: no pull would repair the loss. A space queues only one of the first two at a time.
+        bool pulled = !std::holds_alternative<word::ephemerals>(content) &&
+                      !std::holds_alternative<word::closed>(content) && !std::holds_alternative<word::call>(content);
         if (pulled && c.over->queued_bytes() > options.queue_bytes) return; // the peer will pull what is dropped
         if (c.write(space, content)) flush_soon(c);
     }

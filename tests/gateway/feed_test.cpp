@@ -43,7 +43,7 @@ TEST(gateway_feed, tells_which_objects_were_erased_among_more_changes_than_it_ca
         constexpr int count = 1500; // a watch remembers the keys of at most 1,024 changed objects
         leaves all;
         co_await grow(n, all, count);
-        auto from = dunlin::web::feed_of(dunlin::any_objects(n.space("main")), "leaf");
+        auto from = dunlin::web::feed_of(n.space("main"), "leaf");
         co_await from->begin();
         for (int k = 0; k < count; ++k) co_await next(*from);
         for (auto& one : all) one->n += 1;
@@ -65,7 +65,7 @@ TEST(gateway_feed, ends_with_an_error_if_it_cannot_name_all_that_were_erased) {
         constexpr int count = 18'000; // a watch remembers at most 1,024 keys, and 16,384 more of erased objects
         leaves all;
         co_await grow(n, all, count);
-        auto from = dunlin::web::feed_of(dunlin::any_objects(n.space("main")), "leaf");
+        auto from = dunlin::web::feed_of(n.space("main"), "leaf");
         co_await from->begin();
         co_await next(*from);
         for (auto& one : all) one.erase();

@@ -15,7 +15,7 @@ namespace asio = boost::asio;
 using dunlin::awaitable;
 
 struct meter {
-    dunlin::counter readings;
+    dunlin::indexed<dunlin::counter> readings;
 };
 DUNLIN_OBJECT(meter, readings)
 
@@ -31,6 +31,7 @@ class station {
     std::optional<dunlin::node> node_;
     std::optional<dunlin::sharded> meters_;
     std::optional<dunlin::shard_function<std::int64_t, int>> add_;
+    std::optional<dunlin::query_watch<std::int64_t>> highest_;
 
     awaitable<void> start(dunlin::options o) {
         auto terms = dunlin::shard_options().shards(8).copies(1);
@@ -38,9 +39,19 @@ class station {
         node_.emplace(own_, o.listen("127.0.0.1:0"));
         meters_ = node_->sharded("meters", terms);
         add_ = meters_->function("add", add_reading);
+        meters_->declare<meter>();
         co_await node_->start();
+        highest_.emplace(meters_->all<meter>().order_by(&meter::readings, dunlin::descending).watch());
+    }
+    awaitable<std::size_t> count_at(std::int64_t readings) {
+        for (;;) {
+            auto rows = co_await highest_->next();
+            if (!rows->empty() && (*rows)[rows->size() - 1].value == readings) break;
+        }
+        co_return co_await meters_->count<meter>();
     }
     awaitable<void> stop() {
+        highest_.reset();
         co_await node_->stop();
         node_.reset();
     }
@@ -55,6 +66,10 @@ public:
     }
     std::future<std::int64_t> add(int key, int more) {
         return asio::co_spawn(asio::make_strand(threads_), (*add_)(std::to_string(key), more), asio::use_future);
+    }
+    /// Waits until the watch shows that each meter has so many readings.
+    std::size_t count(std::int64_t readings) {
+        return asio::co_spawn(own_, count_at(readings), asio::use_future).get();
     }
     std::string address() {
         return ask([this] { return node_->address(); });
@@ -85,6 +100,7 @@ TEST(threads_shards, take_calls_from_any_thread_and_move_to_another_node) {
     station second(dunlin::options().data(folder.file("second.db")).join(first.address()));
     while (!first.drain()) add_to_all();
     for (int k = 0; k < keys; ++k) EXPECT_EQ(second.add(k, 0).get(), rounds);
+    EXPECT_EQ(first.count(rounds), std::size_t(keys));
 }
 
 } // namespace

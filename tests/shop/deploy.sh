@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# deploy.sh SHOP DUNLIN: installs the validator of Kubernetes files, and runs deploy_test.py with it.
+# deploy.sh DUNLIN: installs the validator of Kubernetes files, and runs deploy_test.py with it.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 tools=$here/../../build/kubernetes wanted=kubernetes-validate==1.37.0

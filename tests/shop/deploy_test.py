@@ -1,9 +1,10 @@
-"""The files in deploy/ are valid, and the shop starts with their settings. deploy.sh runs this.
+"""The files in deploy/ are valid, and `dunlin serve` starts with their settings. deploy.sh runs this.
 
-deploy_test.py SHOP DUNLIN
+deploy_test.py DUNLIN
 """
 
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -15,41 +16,43 @@ import yaml
 from shop_test import Node, expect, wait_for
 
 DEPLOY = Path(__file__).resolve().parents[2] / "deploy"
-SHOP, DUNLIN = (str(Path(program).resolve()) for program in sys.argv[1:])
+DUNLIN = str(Path(sys.argv[1]).resolve())
 
 
-def start_shop(arguments, settings, probes):
+def start_server(arguments, settings, probes):
     """Uses other folders and ports, and joins nobody."""
     with tempfile.TemporaryDirectory() as folder:
         node = Node(0, Path(folder))
 
         def local(text):
-            text = re.sub(r"^(/data|/keys|/var/lib/shop|/etc/shop)", str(node.folder), text)
+            text = re.sub(r"(^|(?<==))(/data|/keys|/types|/var/lib/dunlin|/etc/dunlin)", str(node.folder), text)
             return text.replace(":7700", f":{node.port}").replace(":8080", f":{node.web_port}")
 
         environment = {name: local(value) for name, value in settings.items()}
         environment["DUNLIN_JOIN"] = f"127.0.0.1:{node.port}"
         subprocess.run([DUNLIN, "key", "new", environment["DUNLIN_KEY_FILE"]], check=True)
+        shutil.copy(DEPLOY / "types.json", node.folder)
+        (node.folder / "tokens").write_text("0123456789abcdef0123456789abcdef\n")
         with node.log.open("w") as log:
-            node.process = subprocess.Popen([SHOP, *map(local, arguments)], env=environment, stdout=log, stderr=log)
+            node.process = subprocess.Popen([DUNLIN, *map(local, arguments)], env=environment, stdout=log, stderr=log)
         try:
             for path in probes:
                 wait_for(path, lambda path=path: node.check_alive() or node.ask("GET", path)[0] == 200)
-            expect(node.ask("GET", "/v1/main/customer")[0] == 403, "everybody can list the customers")
+            expect(node.ask("GET", "/v1/main/page")[0] == 401, "everybody can list the pages")
         finally:
             node.end(signal.SIGTERM)
         expect("DUNLIN_" not in node.log.read_text(), f"a variable is wrong: {node.log.read_text()}")
 
 
 def check_systemd():
-    unit = (DEPLOY / "shop.service").read_text()
+    unit = (DEPLOY / "dunlin.service").read_text()
     with tempfile.TemporaryDirectory() as folder:
-        copy = Path(folder) / "shop.service"
-        copy.write_text(unit.replace("/usr/local/bin/shop", SHOP))
+        copy = Path(folder) / "dunlin.service"
+        copy.write_text(unit.replace("/usr/local/bin/dunlin", DUNLIN))
         verdict = subprocess.run(["systemd-analyze", "verify", copy], capture_output=True, text=True, check=False)
-    expect(verdict.returncode == 0 and "shop.service" not in verdict.stderr, verdict.stderr)
+    expect(verdict.returncode == 0 and "dunlin.service" not in verdict.stderr, verdict.stderr)
     settings = dict(re.findall(r"^Environment=(\w+)=(.*)$", unit, re.MULTILINE))
-    start_shop(re.findall(r"^ExecStart=(.*)$", unit, re.MULTILINE)[0].split()[1:], settings, ["/readyz"])
+    start_server(re.findall(r"^ExecStart=(.*)$", unit, re.MULTILINE)[0].split()[1:], settings, ["/readyz"])
 
 
 def check_kubernetes():
@@ -57,17 +60,17 @@ def check_kubernetes():
     for document in documents:
         kubernetes_validate.validate(document, "1.37", strict=True)
     spec = {(d["kind"], d["metadata"]["name"]): d["spec"] for d in documents}
-    pods = spec["StatefulSet", "shop"]
+    pods = spec["StatefulSet", "dunlin"]
     peers, labels = spec["Service", pods["serviceName"]], pods["template"]["metadata"]["labels"]
     expect(peers["clusterIP"] == "None" and peers["publishNotReadyAddresses"], "nodes cannot find each other")
     for name, one in spec.items():
         expect(one["selector"].get("matchLabels", one["selector"]) == labels, f"{name} selects other pods")
-    expect(2 * spec["PodDisruptionBudget", "shop"]["maxUnavailable"] < pods["replicas"], "a majority may go")
+    expect(2 * spec["PodDisruptionBudget", "dunlin"]["maxUnavailable"] < pods["replicas"], "a majority may go")
     (container,) = pods["template"]["spec"]["containers"]
-    settings = {v["name"]: v.get("value", "shop-0").replace("$(DUNLIN_NAME)", "shop-0") for v in container["env"]}
+    settings = {v["name"]: v.get("value", "node-0").replace("$(DUNLIN_NAME)", "node-0") for v in container["env"]}
     expect(settings["DUNLIN_JOIN"] == f"{pods['serviceName']}:{peers['ports'][0]['port']}", "nodes join nobody")
     probes = [container[f"{kind}Probe"]["httpGet"]["path"] for kind in ("startup", "liveness", "readiness")]
-    start_shop(container["command"][1:], settings, probes)
+    start_server(container["command"][1:], settings, probes)
 
 
 check_systemd()

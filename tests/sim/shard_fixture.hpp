@@ -1,6 +1,7 @@
 // A cluster in which every node offers the functions of a sharded space of players.
 #pragma once
 #include "decision_fixture.hpp"
+#include <boost/asio/use_awaitable.hpp>
 
 namespace sharded_players {
 
@@ -15,6 +16,20 @@ inline awaitable<std::int64_t> add_points(dunlin::space here, std::string key, s
     co_return p->score.value();
 }
 
+struct sensor {
+    dunlin::indexed<dunlin::latest<std::string>> room;
+    dunlin::indexed<dunlin::latest<double>> celsius;
+    dunlin::latest<std::string> note;
+};
+DUNLIN_OBJECT(sensor, room, celsius, note)
+
+/// An empty room erases the sensor.
+inline awaitable<void> put_sensor(dunlin::space here, std::string key, std::string room, double celsius,
+                                  std::string note) {
+    dunlin::ref<sensor> s = co_await here.open<sensor>(key);
+    here.atomic([&] { room.empty() ? s.erase() : void((s->room = room, s->celsius = celsius, s->note = note)); });
+}
+
 class fleet : public cluster {
     static void join_first(std::size_t i, dunlin::options& o) { o.join(i == 0 ? "n1:1" : "n0:1 n1:1 n2:1"); }
 
@@ -23,6 +38,7 @@ public:
         dunlin::sharded players;
         dunlin::shard_function<std::int64_t, std::int64_t, std::uint32_t> add;
         dunlin::shard_function<void, std::string> act;
+        dunlin::shard_function<void, std::string, double, std::string> put;
     };
     dunlin::shard_options terms;
     std::map<std::size_t, offers> at;
@@ -37,7 +53,9 @@ public:
             auto const acts = [this](dunlin::space const&, std::string const&, std::string how) {
                 return act(std::move(how));
             };
-            at.insert_or_assign(i, offers{players, players.function("add", add_points), players.function("act", acts)});
+            players.declare<sensor>();
+            at.insert_or_assign(i, offers{players, players.function("add", add_points), players.function("act", acts),
+                                          players.function("put", put_sensor)});
         });
         for (std::size_t i = 0; i < nodes; ++i) restart(i);
     }
@@ -73,6 +91,10 @@ public:
     }
     std::int64_t points(std::size_t i, std::string const& key, std::int64_t more = 0, std::uint32_t copies = 0) {
         return await(i, at.at(i).add(key, more, copies));
+    }
+    void put(std::size_t i, std::string const& key, std::string const& room, double celsius = 0,
+             std::string const& note = {}) {
+        await(i, at.at(i).put(key, room, celsius, note));
     }
     std::size_t held(std::size_t i) {
         return std::size_t(std::ranges::count_if(at.at(i).players.stats().shards, &dunlin::shard_stats::is_here));

@@ -5,8 +5,8 @@
 // Left out: closings, nodes without a file, and the contents of objects. A call takes no time, so a node that leaves
 // begins its drop at once.
 //
-// Two rules are stricter here than in the product, where only the usual timing keeps them: a node answers no `keep`
-// between its start and its first look, and it links with a peer only when it knows the present stay of that peer.
+// One rule is stricter here than in the product, where only the usual timing keeps it: a node links with a peer only
+// when it knows the present stay of that peer. Without it, a new holder can serve before it has all entries.
 #include <algorithm>
 #include <array>
 #include <bit>

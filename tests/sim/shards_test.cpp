@@ -50,7 +50,7 @@ TEST(sharded, runs_on_a_lone_node_with_or_without_a_file) {
         fill_players(c, 20, 0);
         if (has_file) c.stop(0), c.restart(0);
         expect_players(c, 0, 20);
-        EXPECT_EQ(c.await(0, c.at.at(0).players.count<player>()), 20u);
+        EXPECT_EQ(c.await(0, c.at.at(0).players.count<player>(boost::asio::use_awaitable)), 20u);
         EXPECT_EQ(c.await(0, c.at.at(0).players.open<player>("p4"))->score.value(), 5);
     }
 }
@@ -84,19 +84,16 @@ TEST(sharded, keeps_all_calls_on_the_node_while_there_are_no_more_nodes_than_cop
     for (int k = 0; k < 30; ++k) EXPECT_EQ(c.points(1, key_of(k), 1), 1);
 }
 
-TEST(sharded, lists_and_counts_from_any_node) {
-    fleet c(5, seed(5), shards(16, 2));
+TEST(sharded, shows_its_shards_in_the_status_and_the_metrics) {
+    fleet c(3, seed(5), shards(16, 2));
     ASSERT_RESTS(c);
-    fill_players(c, 30, 2);
-    auto const& players = c.at.at(4).players;
-    EXPECT_EQ(c.await(4, players.count<player>()), 30u);
-    auto const page = c.await(4, players.keys<player>("p1", "p1", 3));
-    EXPECT_EQ(page.keys, (std::vector<std::string>{"p10", "p11", "p12"}));
-    EXPECT_TRUE(page.has_more);
-    EXPECT_FALSE(c.await(4, players.keys<player>("p1", "p16", 3)).has_more);
     EXPECT_NE(
         dunlin::metrics_text(c.node(0).stats()).find(R"(dunlin_shards{sharded="players",state="too_few_copies"} 0)"),
         std::string::npos);
+    auto const lost = c.held(2);
+    c.crash(2);
+    c.advance(3s);
+    EXPECT_NE(c.node(0).status().find(R"("too_few_copies":)" + std::to_string(lost) + ","), std::string::npos);
 }
 
 TEST(sharded, is_purged_also_where_a_shard_was_before) {
@@ -384,28 +381,60 @@ void live_through(std::uint64_t first, std::uint64_t seeds) {
 TEST(shard_histories, lose_no_confirmed_write) { live_through(seed(1), 3); }
 TEST(heavy_shard_histories, lose_no_confirmed_write) { live_through(seed(100), 60); }
 
-TEST(heavy_shard_scale, spreads_the_work_and_a_write_costs_the_same_in_a_larger_cluster) {
-    for (auto const& [nodes, share_max] : {std::pair<std::size_t, double>{12, 0.33}, {24, 0.18}}) {
-        fleet c(nodes, seed(1), {});
-        ASSERT_EQ(c.come_to_rest(10min), "");
-        constexpr int writes = 5000;
-        for (int k = 0; k < writes; ++k) c.points(std::size_t(k) % nodes, key_of(k), 1);
-        c.advance(1s);
-        auto const before = c.wire().carried_bytes();
-        for (int k = 0; k < writes; ++k) c.points(std::size_t(k) % nodes, key_of(k), 1);
-        c.advance(1s);
-        auto const bytes = (c.wire().carried_bytes() - before) / writes;
-        std::size_t most = 0;
-        for (std::size_t i = 0; i < nodes; ++i) {
-            std::size_t rows = 0;
-            for (int k = 0; k < writes; ++k) rows += c.holds(i, key_of(k));
-            most = std::max(most, rows);
-        }
-        std::cout << nodes << " nodes: the busiest has " << 100.0 * double(most) / writes << " %; " << bytes
-                  << " bytes for a write\n";
-        EXPECT_LE(double(most) / writes, share_max);
-        EXPECT_LE(bytes, 700u);
+void expect_costs(std::size_t nodes, double share_max) {
+    fleet c(nodes, seed(1), {});
+    ASSERT_EQ(c.come_to_rest(10min), "");
+    constexpr int writes = 5000;
+    for (int k = 0; k < writes; ++k) c.points(std::size_t(k) % nodes, key_of(k), 1);
+    c.advance(1s);
+    auto const before = c.wire().carried_bytes();
+    int done = 0;
+    for (int k = 0; k < writes; ++k) { // 100 a second for each node, because the idle traffic counts too
+        auto const i = std::size_t(k) % nodes;
+        boost::asio::co_spawn(c.node(i).executor(), c.at.at(i).add(key_of(k), 1, 0),
+                              [&](std::exception_ptr const& e, auto) { done += !e; });
+        c.advance(nanoseconds(10ms) / nodes);
     }
+    c.advance(300ms);
+    ASSERT_EQ(done, writes);
+    auto const bytes = (c.wire().carried_bytes() - before) / writes;
+    std::size_t most = 0;
+    for (std::size_t i = 0; i < nodes; ++i) {
+        std::size_t rows = 0;
+        for (int k = 0; k < writes; ++k) rows += c.holds(i, key_of(k));
+        most = std::max(most, rows);
+    }
+    std::cout << nodes << " nodes: the busiest has " << 100.0 * double(most) / writes << " %; " << bytes
+              << " bytes for a write\n";
+    EXPECT_LE(double(most) / writes, share_max);
+    EXPECT_LE(bytes, 700u);
+}
+
+TEST(heavy_shard_scale, spreads_the_work_over_12_nodes) { expect_costs(12, 0.33); }
+TEST(heavy_shard_scale, spreads_the_work_over_24_nodes) { expect_costs(24, 0.18); }
+TEST(heavy_shard_scale, of_100_nodes_has_the_same_cost_for_a_write) { expect_costs(100, 0.08); }
+
+/// All traffic of the cluster counts. Each object was written three times, and the new node needs only the last.
+TEST(heavy_shard_scale, sends_a_new_node_little_more_than_its_share) {
+    constexpr int objects = 4000;
+    constexpr std::size_t note_bytes = 4000;
+    fleet c(4, seed(2), shards(32, 3));
+    ASSERT_RESTS(c);
+    dunlin::sim::generator draw(2, "notes");
+    for (int k = 0; k < 3 * objects; ++k) {
+        std::string note(note_bytes, ' ');
+        std::ranges::generate(note, [&] { return char(draw.below(256)); });
+        c.put(0, key_of(k % objects), "hall", 0, note);
+    }
+    c.advance(5s);
+    auto const before = c.wire().carried_bytes();
+    auto const fresh = c.grow();
+    ASSERT_RESTS(c);
+    std::size_t share = 0;
+    for (int k = 0; k < objects; ++k) share += c.holds(fresh, key_of(k)) ? note_bytes : 0;
+    auto const ratio = double(c.wire().carried_bytes() - before) / double(share);
+    std::cout << "a new node gets " << ratio << " times its share\n";
+    EXPECT_LE(ratio, 1.2);
 }
 
 } // namespace

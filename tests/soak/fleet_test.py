@@ -3,6 +3,7 @@
     fleet_test.py FLEET DUNLIN
 
 No report may fail while nodes join and are drained. At the end one node is killed. No confirmed report may be lost.
+With nine nodes, the commands of `dunlin` must see all shards, and a backup must start a new cluster with all devices.
 """
 
 import json
@@ -21,7 +22,7 @@ from pathlib import Path
 
 from processes import PATIENCE, Failure, Node
 
-FLEET, DUNLIN = sys.argv[1:]
+FLEET, DUNLIN = sys.argv[1:3]
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("DUNLIN_")}
 
 
@@ -31,6 +32,25 @@ def address(node):
 
 def dunlin(command, node, *words):
     return subprocess.run([DUNLIN, command, address(node), *words], env=ENVIRONMENT, capture_output=True, text=True, check=False)
+
+
+def output(command, where, *words):
+    """The lines of JSON that a command prints. `where` is a node or a file."""
+    place = address(where) if isinstance(where, Node) else where
+    done = subprocess.run([DUNLIN, command, place, *words], env=ENVIRONMENT, capture_output=True, text=True, check=False)
+    if done.returncode:
+        raise Failure(f"dunlin {command} has failed: {done.stderr}")
+    return [json.loads(line) for line in done.stdout.splitlines()]
+
+
+def expect(found, right):
+    if found != right:
+        raise Failure(f"{str(found)[:300]} is not {str(right)[:300]}")
+
+
+def imported_in(where):
+    rows = output("export", where, "-", "--space", "devices")
+    return sorted((row["key"], row["value"]["reports"]) for row in rows if row["key"].startswith("old"))
 
 
 def wait_for(what, attempt):
@@ -43,15 +63,16 @@ def wait_for(what, attempt):
 
 class Fleet:
     def __init__(self, folder):
+        self.folder = folder
         self.nodes = [Node(number, folder) for number in range(9)]
         self.confirmed, self.unknown = Counter(), Counter()
         self.failures = []
         self.calm = threading.Event()
 
-    def start(self, node):
+    def start(self, node, data="data.db"):
         own = {
             "DUNLIN_NAME": node.name,
-            "DUNLIN_DATA": str(node.folder / "data.db"),
+            "DUNLIN_DATA": str(node.folder / data),
             "DUNLIN_LISTEN": address(node),
             "DUNLIN_JOIN": ",".join(map(address, self.nodes[:3])),
         }
@@ -76,13 +97,55 @@ class Fleet:
             (self.confirmed if status == 200 else self.unknown)[device] += 1
             self.failures += [] if status == 200 else [text]
 
+    def use_tools(self):
+        """Returns the imported devices. Their shards are moving meanwhile."""
+        first, last, space = self.nodes[0], self.nodes[-1], ["--space", "devices"]
+        rows = {f"old{k:03}": k + 1 for k in range(700)}
+        table = self.folder / "devices.csv"
+        table.write_text("key,reports\n" + "".join(f"{key},{n}\n" for key, n in rows.items()))
+        expect(output("import", last, table, "--type", "device", *space)[0]["created"], len(rows))
+        expect(output("import", last, table, "--type", "device", *space)[0]["skipped"], len(rows))
+        self.come_to_rest(self.nodes)
+        expect(output("set", first, *space, "device", "old000", "reports", "add", "9")[0]["reports"], 10)
+        expect(output("get", first, "device", "old000", *space)[0]["reports"], 10)
+        expect(output("erase", first, "device", "old001", *space), [{"erased": 1}])
+        rows["old000"] = 10
+        del rows["old001"]
+        time.sleep(1)  # each node may ask another holder
+        expect(output("ls", last, *space), ["device"])
+        expect(output("ls", last, "device", "old", *space), list(rows))
+        expect(output("count", first, "device", "old", *space), [len(rows)])
+        expect(output("count", first, "device", *space)[0] > len(rows), True)
+        expect(imported_in(first), list(rows.items()))
+        output("backup", last, self.folder / "backup")
+        expect(output("verify", self.folder / "backup")[0]["types"][0]["space"], "devices")
+        expect(imported_in(self.folder / "backup"), list(rows.items()))
+        return list(rows.items())
+
+    def restore(self, devices):
+        """No shard may begin empty while the nodes with the other files are still missing."""
+        files = output("restore", self.folder / "backup", self.folder / "restored.db", "--new-cluster")[0]["files"]
+        (self.folder / "new").mkdir()
+        new = Fleet(self.folder / "new")
+        self.nodes += new.nodes  # so that they are ended in any case
+        for node, file in zip(new.nodes, files, strict=False):
+            new.start(node, file)
+            if node is new.nodes[0]:
+                time.sleep(2)
+                expect("no member that answers has" in dunlin("export", node, "-").stderr, True)
+        if len(files) < 3:
+            new.start(new.nodes[2])
+        new.come_to_rest(new.nodes[: max(3, len(files))])
+        expect(imported_in(new.nodes[1]), devices)
+        print(f"a new cluster has all devices, from {len(files)} files")
+
     def grow_and_shrink(self):
         first = self.nodes[0]
         if "would remain" not in dunlin("drain", first).stderr:
             raise Failure("one of three nodes can be drained")
         for node in self.nodes[3:]:
             self.start(node)
-        self.come_to_rest(self.nodes)
+        devices = self.use_tools()
         for node in self.nodes[:2:-1]:
             identity = json.loads(dunlin("status", node, "--quick").stdout)["node"]
             if (drained := dunlin("drain", node, "--timeout", str(PATIENCE))).returncode:
@@ -95,6 +158,7 @@ class Fleet:
             raise Failure(f"{len(self.failures)} reports have failed: {self.failures[0]}")
         self.nodes[2].end(signal.SIGKILL)
         time.sleep(1)
+        return devices
 
     def run(self):
         for node in self.nodes[:3]:
@@ -103,7 +167,7 @@ class Fleet:
         with ThreadPoolExecutor() as pool:
             reporters = [pool.submit(self.keep_reporting, node) for node in self.nodes[:2]]
             try:
-                self.grow_and_shrink()
+                devices = self.grow_and_shrink()
             finally:
                 self.calm.set()
         for one in reporters:
@@ -115,6 +179,7 @@ class Fleet:
         for node in self.nodes:
             node.end(signal.SIGTERM)
         print(f"all {self.confirmed.total()} confirmed reports are there")
+        self.restore(devices)
 
 
 def main():

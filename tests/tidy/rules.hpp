@@ -88,7 +88,7 @@ inline complaints seams(source const& s) {
         s.path.starts_with("net/system.") || s.path.starts_with("net/link/tcp.") || s.path.starts_with("lib/sim/");
     if (implements) return out;
     bool program = s.folder() == "examples" || s.folder() == "cli" || s.folder() == "benchmarks" ||
-                   s.path == "tests/soak/service.cpp";
+                   s.path == "tests/soak/service.cpp" || s.path == "tests/python/peer.cpp";
     auto refuse = [&](char const* pattern) {
         each_match(s.code, pattern, [&](std::smatch const& m) {
             out.push_back(s.complaint(std::size_t(m.position()), m.str() + " is named outside the seams"));

@@ -6,6 +6,7 @@ import {TokenNeeded} from "./gateway.js"
 import {graph, graphFigure} from "./graph.js"
 import {NodeHistory} from "./history.js"
 import {byName, healthOf, nameOf} from "./links.js"
+import {shardSection} from "./shards.js"
 
 const states = {
     ready: "ready",
@@ -169,7 +170,7 @@ export async function nodeView({gateway, content, ended, fail}) {
     const title = el("h1", {tabindex: -1}, "Node"), state = el("p"), summary = el("p", {role: "status"})
     const history = new NodeHistory(), trends = graphs()
     const list = figures(), peers = peerTable(history), spaces = spaceTable(), links = drawing()
-    const decisions = decisionSection()
+    const decisions = decisionSection(), shards = shardSection()
     const alarms = el("ul", {class: "alarms"}), noAlarms = el("p", {}, "None since the node has started.")
     const section = (name, ...inside) => el("section", {}, el("h2", {}, name), inside)
     const scrolls = el("div", {class: "scrolls", tabindex: 0}, peers)
@@ -189,14 +190,15 @@ export async function nodeView({gateway, content, ended, fail}) {
         peers.show([...others.filter((p) => !p.linked), ...others.filter((p) => p.linked)])
         scrolls.hidden = !others.length
         decisions.show(node)
-        spaces.show(node.spaces)
+        shards.show(node)
+        spaces.show(node.spaces.filter((s) => !s.is_shard))
         const openFirst = [...openAlarms(node), ...node.alarms.filter((a) => a.ended)]
         showAll(alarms, openFirst, (a) => a.kind + a.first + a.text, alarmItem)
         noAlarms.hidden = node.alarms.length > 0
     }
 
     const all = el("div", {hidden: true}, state, summary, el("dl", {class: "figures"}, list), trends,
-        nodes, section("Alarms", noAlarms, alarms), decisions, section("Spaces", spaces))
+        nodes, section("Alarms", noAlarms, alarms), decisions, shards, section("Spaces", spaces))
     content.append(title, all)
     for (; !ended.aborted; await new Promise((done) => setTimeout(done, 1000))) {
         if (document.hidden) continue

@@ -34,7 +34,9 @@ void catch_up::read_log(std::uint64_t request, id_vector const& have, std::size_
     auto all = have;
     for (std::uint32_t s = 0; known.closed().closing() && s < table.size(); ++s)
         if (known.is_closed(s)) all.push_back({table.id(s), dot::number_max});
-    collect_log(all, budget_bytes, [this, request, lacking](log_range&& range) {
+    // A new holder takes many shards, so what it gets needlessly adds up, even if each log is short.
+    bool const is_strict = context_.setup.is_shard && have.empty();
+    collect_log(all, budget_bytes, [this, request, lacking, is_strict](log_range&& range) {
         auto shared = std::make_shared<log_range>(std::move(range));
         auto answer = [this, request, shared](bool state_is_less) {
             shared->state_is_less = state_is_less;
@@ -47,21 +49,25 @@ void catch_up::read_log(std::uint64_t request, id_vector const& have, std::size_
             read.count += double(s.count);
             read.bytes += double(s.size());
         }
-        if (!shared->more || !read.count) return answer(false);
-        weigh_state({double(lacking), read.bytes / read.count * double(lacking)}, answer);
+        if ((!shared->more && !is_strict) || !read.count) return answer(false);
+        weigh_state({double(lacking), read.bytes / read.count * double(lacking)}, is_strict, answer);
     });
 }
 
-/// Finds out whether sending the state is faster than sending this much of the log. May call `answer` at once.
-void catch_up::weigh_state(load_of_a_peer const& log, std::function<void(bool is_less)> answer) {
+/// Finds out whether sending the state is faster than sending this much of the log: much faster, unless `is_strict`.
+/// May call `answer` at once.
+void catch_up::weigh_state(load_of_a_peer const& log, bool is_strict, std::function<void(bool is_less)> answer) {
     bool can_send_state = context_.state.allows(activity::read_rows) && !objects_.cold().has_unknown();
-    if (!can_send_state || !state_size::is_worth_a_look(log)) return answer(false);
-    if (size_.is_known(context_.now())) return answer(size_.is_much_less_than(log));
-    read_objects(-1, [this, log, answer = std::move(answer)](state_page&& first) {
+    if (!can_send_state || (!is_strict && !state_size::is_worth_a_look(log))) return answer(false);
+    auto const is_less = [this, log, is_strict] {
+        return is_strict ? size_.is_less_than(log) : size_.is_much_less_than(log);
+    };
+    if (size_.is_known(context_.now())) return answer(is_less());
+    read_objects(-1, [this, is_less, answer = std::move(answer)](state_page&& first) {
         load_of_a_peer sum{double(first.objects.size()), 0};
         for (auto& o : first.objects) sum.bytes += double(o.type.size() + o.key.size() + o.state.size());
         if (first.whole) size_.measure(sum, first.last, first.end, context_.now());
-        answer(first.whole && size_.is_much_less_than(log));
+        answer(first.whole && is_less());
     });
 }
 

@@ -38,7 +38,7 @@ private:
     state_sender sender_;
     state_size size_;
 
-    void weigh_state(load_of_a_peer const& log, std::function<void(bool is_less)> answer);
+    void weigh_state(load_of_a_peer const& log, bool is_strict, std::function<void(bool is_less)> answer);
     void state_is_read(std::uint64_t request, state_piece&& piece);
 
     bool can_continue(version_vector const& have) const override;

@@ -10,20 +10,20 @@ using namespace gateway_points;
 using dunlin::points::blow, dunlin::points::registry, dunlin::points::code_at, dunlin::points::instrumented;
 
 namespace {
-/// Each key is a file and a line, as in "lib/gateway/server.cpp:50". The value says whether it needs authorize().
-using lines = std::map<std::string, bool>;
+/// Each key is a file and a line, as in "lib/gateway/server.cpp:50". The value is the first setting that has it.
+using lines = std::map<std::string, setting>;
 
 /// Returns the source lines at which coroutines are suspended in runs without faults.
 lines const& suspended() {
     static lines const all = [] {
         lines found;
-        for (bool authorizes : {false, true}) {
+        for (auto const first : {setting::plain, setting::authorizes, setting::sharded}) {
             registry::now().begin(0, blow::none);
-            scene s(event::none, authorizes);
+            scene s(event::none, first);
             s.live();
             EXPECT_EQ(s.failure, "");
             for (auto& w : s.points.waits)
-                if (w.suspended) found.emplace(w.where, authorizes);
+                if (w.suspended) found.emplace(w.where, first);
         }
         return found;
     }();
@@ -36,17 +36,20 @@ std::map<std::string, std::string> const left_out{
     {"if (!has_room && acceptor_.is_open()) co_await pause();", "the system has room for more connections"},
     {"co_await asio::async_initiate<asio::use_awaitable_t<> const, void()>(", "the same, inside of pause()"},
     {"co_await from->read(c.a.body);", "the feed of a text reads without waiting"},
+    {"co_await from->read(report);", "the feed of an object reads without waiting"},
     {"co_await ask_program();", "no list element moves during an edit"},
     {"co_await spare_work_.join();", "there are never too many connections"},
 };
 
-void strike(event e, blow b) {
+/// Scenes with shards are slow, because their nodes have many timers.
+void strike(event e, blow b, bool with_shards = false) {
     std::size_t struck = 0;
-    for (auto& [line, authorizes] : suspended()) {
+    for (auto& [line, first] : suspended()) {
+        if ((first == setting::sharded) != with_shards) continue;
         auto& r = registry::now();
         r.begin(0, b);
         r.target_line = line;
-        scene s(e, authorizes);
+        scene s(e, first);
         s.live();
         EXPECT_TRUE(r.struck) << line;
         EXPECT_EQ(s.failure, "") << line << ": " << code_at(line);
@@ -69,3 +72,12 @@ TEST(gateway_points, survive_that_the_clients_leave) { strike(event::clients_lea
 TEST(gateway_points, survive_an_operation_that_fails) { strike(event::fails, blow::fail); }
 TEST(gateway_points, survive_an_operation_that_is_aborted) { strike(event::is_aborted, blow::abort); }
 TEST(gateway_points, survive_that_memory_runs_out) { strike(event::no_memory, blow::memory); }
+
+TEST(heavy_gateway_points, survive_all_that_in_a_sharded_space) {
+    strike(event::stop, blow::stop, true);
+    strike(event::destroy, blow::destroy, true);
+    strike(event::clients_leave, blow::kill, true);
+    strike(event::fails, blow::fail, true);
+    strike(event::is_aborted, blow::abort, true);
+    strike(event::no_memory, blow::memory, true);
+}

@@ -10,10 +10,13 @@ scene::~scene() {
     web_.reset();
     for (auto& v : visits_) v->socket.close();
     held_.clear();
-    if (!node_) return;
-    stopped_ = false;
-    node_->stop([this](boost::system::error_code) { stopped_ = true; });
-    run_until([&] { return stopped_; });
+    web_of_holder_.reset();
+    for (auto* const one : {&node_, &holder_}) {
+        if (!*one) continue;
+        stopped_ = false;
+        (*one)->stop([this](boost::system::error_code) { stopped_ = true; });
+        run_until([&] { return stopped_; });
+    }
 }
 
 /// Runs handlers one at a time until `done()` is true. The clock advances only when no handler is ready.
@@ -104,6 +107,11 @@ awaitable<void> scene::follow(visit& v, awaitable<bool> work) {
 
 void scene::begin_visits() {
     visits_.clear();
+    if (has_shards_) {
+        start("asks a shard", &scene::asks_shard);
+        start("watches at a holder", &scene::watches_at_holder);
+        return start("watches all shards", &scene::watches_shards);
+    }
     start("asks", &scene::asks);
     start("edits a text", &scene::edits_a_text);
     start("reads slowly", &scene::reads_slowly);
@@ -137,10 +145,18 @@ void scene::end_visits(bool must_be_served) {
 
 void scene::live() {
     dunlin::surroundings outside{{clock_, chance_, transport_}, {}, {}, {}, {}};
-    node_.emplace(io_.get_executor(), dunlin::options(), outside);
+    auto const options = dunlin::options().listen(has_shards_ ? "127.0.0.1:0" : "");
+    node_.emplace(io_.get_executor(), options, outside);
     bool filled = false;
     asio::co_spawn(io_, fill(), [&](std::exception_ptr e) { filled = !e; });
     if (!run_until([&] { return filled; })) return fail("the node does not start");
+    if (has_shards_) {
+        holder_.emplace(io_.get_executor(), dunlin::options(options).join(node_->address()), outside);
+        web_of_holder_.emplace(*holder_, dunlin::gateway_options());
+        filled = false;
+        asio::co_spawn(io_, fill_shard(), [&](std::exception_ptr const& e) { filled = !e; });
+        if (!run_until([&] { return filled; })) return fail("the holder does not start");
+    }
     owners_ = node_->body().use_count();
     open_gateway();
     begin_visits();

@@ -37,6 +37,9 @@ DUNLIN_OBJECT(purse, coins)
 /// The fault that the test injects while a coroutine of the gateway is suspended.
 enum class event { none, stop, destroy, clients_leave, fails, is_aborted, no_memory };
 
+/// Each takes paths that those before do not. With shards, the gateway asks the program too.
+enum class setting : std::uint8_t { plain, authorizes, sharded };
+
 class scene {
     struct held_object {
         dunlin::space in;
@@ -61,24 +64,24 @@ class scene {
             dunlin::points::registry::now().waits.clear();
         }
     } executors_{clock_};
-    std::optional<dunlin::node> node_;
-    std::optional<dunlin::gateway> web_;
+    std::optional<dunlin::node> node_, holder_; // only a scene with shards has a holder
+    std::optional<dunlin::gateway> web_, web_of_holder_;
     std::vector<std::unique_ptr<visit>> visits_;
     std::vector<std::unique_ptr<dunlin::timer>> pauses_;
     std::vector<held_object> held_;
     std::string address_; // the address at which the gateway listens
+    std::string shard_token_;
     event const event_;
     long owners_ = 0; // the use count of the node's body when there is no gateway
     bool stopped_ = false;
-    bool const authorizes_;
+    bool const authorizes_, has_shards_;
     int asked_for_brief_ = 0;
 
 public:
     dunlin::points::registry& points = dunlin::points::registry::now();
     std::string failure; // describes the first failure; empty if there was none
 
-    /// `authorizes`: the gateway asks the program, and so takes other paths.
-    scene(event e, bool authorizes) : event_(e), authorizes_(authorizes) {}
+    scene(event e, setting s) : event_(e), authorizes_(s != setting::plain), has_shards_(s == setting::sharded) {}
     ~scene();
     /// Runs all clients, and injects the fault `event_` meanwhile. Then runs new clients, which must all be served.
     void live();
@@ -98,6 +101,7 @@ private:
     void end_visits(bool must_be_served);
 
     awaitable<void> fill();
+    awaitable<void> fill_shard();
     awaitable<void> make(dunlin::space in, std::string key);
     void change_all();
     awaitable<void> rest(std::chrono::nanoseconds time);
@@ -117,6 +121,9 @@ private:
     awaitable<bool> watches_type(tcp::socket& s) { return watches(s, "/v1/main/thing?watch", 2); }
     awaitable<bool> watches_order(tcp::socket& s) { return watches(s, "/v1/main/thing?order=n&watch"); }
     awaitable<bool> watches_elsewhere(tcp::socket& s) { return watches(s, "/v1/side/thing/small?watch"); }
+    awaitable<bool> asks_shard(tcp::socket& s);
+    awaitable<bool> watches_at_holder(tcp::socket& s) { return watches(s, "/v1/far/thing/small?watch"); }
+    awaitable<bool> watches_shards(tcp::socket& s) { return watches(s, "/v1/far/thing?watch"); }
     awaitable<bool> watches_slowly(tcp::socket& s);
     awaitable<bool> opens_websocket(tcp::socket& s);
     awaitable<bool> allow(std::string key);

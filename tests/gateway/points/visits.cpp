@@ -28,6 +28,25 @@ awaitable<void> scene::fill() {
     co_await std::move(making);
 }
 
+/// Leaves the only shard at the holder.
+awaitable<void> scene::fill_shard() {
+    auto const terms = dunlin::shard_options().shards(1).copies(1);
+    auto const here = node_->sharded("far", terms), there = holder_->sharded("far", terms);
+    here.declare<thing>();
+    there.declare<thing>();
+    co_await holder_->start();
+    for (bool is_empty = false; !is_empty;) {
+        co_await rest(100ms);
+        try {
+            here.drain();
+            is_empty = !here.stats().shards[0].is_here && here.stats().shards[0].answering;
+        } catch (boost::system::system_error const&) {} // the holder is not known yet
+    }
+    dunlin::space const shard = co_await there.shard_of("small");
+    co_await make(shard, "small");
+    shard_token_ = shard.seal().token();
+}
+
 /// Creates an object, and keeps it open in `held_`. Must run on the executor of the space `in`.
 awaitable<void> scene::make(dunlin::space in, std::string key) {
     dunlin::ref<thing> one = co_await in.open<thing>(key);
@@ -165,11 +184,20 @@ awaitable<bool> scene::reads_slowly(tcp::socket& s) {
 awaitable<bool> scene::watches(tcp::socket& s, std::string target, std::size_t states) {
     co_await connect(s);
     if (target.starts_with("/v1/main")) target += "&reach=" + node_->seal().token();
+    if (target.starts_with("/v1/far")) target += "&reach=" + shard_token_;
     co_await send(s, request("GET", target));
     co_await read(s, "data: ", states);
     co_await rest(1s);
     change_all();
     co_return co_await read(s, "data: ", 1);
+}
+
+awaitable<bool> scene::asks_shard(tcp::socket& s) {
+    co_await connect(s);
+    auto const all = request("GET", "/v1/far/thing/small") + request("PATCH", "/v1/far/thing/small", add) +
+                     request("GET", "/v1/far/thing?objects", {}, "Dunlin-Token: " + shard_token_ + "\r\n");
+    co_await send(s, all);
+    co_return co_await read(s, "HTTP/1.1 ", 3);
 }
 
 awaitable<bool> scene::watches_slowly(tcp::socket& s) {

@@ -1,0 +1,166 @@
+#include "parts.hpp"
+#include "terminal.hpp"
+#include <boost/json.hpp>
+
+namespace cli {
+
+namespace {
+namespace json = boost::json;
+using dunlin::backup_contents;
+using dunlin::backup_head;
+
+/// Which shards the parts so far provide.
+class shard_cover {
+    backup_contents all_;
+
+public:
+    /// Takes the shards out of `part` that an earlier one provides, and adds the sharded spaces that it does not name.
+    void add(backup_contents& part) {
+        for (auto& [name, shards] : part) {
+            auto& known = all_.try_emplace(name, dunlin::backup_shards{shards.count, {}}).first->second;
+            std::erase_if(shards.whole,
+                          [&](auto k) { return shards.count != known.count || !known.whole.insert(k).second; });
+        }
+        for (auto const& [name, shards] : all_) part[name].count = shards.count;
+    }
+    /// How many of these shards are still missing.
+    std::size_t gain_of(backup_contents const& offered) const {
+        std::size_t gain = 0;
+        for (auto const& [name, shards] : offered)
+            if (auto const known = all_.find(name); known != all_.end())
+                for (auto const k : shards.whole) gain += !known->second.whole.contains(k);
+        return gain;
+    }
+    /// Empty if no shard is missing.
+    std::string gap() const {
+        for (auto const& [name, shards] : all_)
+            if (shards.whole.size() < shards.count)
+                return std::to_string(shards.count - shards.whole.size()) + " of the " + std::to_string(shards.count) +
+                       " shards of '" + name + "'";
+        return {};
+    }
+};
+
+dunlin::backup_shards shards_in(json::value const& v, char const* list) {
+    dunlin::backup_shards found{v.at("count").is_null() ? 0 : v.at("count").to_number<std::uint32_t>(), {}};
+    for (auto const& k : v.at(list).as_array()) found.whole.insert(k.to_number<std::uint32_t>());
+    return found;
+}
+
+/// What each node says that it holds, by its id. The empty id has the founded shards. Each member knows this, even if
+/// its program names no sharded space.
+std::map<std::string, backup_contents> ask_for_holders(connection& node) {
+    std::map<std::string, backup_contents> all;
+    for (std::string after;;) {
+        auto const answer = node.ask({"keys", "dunlin", "dunlin.shards", "", after, "objects"});
+        if (answer.failed && answer.text.starts_with("dunlin.node.unknown_type")) return all;
+        if (answer.failed && answer.text == dunlin::unknown_question) return all;
+        if (answer.failed) throw std::runtime_error(node.address() + ": " + answer.text);
+        auto const page = json::parse(answer.text);
+        for (std::size_t k = 0; k < page.at("keys").as_array().size(); ++k) {
+            after = plain_text(page.at("keys").at(k));
+            auto record = page.at("objects").at(k).as_object(); // it lacks empty fields that the node does not declare
+            record.emplace("count", nullptr), record.emplace("shards", json::array());
+            if (auto const slash = after.find('/'); !record["count"].is_null())
+                all[after.substr(0, slash)][after.substr(slash + 1)] = shards_in(record, "shards");
+        }
+        if (page.at("more") == false) return all;
+    }
+}
+
+class cluster_reader {
+    connection first_;
+    key_source const key_;
+    shard_cover cover_;
+    std::map<std::string, int> tries_; // by node id
+    std::string problem_;              // of the last member that could not be asked
+
+    bool fetch(connection& node, json::value const& made, piece_taker const& take, part_ender const& ended) {
+        backup_head head{made.at("bytes").to_number<std::uint64_t>(),
+                         std::chrono::milliseconds(made.at("time").to_number<std::int64_t>())};
+        if (auto const* const sharded = made.as_object().if_contains("sharded"))
+            for (auto const& [name, shards] : sharded->as_object()) head.sharded[name] = shards_in(shards, "whole");
+        cover_.add(head.sharded);
+        for (std::uint64_t got = 0; got < head.bytes;) {
+            auto const piece = node.text({"backup", plain_text(made.at("id")), std::to_string(got)});
+            if (piece.empty())
+                throw std::runtime_error(node.address() + ": the node has sent less than it had announced");
+            take(piece, head);
+            got += piece.size();
+        }
+        return ended(head);
+    }
+
+    /// The address of the member that has most of the missing shards. One may be asked twice, because shards move.
+    std::string next_member() {
+        constexpr int tries_max = 2;
+        auto const status = first_.json({"status", "quick"});
+        auto holders = ask_for_holders(first_);
+        std::string best, address;
+        std::pair<bool, std::size_t> most{false, 0};
+        for (auto const& n : status.at("roster").as_array()) {
+            auto const id = plain_text(n.at("node"));
+            auto const gain = cover_.gain_of(holders[id]);
+            std::pair const worth{!tries_[id], gain};
+            if (!gain || tries_[id] == tries_max || worth <= most) continue;
+            most = worth;
+            best = id;
+            address = n.at("node") == status.at("node") ? first_.address() : plain_text(n.at("address"));
+        }
+        if (best.empty())
+            throw std::runtime_error("no member that answers has " + cover_.gap() + "; see `dunlin shards`" + problem_);
+        ++tries_[best];
+        return address;
+    }
+
+public:
+    cluster_reader(std::string const& address, key_source const& key) : first_(address, key), key_(key) {}
+
+    void run(piece_taker const& take, part_ender const& ended) {
+        auto named = ask_for_holders(first_)[""];
+        for (auto& [name, shards] : named) shards.whole.clear();
+        cover_.add(named);
+        for (bool goes_on = fetch(first_, first_.json({"backup"}), take, ended); goes_on && !cover_.gap().empty();) {
+            connection other(next_member(), key_);
+            json::value made;
+            try {
+                made = other.json({"backup"});
+            } catch (std::runtime_error const& e) {
+                problem_ = std::string(". ") + e.what();
+                continue;
+            }
+            goes_on = fetch(other, made, take, ended);
+        }
+    }
+};
+} // namespace
+
+part_reader parts_of_backup(std::string path) {
+    return [path = std::move(path)](piece_taker const& take, part_ender const& ended) {
+        shard_cover cover;
+        bool goes_on = true;
+        dunlin::read_backup(path, take, [&](backup_head head) {
+            cover.add(head.sharded);
+            return goes_on = ended(head);
+        });
+        if (goes_on && !cover.gap().empty())
+            throw std::runtime_error("'" + path + "' lacks " + cover.gap() +
+                                     "; only `dunlin backup` gathers them from all members");
+    };
+}
+
+part_reader parts_of_cluster(std::string address, key_source key) {
+    return [address = std::move(address), key = std::move(key)](piece_taker const& take, part_ender const& ended) {
+        cluster_reader(address, key).run(take, ended);
+    };
+}
+
+std::optional<std::string> provided_as(std::string const& space, backup_head const& part, bool is_first) {
+    auto const mark = space.rfind('#');
+    auto const sharded = mark == space.npos ? part.sharded.end() : part.sharded.find(space.substr(0, mark));
+    if (sharded == part.sharded.end()) return is_first ? std::optional(space) : std::nullopt;
+    auto const number = std::uint32_t(std::strtoul(space.c_str() + mark + 1, nullptr, 10));
+    return sharded->second.whole.contains(number) ? std::optional(sharded->first) : std::nullopt;
+}
+
+} // namespace cli

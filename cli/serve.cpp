@@ -1,0 +1,156 @@
+// Serve: runs a node with the gateway and the inspector. It holds every space of the cluster, except the shards.
+#include "commands.hpp"
+#ifndef DUNLIN_WITHOUT_GATEWAY
+#include "terminal.hpp"
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/signal_set.hpp>
+#include <boost/json.hpp>
+#include <charconv>
+#include <dunlin/lib/dynamic.hpp>
+#include <dunlin/lib/gateway/gateway.hpp>
+#include <dunlin/net/explain.hpp>
+#include <fstream>
+#include <iostream>
+#include <sstream>
+
+namespace cli {
+
+namespace {
+std::vector<std::string> all_values(call const& c, std::string_view option) {
+    std::vector<std::string> values;
+    for (auto [it, end] = c.options.equal_range(option); it != end; ++it) values.push_back(it->second);
+    return values;
+}
+
+std::vector<std::string> split_at(char sign, std::string const& text) {
+    std::vector<std::string> parts;
+    std::istringstream in(text);
+    for (std::string one; std::getline(in, one, sign);) parts.push_back(one);
+    return parts;
+}
+
+std::string content_of(std::string const& path) {
+    constexpr std::size_t bytes_max = 16 << 20;
+    std::ifstream in(path, std::ios::binary);
+    std::string text(bytes_max + 1, '\0');
+    in.read(text.data(), std::ssize(text));
+    if (!in.is_open() || in.bad())
+        throw std::runtime_error("'" + path + "' cannot be read" + dunlin::path_problem(path, dunlin::file_use::read));
+    if (std::size_t(in.gcount()) > bytes_max) throw std::runtime_error("'" + path + "' has more than 16 MiB");
+    return text.substr(0, std::size_t(in.gcount()));
+}
+
+/// An empty file must not open the gateway to everybody.
+std::vector<std::string> secrets_in(std::string const& path) {
+    std::istringstream in(content_of(path));
+    std::vector<std::string> all{std::istream_iterator<std::string>(in), {}};
+    if (all.empty()) throw std::runtime_error("'" + path + "' has no token; `openssl rand -hex 16` makes one");
+    return all;
+}
+
+dunlin::gateway_options gateway_options_in(call const& c) {
+    dunlin::gateway_options o;
+    o.listen(c.option("--http", o.listen()));
+    for (auto const& path : all_values(c, "--token-file"))
+        for (auto const& secret : secrets_in(path)) o.token(secret);
+    for (auto const& path : all_values(c, "--read-token-file"))
+        for (auto const& secret : secrets_in(path)) o.read_token(secret);
+    if (c.has("--tls-certificate") != c.has("--tls-key"))
+        throw wrong_arguments{"TLS needs --tls-certificate and --tls-key"};
+    if (c.has("--tls-key")) o.tls(c.option("--tls-certificate"), c.option("--tls-key"));
+    for (auto const& name : all_values(c, "--host")) o.host(name);
+    for (auto const& page : all_values(c, "--origin")) o.origin(page);
+    return o.behind_tls_proxy(c.has("--behind-tls-proxy")).decisions(c.has("--decisions")).jobs(c.has("--jobs"));
+}
+
+/// The refusal of the gateway names its C++ options.
+dunlin::gateway make_gateway(dunlin::node const& node, call const& c) {
+    try {
+        return dunlin::gateway(node, gateway_options_in(c));
+    } catch (boost::system::system_error const& e) {
+        if (e.code() != dunlin::node_errc::refused_listen) throw;
+        throw std::runtime_error("a gateway that other machines can reach needs --token-file, and either "
+                                 "--tls-certificate with --tls-key, or --behind-tls-proxy");
+    }
+}
+
+std::vector<dunlin::dynamic_type> types_in(call const& c) {
+    if (!c.has("--types")) return {};
+    try {
+        return dunlin::read_types(content_of(c.option("--types")));
+    } catch (boost::system::system_error const& e) {
+        throw std::runtime_error(c.option("--types") + ": " + dunlin::subject_of(e));
+    }
+}
+
+dunlin::sharded name_sharded(dunlin::node const& node, std::string const& text) {
+    auto const parts = split_at(':', text);
+    dunlin::shard_options o;
+    std::array numbers{o.shards(), o.copies()};
+    bool is_valid = !parts.empty() && parts.size() <= 1 + numbers.size();
+    for (std::size_t k = 1; is_valid && k < parts.size(); ++k) {
+        auto const [end, error] =
+            std::from_chars(parts[k].data(), parts[k].data() + parts[k].size(), numbers.at(k - 1));
+        is_valid = error == std::errc() && !*end;
+    }
+    if (!is_valid)
+        throw wrong_arguments{"--sharded takes NAME, NAME:SHARDS or NAME:SHARDS:COPIES, and got '" + text + "'"};
+    return node.sharded(parts[0], o.shards(numbers[0]).copies(numbers[1]));
+}
+
+void declare_types(dunlin::node const& node, dunlin::gateway const& web, call const& c) {
+    auto const types = types_in(c);
+    std::vector<dunlin::sharded> sharded;
+    for (auto const& text : all_values(c, "--sharded")) sharded.push_back(name_sharded(node, text));
+    for (auto const& type : types) {
+        web.declare(type);
+        auto const& members = type.form().members;
+        for (auto const& m : members)
+            if (m.is_indexed) web.order_by(type, {m.name});
+        if (std::ranges::any_of(members, [](auto const& m) { return m.form->name == "bounded_counter"; })) continue;
+        for (auto const& one : sharded) one.declare(type);
+    }
+    for (auto const& text : all_values(c, "--index")) {
+        auto const colon = std::min(text.rfind(':'), text.size());
+        auto const type = std::ranges::find(types, text.substr(0, colon), &dunlin::dynamic_type::name);
+        if (type == types.end() || colon + 1 >= text.size())
+            throw wrong_arguments{"--index takes TYPE:FIELD,FIELD for a type of --types, and got '" + text + "'"};
+        web.order_by(*type, split_at(',', text.substr(colon + 1)));
+    }
+}
+
+dunlin::awaitable<void> serve_until_signal(dunlin::node& node, dunlin::gateway const& web,
+                                           boost::asio::signal_set& stop, char const* scheme) {
+    co_await node.start();
+    web.start();
+    std::cout << scheme << web.address() << "/inspector" << std::endl;
+    co_await stop.async_wait(boost::asio::deferred);
+    stop.clear(); // so a second signal ends the process at once
+    co_await web.stop();
+    co_await node.stop();
+}
+} // namespace
+
+int serve(call const& c) {
+    boost::asio::io_context io{1};
+    boost::asio::signal_set stop(io, SIGINT, SIGTERM);
+    auto options = dunlin::options::from_env().all_spaces(true);
+    if (c.has("--key-file")) options.key_file(c.key.file);
+    dunlin::node node(io.get_executor(), options);
+    node.on_log(dunlin::log_to_standard_error);
+    auto const web = make_gateway(node, c);
+    declare_types(node, web, c);
+    boost::asio::co_spawn(io, serve_until_signal(node, web, stop, c.has("--tls-key") ? "https://" : "http://"),
+                          [](std::exception_ptr const& e) {
+                              if (e) std::rethrow_exception(e);
+                          });
+    io.run();
+    return 0;
+}
+
+} // namespace cli
+
+#else
+int cli::serve(call const&) { throw std::runtime_error("this program was built without OpenSSL, which `serve` needs"); }
+#endif

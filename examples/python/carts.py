@@ -1,0 +1,35 @@
+"""Shopping carts with Django, in one file. Run: gunicorn carts:application --workers 4"""
+
+from datetime import timedelta
+
+from django.conf import settings
+from django.core.wsgi import get_wsgi_application
+from django.http import HttpRequest, JsonResponse
+from django.urls import path
+
+import dunlin
+
+node = dunlin.Node(data="state/")  # each worker starts its own, at its first request
+
+
+@node.declare
+class Cart(dunlin.Object):
+    items: dunlin.Map[str, dunlin.Counter]
+    expires: dunlin.Expiry
+
+
+def cart(request: HttpRequest, user: str) -> JsonResponse:
+    mine = node.open(Cart, user)
+    if request.method != "POST":
+        node.reach(request.headers.get("Token", ""))
+        return JsonResponse({"items": dunlin.plain(mine.items)})
+    with node.atomic() as change:
+        mine.items[request.GET["sku"]] += 1
+        mine.expires.after(timedelta(days=7))
+    change.saved()
+    return JsonResponse({"token": change.token})
+
+
+urlpatterns = [path("carts/<str:user>", cart)]
+settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["127.0.0.1", "localhost"])
+application = get_wsgi_application()

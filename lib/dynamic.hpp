@@ -1,0 +1,122 @@
+// Dynamic objects: opens, watches and queries objects whose types are declared at run time. Bindings for other
+// languages and generic servers use it (docs/dynamic.md).
+//
+//   dunlin::dynamic_objects const all(node.space("main"));
+//   dunlin::dynamic_ref home = co_await all.open(page, "home");
+//
+// Each call behaves like that of the same name in space.hpp or query.hpp.
+// Threads  Use it on the executor of the space.
+#pragma once
+#include "dynamic_field.hpp"
+#include "query.hpp"
+
+namespace dunlin {
+
+struct dynamic_change {
+    std::string key;                  // empty as in change<T>
+    std::vector<std::string> touched; // the fields that may have changed
+    bool erased = false, remote = false;
+};
+
+class dynamic_watch {
+public:
+    dynamic_watch(std::shared_ptr<space_body> space, std::unique_ptr<object_watch> w, field_form const& type)
+        : space_(std::move(space)), watch_(std::move(w)), type_(&type) {}
+
+    /// Waits for the next change. The result is empty when the node has stopped.
+    template <class Token = default_token> auto next(Token&& token = Token()) {
+        return wait_for<void(boost::system::error_code, std::optional<dynamic_change>)>(std::forward<Token>(token),
+                                                                                        waiting());
+    }
+
+private:
+    std::shared_ptr<space_body> space_;
+    std::unique_ptr<object_watch> watch_;
+    field_form const* type_;
+
+    call_start<std::optional<dynamic_change>> waiting() const;
+};
+
+/// Selects and orders objects by their indexed fields. A row's value has the kind of the last of these fields.
+class dynamic_query {
+public:
+    dynamic_query(query_scope in, dynamic_type type) : in_(std::move(in)), type_(type) {}
+
+    /// These throw not_indexed.
+    dynamic_query where(std::string_view field, dynamic_value const& v) const;
+    dynamic_query order_by(std::string_view field, order by = ascending) const;
+    /// These need a field: call them behind where() or order_by().
+    dynamic_query at_least(dynamic_value const& v) const;
+    dynamic_query at_most(dynamic_value const& v) const;
+    dynamic_query after(std::string key, dynamic_value const& v) const;
+    dynamic_query skip(std::size_t n) const;
+    dynamic_query limit(std::size_t n) const;
+
+    char value_kind() const;
+    std::optional<std::size_t> rank(std::string_view key) const { return body().rank(key); }
+    template <class Token = default_token> auto read(Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code, index_page)>(std::forward<Token>(token), body().reading());
+    }
+    /// With a new `last`, it returns the present rows. Later calls wait until they differ from those returned last.
+    template <class Token = default_token>
+    auto next(std::shared_ptr<reported_page> const& last, Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code, std::optional<index_page>)>(std::forward<Token>(token),
+                                                                                    body().next(last));
+    }
+    /// Of all objects of the type, whatever this query selects.
+    key_query keys() const { return {in_, type_}; }
+
+private:
+    query_scope in_;
+    dynamic_type type_;
+    indexed_fields fields_;
+    index_range range_;
+    bool is_ordered_ = false;
+
+    dynamic_query with_field(std::string_view field) const;
+    std::string bytes_of(dynamic_value const& v) const;
+    query_body body() const;
+};
+
+class dynamic_objects {
+public:
+    explicit dynamic_objects(dunlin::space s) : space_(std::move(s)) {}
+    dunlin::space const& space() const { return space_; }
+
+    void declare(dynamic_type type) const { space_.declare(type); }
+    template <class Token = default_token>
+    auto open(dynamic_type type, std::string key, Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code, dynamic_ref)>(std::forward<Token>(token),
+                                                                      opening(type, std::move(key)));
+    }
+    /// An empty ref if open() would have to read the file.
+    dynamic_ref local(dynamic_type type, std::string_view key) const { return {space_.find(type, key), type.form()}; }
+    dynamic_query all(dynamic_type type) const { return {space_, type}; }
+    dynamic_watch watch(dynamic_type type, object_watch::when w = object_watch::when::applied) const;
+    static dynamic_watch watch(dynamic_ref const& object, object_watch::when w = object_watch::when::applied);
+    /// Like space::seal(), but the receipt covers all changes of this run. So it suits callers that take turns.
+    receipt seal_all() const;
+
+    /// An atomic for callers that cannot pass a function. It is undone if it is destroyed without commit(). Nothing
+    /// else may run on the executor meanwhile, and it must end on the thread on which it began.
+    class atomic {
+    public:
+        explicit atomic(dunlin::space in) : in_(std::move(in)), scope_(std::in_place, in_.body()) {}
+        atomic(atomic const&) = delete;
+        atomic& operator=(atomic const&) = delete;
+        ~atomic() = default;
+        /// Throws bad_call the second time.
+        receipt commit();
+
+    private:
+        dunlin::space const in_;
+        std::optional<dunlin::space::atomic_scope> scope_;
+    };
+
+private:
+    dunlin::space space_;
+
+    call_start<dynamic_ref> opening(dynamic_type type, std::string key) const;
+};
+
+} // namespace dunlin

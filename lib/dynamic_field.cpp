@@ -1,0 +1,290 @@
+#include "dynamic_field.hpp"
+#include "../crdt/bounded_counter.hpp"
+#include "../crdt/disable_wins_flag.hpp"
+#include "../crdt/flag.hpp"
+#include "../crdt/map.hpp"
+#include "../crdt/type/register_ops.hpp"
+#include "../crdt/type/shown_value.hpp"
+#include "../net/explain.hpp"
+#include "object/object.hpp"
+
+namespace dunlin {
+
+namespace {
+// The untyped bodies offer these functions only to derived classes. Nobody makes one of these: they only name them.
+template <class Body> struct set_door : Body {
+    using Body::bytes, Body::contains_bytes, Body::erase_bytes, Body::insert_bytes, Body::row_count, Body::shown;
+};
+struct map_door : map_body {
+    using map_body::erase_key, map_body::key, map_body::look, map_body::row_count, map_body::shown;
+};
+struct list_door : list_body {
+    using list_body::bytes, list_body::check_position, list_body::child, list_body::insert_cells, list_body::make_child,
+        list_body::set_bytes;
+};
+
+/// Calls f(set, door) with the body for this kind of set.
+template <class F> auto with_set(char letter, void const* field, F f) {
+    auto* const v = const_cast<void*>(field);
+    if (letter == 'W') return f(*static_cast<remove_wins_body*>(v), std::type_identity<set_door<remove_wins_body>>());
+    return f(*static_cast<set_body*>(v), std::type_identity<set_door<set_body>>());
+}
+
+std::size_t position_of(list_body const& all, list_cursor const& element) {
+    auto const at = all.position(element);
+    return at && *at < all.size() && all.cursor(*at) == element ? *at : all.size();
+}
+
+[[noreturn]] void throw_erased_element() { throw_bad_call("this element was erased from its list"); }
+} // namespace
+
+std::string const& dynamic_value::bytes_of_kind(char kind) const {
+    if (kind != kind_)
+        throw_bad_call("a value has the kind '" + printable({&kind_, 1}) + "', where '" + kind + "' is needed");
+    if (!value_fits(kind_, bytes_)) throw_out_of_bound("a value has at most 1 MiB and 32 levels");
+    if (!check_value(kind_, bytes_)) throw_bad_call("the bytes of a value are not valid for its kind");
+    return bytes_;
+}
+
+// ---- the way to the field
+
+void const* dynamic_field::find() const {
+    auto const* v = static_cast<char const*>(user_struct(held().fields().may_end()));
+    for (auto const& s : path_) {
+        if (auto const* const key = std::get_if<std::string>(&s.element)) {
+            v = static_cast<char const*>((reinterpret_cast<map_body const*>(v + s.offset)->*&map_door::look)(*key));
+        } else {
+            auto const& all = *reinterpret_cast<list_body const*>(v + s.offset);
+            auto const at = position_of(all, std::get<list_cursor>(s.element));
+            v = at == all.size() ? nullptr : static_cast<char const*>((all.*&list_door::child)(at));
+        }
+        if (!v) return nullptr;
+    }
+    return v + offset_;
+}
+
+void const* dynamic_field::look() const {
+    auto const* const v = find();
+    return v ? v : form().blank;
+}
+
+void* dynamic_field::reach() const {
+    auto* v = static_cast<char*>(user_struct(held().fields().may_end()));
+    for (auto const& s : path_) {
+        if (auto const* const key = std::get_if<std::string>(&s.element)) {
+            encoder path;
+            path.bytes(*key);
+            auto& all = *reinterpret_cast<map_body*>(v + s.offset);
+            v = static_cast<char*>(all.reach_path(*s.container->child->ops, path.view()));
+        } else {
+            auto& all = *reinterpret_cast<list_body*>(v + s.offset);
+            auto const at = position_of(all, std::get<list_cursor>(s.element));
+            if (at == all.size()) throw_erased_element();
+            v = static_cast<char*>((all.*&list_door::make_child)(at));
+        }
+    }
+    return v + offset_;
+}
+
+void dynamic_field::require_member(field_form::member const& m) const {
+    auto const& all = form().members;
+    if (std::less()(&m, all.data()) || !std::less()(&m, all.data() + all.size()))
+        throw_bad_call("the field '" + printable(m.name) + "' belongs to another type than '" + printable(form_->name) +
+                       "'");
+}
+
+void const* dynamic_field::look(type_ops const& type, field_form::member const* inside) const {
+    if (inside) require_member(*inside);
+    auto const& of = inside ? *inside->form : form();
+    if (of.ops != &type) throw_bad_call("a field of the type '" + printable(of.name) + "' was used as another type");
+    auto const* const v = static_cast<char const*>(find());
+    return v ? v + (inside ? inside->offset : 0) : of.blank;
+}
+
+void* dynamic_field::reach(type_ops const& type, field_form::member const* inside) const {
+    auto const* const found = look(type, inside);
+    if (path_.empty()) return const_cast<void*>(found);
+    return static_cast<char*>(reach()) + (inside ? inside->offset : 0);
+}
+
+char dynamic_field::require_kind(std::string_view letters, char const* what) const {
+    auto const letter = form().ops->kind()[0];
+    if (letters.find(letter) == letters.npos)
+        throw_bad_call("a field of the type '" + printable(form_->name) + "' cannot " + what);
+    return letter;
+}
+
+std::string dynamic_field::key_bytes(dynamic_value const& v) const {
+    auto const& bytes = v.bytes_of_kind(form_->value_kind);
+    return v.kind() != 's' && minus_zeros::may_be_in(bytes) ? with_plain_zeros(v.kind(), bytes) : bytes;
+}
+
+dynamic_field dynamic_field::below(std::variant<std::string, list_cursor> element) const {
+    auto inner = *this;
+    inner.path_.push_back({std::exchange(inner.offset_, 0), form_, std::move(element)});
+    inner.form_ = form_->child;
+    return inner;
+}
+
+dynamic_field dynamic_field::operator[](field_form::member const& m) const {
+    require_member(m);
+    auto inner = *this;
+    inner.offset_ += m.offset;
+    inner.form_ = m.form;
+    return inner;
+}
+
+std::uint64_t dynamic_field::identity(field_form::member const* inside) const {
+    constexpr std::uint64_t odd = 0x9E3779B97F4A7C15;
+    std::uint64_t sum = held().hash + reinterpret_cast<std::uintptr_t>(space_.get());
+    for (auto const& s : path_) {
+        auto const* const key = std::get_if<std::string>(&s.element);
+        auto const name = key ? list_cursor::name() : std::get<list_cursor>(s.element).element();
+        sum = (sum * odd + s.offset) * odd + (key ? hash_bytes(*key) : name.first.number() * odd + name.second);
+    }
+    return sum * odd + offset_ + (inside ? inside->offset : 0);
+}
+
+// ---- any field
+
+bool dynamic_field::exists() const {
+    auto const* const v = find();
+    return v && form_->ops->shows(v, held().now_ms());
+}
+
+void dynamic_field::erase() const {
+    if (path_.empty() && !form().members.empty()) return pinned::erase();
+    if (form().ops == &bounded_counter::of()) throw_bad_call("a bounded_counter is erased only with its object");
+    auto const* const v = find();
+    if (!v) return;
+    if (form_->ops->holds_sequence(v)) held().host.changes_sequence();
+    form_->ops->erase(reach());
+}
+
+call_start<receipt> dynamic_field::spending(std::int64_t n, std::chrono::nanoseconds deadline) const {
+    return pinned::spending(as<bounded_counter>(), n, deadline);
+}
+
+dynamic_value dynamic_field::get() const {
+    auto const letter = require_kind("CBFDRXN", "give one value");
+    if (letter == 'R' || letter == 'X' || letter == 'N')
+        return {form_->value_kind, static_cast<register_ops const*>(form_->ops)->shown(look())};
+    encoder out;
+    put_shown_value(*form_->ops, look(), out);
+    return {form_->value_kind, out.take()};
+}
+
+bool dynamic_field::set(dynamic_value const& v) const {
+    auto const letter = require_kind("FDRXN", "be set");
+    auto const& bytes = v.bytes_of_kind(form_->value_kind);
+    if (letter == 'F') return as<flag>() = v.as<bool>(), true;
+    if (letter == 'D') return as<disable_wins_flag>() = v.as<bool>(), true;
+    return static_cast<register_ops const*>(form_->ops)->offer(reach(), bytes);
+}
+
+// ---- sets and maps
+
+std::size_t dynamic_field::size() const {
+    auto const letter = require_kind("SGWML", "have a size");
+    if (letter == 'M') return static_cast<map_body const*>(look())->size();
+    if (letter == 'L') return static_cast<list_body const*>(look())->size();
+    return with_set(letter, look(), [](auto& s, auto) { return s.size(); });
+}
+
+std::vector<dynamic_value> dynamic_field::values() const {
+    auto const letter = require_kind(form().value_kind ? "SGWML" : "", "list its values");
+    std::vector<dynamic_value> all;
+    auto const add = [&](bytes_view bytes) { all.emplace_back(form_->value_kind, std::string(bytes)); };
+    if (letter == 'L') {
+        auto const& l = *static_cast<list_body const*>(look());
+        for (std::size_t at = 0; at < l.size(); ++at) add((l.*&list_door::bytes)(at));
+    } else if (letter == 'M') {
+        auto const& m = *static_cast<map_body const*>(look());
+        for (std::uint32_t at = 0; at < (m.*&map_door::row_count)(); ++at)
+            if ((m.*&map_door::shown)(at)) add((m.*&map_door::key)(at));
+    } else {
+        with_set(letter, look(), [&]<class Door>(auto& s, std::type_identity<Door>) {
+            for (std::uint32_t at = 0; at < (s.*&Door::row_count)(); ++at)
+                if ((s.*&Door::shown)(at)) add((s.*&Door::bytes)(at));
+        });
+    }
+    return all;
+}
+
+bool dynamic_field::contains(dynamic_value const& v) const {
+    auto const letter = require_kind("SGWM", "look for a value");
+    auto const key = key_bytes(v);
+    if (letter == 'M') return (static_cast<map_body const*>(look())->*&map_door::look)(key);
+    return with_set(letter, look(),
+                    [&]<class Door>(auto& s, std::type_identity<Door>) { return (s.*&Door::contains_bytes)(key); });
+}
+
+bool dynamic_field::remove(dynamic_value const& v) const {
+    auto const letter = require_kind("SWM", "remove a value");
+    auto const key = key_bytes(v);
+    if (letter != 'W' && !find()) return false;
+    if (letter == 'M') return (static_cast<map_body*>(reach())->*&map_door::erase_key)(key);
+    return with_set(letter, reach(),
+                    [&]<class Door>(auto& s, std::type_identity<Door>) { return (s.*&Door::erase_bytes)(key); });
+}
+
+bool dynamic_field::insert(dynamic_value const& v) const {
+    auto const letter = require_kind("SGW", "insert a value without a position");
+    auto const key = key_bytes(v);
+    if (letter == 'G' && contains(v)) return false;
+    return with_set(letter, reach(),
+                    [&]<class Door>(auto& s, std::type_identity<Door>) { return (s.*&Door::insert_bytes)(key); });
+}
+
+dynamic_field dynamic_field::at(dynamic_value const& key) const {
+    require_kind("M", "find an element by its key");
+    return below(key_bytes(key));
+}
+
+// ---- lists
+
+dynamic_value dynamic_field::value_at(std::size_t position) const {
+    require_kind(form().child ? "" : "L", "give the value at a position");
+    auto const& all = *static_cast<list_body const*>(look());
+    (all.*&list_door::check_position)(position, 1);
+    return {form_->value_kind, std::string((all.*&list_door::bytes)(position))};
+}
+
+void dynamic_field::set_at(std::size_t position, dynamic_value const& v) const {
+    require_kind(form().child ? "" : "L", "set the value at a position");
+    auto const& bytes = v.bytes_of_kind(form_->value_kind);
+    (static_cast<list_body*>(reach())->*&list_door::set_bytes)(position, bytes);
+}
+
+void dynamic_field::insert_at(std::size_t position, std::span<dynamic_value const> all) const {
+    require_kind(form().child ? "" : "L", "insert values at a position");
+    std::vector<sequence::cell> cells;
+    for (auto const& v : all) cells.emplace_back(bytes_view(v.bytes_of_kind(form_->value_kind)));
+    (static_cast<list_body*>(reach())->*&list_door::insert_cells)(position, cells, form_->value_kind, nullptr);
+}
+
+dynamic_field dynamic_field::field_at(std::size_t position) const {
+    require_kind(form().child ? "L" : "", "give the field at a position");
+    auto const& all = *static_cast<list_body const*>(look());
+    (all.*&list_door::check_position)(position, 1);
+    return below(all.cursor(position));
+}
+
+dynamic_field dynamic_field::insert_field(std::size_t position) const {
+    require_kind(form().child ? "L" : "", "insert a field");
+    sequence::cell const none;
+    (static_cast<list_body*>(reach())->*&list_door::insert_cells)(position, {&none, 1}, 0, form_->child->ops);
+    return field_at(position);
+}
+
+void dynamic_field::erase_at(std::size_t position, std::size_t count) const {
+    require_kind("L", "erase at a position");
+    static_cast<list_body*>(reach())->erase(position, count);
+}
+
+void dynamic_field::move(std::size_t from, std::size_t to) const {
+    require_kind("L", "move an element");
+    static_cast<list_body*>(reach())->move(from, to);
+}
+
+} // namespace dunlin

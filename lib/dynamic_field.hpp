@@ -1,0 +1,142 @@
+// Dynamic field: reads and changes a field of an object whose type was declared at run time (dynamic_type.hpp).
+//
+//   home["title"].set("Start");
+//   home["visits"].as<dunlin::counter>() += 1;
+//   home["likes"].at("ada").as<dunlin::counter>() += 1;
+//
+// It is a name, not a pointer. It keeps its object in memory, and stays valid while elements come and go. Reading
+// creates nothing. An element of a list is followed when it moves.
+// Errors   bad_call if the field or the value has another type, or the element of a list was erased. Otherwise those of
+//          the typed field.
+// Threads  Use it on the executor of its space.
+#pragma once
+#include "../crdt/list.hpp"
+#include "dynamic_type.hpp"
+#include "pinned.hpp"
+#include <variant>
+
+namespace dunlin {
+
+/// A value with its kind (crdt/bytes/value.hpp).
+class dynamic_value {
+public:
+    template <value T> dynamic_value(T const& v) : kind_(value_codec<T>::kind) {
+        encoder out;
+        value_codec<T>::put(out, v);
+        bytes_ = out.take();
+    }
+    dynamic_value(char const* text) : kind_('s'), bytes_(text) {}
+    dynamic_value(char kind, std::string bytes) : kind_(kind), bytes_(std::move(bytes)) {}
+
+    char kind() const { return kind_; }
+    std::string const& bytes() const { return bytes_; }
+    /// The nearest value of this type, which must have the same kind.
+    template <value T> T as() const {
+        T v{};
+        value_codec<T>::get(bytes_of_kind(value_codec<T>::kind), v);
+        return v;
+    }
+    /// Throws unless the value has this kind, and valid bytes of at most 1 MiB.
+    std::string const& bytes_of_kind(char kind) const;
+    bool operator==(dynamic_value const&) const = default;
+
+private:
+    char kind_;
+    std::string bytes_;
+};
+
+class dynamic_field : private pinned {
+public:
+    dynamic_field() = default;
+    /// The object as a whole. dynamic_objects calls this.
+    dynamic_field(pinned object, field_form const& form) : pinned(std::move(object)), form_(&form) {}
+
+    /// These are about the whole object, see pinned.hpp.
+    using pinned::json, pinned::key, pinned::synced;
+    explicit operator bool() const { return object_; }
+
+    field_form const& form() const { return *not_empty(form_, "ref"); }
+    /// True if something in it has a value, and has not expired.
+    bool exists() const;
+    /// Removes all of it that this node has seen. That resets a counter, and empties a set or a map.
+    void erase() const;
+    /// Equal for two names of the same field on this node, and almost never otherwise.
+    std::uint64_t identity(field_form::member const* inside = nullptr) const;
+
+    // ---- a struct
+    dynamic_field operator[](std::string_view member) const { return (*this)[form().at(member)]; }
+    dynamic_field operator[](field_form::member const& m) const;
+
+    // ---- counter, bounded_counter, flag, disable_wins_flag, text or expiry
+    ///@{
+    /// The field itself, or with `inside` that member of this struct. The reference lasts until the next wait.
+    template <class F> F& as(field_form::member const* inside = nullptr) const {
+        return *static_cast<F*>(reach(F::of(), inside));
+    }
+    template <class F> F const& view(field_form::member const* inside = nullptr) const {
+        return *static_cast<F const*>(look(F::of(), inside));
+    }
+    ///@}
+    /// As ref::spend().
+    template <class Token = default_token>
+    auto spend(std::int64_t n, time_span<std::chrono::nanoseconds> deadline, Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code, receipt)>(std::forward<Token>(token), spending(n, deadline));
+    }
+
+    // ---- one value
+    /// The value of a counter, a flag, a latest, a maximum or a minimum.
+    dynamic_value get() const;
+    /// Sets a flag or a latest. A maximum or minimum takes the value only if it is better. Returns whether it did.
+    bool set(dynamic_value const& v) const;
+
+    // ---- a set, a map or a list
+    std::size_t size() const;
+    /// The elements of a set or of a list of values, or the keys of a map. Only those of a list have an order.
+    std::vector<dynamic_value> values() const;
+    /// For an element of a set, or a key of a map.
+    bool contains(dynamic_value const& v) const;
+    bool remove(dynamic_value const& v) const;
+    /// Returns true if the set lacked the element.
+    bool insert(dynamic_value const& v) const;
+    /// The element of a map. The first change creates it.
+    dynamic_field at(dynamic_value const& key) const;
+
+    // ---- a list
+    dynamic_value value_at(std::size_t position) const;
+    void set_at(std::size_t position, dynamic_value const& v) const;
+    void insert_at(std::size_t position, std::span<dynamic_value const> all) const;
+    /// For a list of fields or structs.
+    dynamic_field field_at(std::size_t position) const;
+    dynamic_field insert_field(std::size_t position) const;
+    void erase_at(std::size_t position, std::size_t count = 1) const;
+    void move(std::size_t from, std::size_t to) const;
+
+private:
+    friend class dynamic_objects;
+    struct step {
+        std::size_t offset; // of the map or list, in the struct that the step before has reached
+        field_form const* container;
+        std::variant<std::string, list_cursor> element;
+    };
+    field_form const* form_ = nullptr;
+    std::vector<step> path_;
+    std::size_t offset_ = 0; // behind the last step
+
+    /// Null if an element on the way is missing.
+    void const* find() const;
+    void const* look() const;
+    void* reach() const;
+    void const* look(type_ops const& type, field_form::member const* inside) const;
+    void* reach(type_ops const& type, field_form::member const* inside) const;
+    void require_member(field_form::member const& m) const;
+    /// `letters`: the first letters of the kinds that can do `what`. Returns that of this field.
+    char require_kind(std::string_view letters, char const* what) const;
+    std::string key_bytes(dynamic_value const& v) const;
+    dynamic_field below(std::variant<std::string, list_cursor> element) const;
+    call_start<receipt> spending(std::int64_t n, std::chrono::nanoseconds deadline) const;
+};
+
+/// An object of a dynamic type.
+using dynamic_ref = dynamic_field;
+
+} // namespace dunlin

@@ -1,0 +1,290 @@
+#include "dynamic_type.hpp"
+#include "../crdt/json/parse_json.hpp"
+#include "../crdt/latest.hpp"
+#include "../crdt/list.hpp"
+#include "../crdt/map.hpp"
+#include "../crdt/type/shown_value.hpp"
+#include "../net/explain.hpp"
+#include "error.hpp"
+#include <boost/json/value.hpp>
+#include <mutex>
+#include <set>
+
+namespace dunlin {
+
+namespace {
+constexpr std::size_t declared_name_max = 250;
+
+/// Owns all forms. It is never destroyed, because objects may outlive static variables.
+class form_store {
+public:
+    static form_store& one() {
+        static auto* const store = new form_store;
+        return *store;
+    }
+
+    std::mutex mutex;
+
+    /// `identity` is the same only for equal forms. `make` fills in the operations.
+    template <class Make> field_form const& find(std::string const& identity, Make make) {
+        constexpr std::size_t forms_max = 65'536;
+        if (auto const it = forms_.find(identity); it != forms_.end()) return it->second;
+        if (forms_.size() == forms_max) throw_bad_struct("a process may declare at most 65,536 types at run time");
+        field_form form = make();
+        if (form.members.empty()) {
+            auto& blank = blanks_.emplace_back(form.ops->size() / sizeof(std::uint64_t) + 1);
+            form.ops->make(blank.data());
+            form.blank = blank.data();
+        }
+        return forms_.emplace(identity, std::move(form)).first->second;
+    }
+    type_ops const* keep(std::unique_ptr<type_ops const> ops) { return ops_.emplace_back(std::move(ops)).get(); }
+    type_ops const* of_kind(std::string const& kind) { return kinds_.kind(kind); }
+
+private:
+    std::map<std::string, field_form> forms_;
+    std::vector<std::unique_ptr<type_ops const>> ops_;
+    std::vector<std::vector<std::uint64_t>> blanks_;
+    kind_registry kinds_;
+};
+
+std::string identity_of(field_form const& form) { return std::to_string(reinterpret_cast<std::uintptr_t>(&form)); }
+
+bool has_member(std::vector<field_form::member> const& all, char const* kind) {
+    return std::ranges::any_of(all, [&](auto const& m) { return m.form->ops->kind() == kind; });
+}
+
+using letters = std::initializer_list<std::pair<std::string_view, char>>;
+char letter_of(std::string_view name, letters all) {
+    auto const* const found = std::ranges::find(all, name, &letters::value_type::first);
+    return found == all.end() ? '\0' : found->second;
+}
+
+char value_letter(std::string_view name) {
+    return letter_of(name, {{"int", 'i'},
+                            {"time", 'i'},
+                            {"unsigned", 'u'},
+                            {"bool", 'b'},
+                            {"double", 'd'},
+                            {"float", 'd'},
+                            {"string", 's'},
+                            {"bytes", 'y'},
+                            {"vector", 'y'},
+                            {"struct", 'v'},
+                            {"variant", 'a'}});
+}
+
+/// Reads the type of one field, such as "map<string, counter>".
+class form_reader {
+public:
+    form_reader(std::string_view text, std::vector<dynamic_type> const& structs, std::string where)
+        : rest_(text), structs_(structs), where_(std::move(where)) {}
+
+    /// Also returns whether it is indexed.
+    std::pair<field_form const&, bool> read() {
+        auto const whole = rest_;
+        bool const is_indexed = word() == "indexed" && take('<');
+        if (!is_indexed) rest_ = whole;
+        auto const& form = field(0);
+        if (is_indexed) expect('>');
+        if (!word().empty() || !rest_.empty()) fail("its type has more text behind its end");
+        if (is_indexed && (std::string_view("iubdsy").find(shown_kind(*form.ops)) == std::string_view::npos))
+            fail("only a counter, a flag, or one number, string or time can be indexed");
+        if (form.members.empty() && form.ops->kind().size() > kind_registry::kind_bytes_max)
+            fail("its type is too long");
+        return {form, is_indexed};
+    }
+
+private:
+    std::string_view rest_;
+    std::vector<dynamic_type> const& structs_;
+    std::string const where_;
+    form_store& store_ = form_store::one();
+
+    [[noreturn]] void fail(std::string const& problem) const { throw_bad_struct(where_ + ": " + problem); }
+    void skip_spaces() { rest_.remove_prefix(std::min(rest_.find_first_not_of(' '), rest_.size())); }
+    bool take(char sign) {
+        skip_spaces();
+        return rest_.starts_with(sign) && (rest_.remove_prefix(1), true);
+    }
+    void expect(char sign) {
+        if (!take(sign)) fail(std::string("its type lacks a '") + sign + "'");
+    }
+    std::string word() {
+        skip_spaces();
+        std::string found(rest_.substr(0, rest_.find_first_of("<>, ")));
+        rest_.remove_prefix(found.size());
+        return found;
+    }
+    std::string value() {
+        auto name = word();
+        if (!value_letter(name))
+            fail("'" + printable(name) + "' is no value; use int, unsigned, bool, double, string, bytes or time");
+        return name;
+    }
+
+    field_form const& simple(std::string const& name, std::string const& kind) {
+        return store_.find(name, [&] {
+            auto const* const ops = store_.of_kind(kind);
+            return field_form{name, ops, kind.size() > 1 ? kind[1] : shown_kind(*ops)};
+        });
+    }
+    field_form const& a_register(std::string const& view, char letter, std::string const& of) {
+        if (letter != 'R' && (of == "struct" || of == "variant" || of == "vector")) fail("a " + of + " has no order");
+        auto const name = view + "<" + of + ">";
+        return store_.find(name, [&] {
+            auto access = latest<raw_value>::access(value_letter(of));
+            access.is_declared = false;
+            access.is_time = of == "time";
+            return field_form{name, store_.keep(make_register_ops(access, register_view(letter))), access.kind};
+        });
+    }
+    field_form const& a_set() {
+        auto const of = value();
+        auto const policy = take(',') ? word() : "add_wins";
+        auto const letter = letter_of(policy, {{"add_wins", 'S'}, {"grow_only", 'G'}, {"remove_wins", 'W'}});
+        if (!letter) fail("'" + printable(policy) + "' is no policy; use add_wins, remove_wins or grow_only");
+        return simple("set<" + of + (letter == 'S' ? "" : ", " + policy) + ">", {letter, value_letter(of)});
+    }
+    field_form const& element(unsigned depth) {
+        auto const& child = field(depth + 1);
+        if (child.ops->kind() == "B" || has_member(child.members, "B"))
+            fail("a bounded_counter cannot be in a map or a list; give it an object of its own");
+        return child;
+    }
+    field_form const& a_list(unsigned depth) {
+        auto const from = rest_;
+        if (auto const of = word(); value_letter(of)) return simple("list<" + of + ">", {'L', value_letter(of)});
+        rest_ = from;
+        auto const& child = element(depth);
+        return store_.find("list " + identity_of(child), [&] {
+            return field_form{"list<" + child.name + ">", store_.keep(make_list_ops(0, child.ops)), 0, &child};
+        });
+    }
+    field_form const& a_map(unsigned depth) {
+        auto const key = value();
+        expect(',');
+        auto const& child = element(depth);
+        return store_.find("map " + key + " " + identity_of(child), [&] {
+            auto const kind = value_letter(key);
+            return field_form{"map<" + key + ", " + child.name + ">", store_.keep(make_map_ops(kind, *child.ops)), kind,
+                              &child};
+        });
+    }
+
+    field_form const& field(unsigned depth) {
+        if (depth == depth_max) fail("its type is nested too deeply");
+        auto const name = word();
+        if (auto const known = std::ranges::find(structs_, name, &dynamic_type::name); known != structs_.end())
+            return known->form();
+        if (value_letter(name)) return a_register("latest", 'R', name);
+        if (auto const letter = letter_of(
+                name,
+                {{"counter", 'C'}, {"bounded_counter", 'B'}, {"flag", 'F'}, {"disable_wins_flag", 'D'}, {"text", 'A'}}))
+            return simple(name, {letter});
+        if (name == "expiry") return simple(name, "Ei");
+        auto const view = letter_of(name, {{"latest", 'R'}, {"maximum", 'X'}, {"minimum", 'N'}});
+        if (!view && name != "set" && name != "list" && name != "map")
+            fail("'" + printable(name) +
+                 "' is no type here; use counter, bounded_counter, flag, text, expiry, a value "
+                 "such as int or string, maximum<int>, set<string>, list<string>, map<string, counter>, or a struct "
+                 "that was declared before");
+        expect('<');
+        auto const& form = view             ? a_register(name, view, value())
+                           : name == "set"  ? a_set()
+                           : name == "list" ? a_list(depth)
+                                            : a_map(depth);
+        expect('>');
+        return form;
+    }
+};
+
+unsigned depth_of(field_form const& form) {
+    unsigned below = form.child ? depth_of(*form.child) : 0;
+    for (auto const& m : form.members) below = std::max(below, depth_of(*m.form));
+    return below + 1;
+}
+
+/// As in a C++ struct, the members of a nested struct become members of the outer one.
+std::vector<field_form::member> read_members(std::string const& type, std::vector<field_declaration> const& fields,
+                                             std::vector<dynamic_type> const& structs) {
+    constexpr std::size_t members_max = 1023;
+    std::vector<field_form::member> all;
+    std::set<std::string> names;
+    std::size_t offset = 0;
+    for (auto const& f : fields) {
+        auto const where = "the field '" + printable(f.name) + "' of '" + printable(type) + "'";
+        auto const add = [&](std::string name, field_form const& form, bool is_indexed) {
+            if (f.name.empty() || name.size() > declared_name_max || !is_utf8(name) || name.find('\0') != name.npos)
+                throw_bad_struct(where + ": a name has 1 to 250 bytes of UTF-8");
+            if (!names.insert(name).second) throw_bad_struct(where + " is there twice");
+            if (all.size() == members_max) throw_bad_struct(where + ": a type has at most 1,023 fields");
+            if (depth_of(form) >= depth_max) throw_bad_struct(where + ": its type is nested too deeply");
+            all.push_back({std::move(name), offset, &form, is_indexed});
+            offset += (form.ops->size() + 7) / 8 * 8;
+        };
+        auto const [form, is_indexed] = form_reader(f.type, structs, where).read();
+        if (form.members.empty()) add(f.name, form, is_indexed);
+        for (auto const& m : form.members) add(f.name + "." + m.name, *m.form, m.is_indexed);
+        if (has_member(all, "B") && has_member(all, "Ei"))
+            throw_bad_struct(where + ": an object with a bounded_counter cannot have an expiry, because its rights may "
+                                     "be at nodes that are away");
+    }
+    return all;
+}
+} // namespace
+
+field_form::member const& field_form::at(std::string_view member_name) const {
+    auto const found = std::ranges::find(members, member_name, &member::name);
+    if (found == members.end())
+        throw_bad_call("'" + printable(name) + "' has no field '" + printable(member_name) + "'");
+    return *found;
+}
+
+dynamic_type::dynamic_type(std::string const& name, std::vector<field_declaration> const& fields,
+                           std::vector<dynamic_type> const& structs) {
+    if (name.empty() || name.size() > declared_name_max || !is_utf8(name) || name.starts_with("dunlin") ||
+        name.find_first_of("{}<>, ") != name.npos)
+        throw_bad_struct("the type '" + printable(name) +
+                         "': a name has 1 to 250 bytes of UTF-8, does not begin with "
+                         "'dunlin', and has no spaces, commas, braces or angle brackets");
+    if (fields.empty()) throw_bad_struct("the type '" + printable(name) + "' has no fields");
+    auto& store = form_store::one();
+    std::lock_guard const lock(store.mutex);
+    auto members = read_members(name, fields, structs);
+    encoder identity;
+    identity.raw("{" + name + "}");
+    for (auto const& m : members) identity.bytes(m.name + (m.is_indexed ? "+" : "-") + identity_of(*m.form));
+    form_ = &store.find(identity.take(), [&] {
+        std::vector<struct_ops::member> parts;
+        for (auto const& m : members)
+            add_member(parts, "", m.name.c_str(), m.offset, *m.form->ops, m.form->ops->size());
+        auto const size = members.back().offset + (members.back().form->ops->size() + 7) / 8 * 8;
+        auto const* const ops =
+            store.keep(std::make_unique<struct_ops>(name, size, nullptr, nullptr, std::move(parts)));
+        return field_form{name, ops, 0, nullptr, std::move(members)};
+    });
+}
+
+std::vector<dynamic_type> read_types(std::string_view json) {
+    constexpr char example[] = R"(; write them like {"page": {"title": "string", "visits": "counter"}})";
+    boost::system::error_code failed;
+    auto const all = parse_json(json, failed);
+    if (failed || !all.is_object())
+        throw_bad_struct("the types are no JSON object" + (failed ? " (" + failed.message() + ")" : "") + example);
+    std::vector<dynamic_type> types;
+    for (auto const& [name, fields] : all.get_object()) {
+        if (!fields.is_object()) throw_bad_struct("the type '" + printable(name) + "' is no JSON object" + example);
+        std::vector<field_declaration> declared;
+        for (auto const& [field, type] : fields.get_object()) {
+            if (!type.is_string())
+                throw_bad_struct("the field '" + printable(field) + "' of '" + printable(name) +
+                                 "' has no name of a type" + example);
+            declared.push_back({field, std::string(type.get_string())});
+        }
+        types.push_back(dynamic_type(name, declared, types));
+    }
+    return types;
+}
+
+} // namespace dunlin
