@@ -18,6 +18,7 @@
 #   tests/released/                              released_tests, upgrade_tests: see cmake/released.cmake
 #   tests/gateway/                               gateway_tests: see cmake/gateway.cmake
 #   tests/web/, js/test/                         js_service, and tests in Node.js: see cmake/web.cmake
+#   tests/python/                                python_peer: see cmake/python.cmake
 #   tests/soak/                                  soak_service: see cmake/soak.cmake
 #   benchmarks/stack/, benchmarks/cluster/       stack_service, decisions_node and others: see cmake/stack.cmake
 #   benchmarks/peers/                            nothing: `./run bench peers` starts it with Node.js
@@ -321,6 +322,7 @@ include(cmake/stack.cmake)
 include(cmake/soak.cmake)
 include(cmake/shop.cmake)
 include(cmake/fleet.cmake)
+include(cmake/python.cmake)
 include(cmake/recipes.cmake)
 include(cmake/compile_errors.cmake)
 include(cmake/clang_tidy.cmake)

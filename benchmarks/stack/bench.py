@@ -18,7 +18,7 @@ from servers import figure
 
 COUNT = 1000  # counters and carts; load.lua has the same number
 SKUS = 5  # items in each cart at the start
-LOADS = [  # title, load of the stack, load of the two C++ services, connections
+LOADS = [  # title, load of the stack, load of the other sides, connections
     ("constant answer", "constant", "constant", 50),
     ("read", "read", "read", 50),
     ("nine reads per write", "mixed", "mixed", 50),
@@ -27,9 +27,10 @@ LOADS = [  # title, load of the stack, load of the two C++ services, connections
     ("write, saved", "write", "write_saved", 50),
     ("write, saved, 1 connection", "write", "write_saved", 1),
 ]
-TITLES = {"stack": "FastAPI stack", "redis": "C++ with Redis", "dunlin": "dunlin"}
-CODE = {"stack": ["app.py", "schema.sql"], "redis": ["redis_service.cpp"], "dunlin": ["service.cpp"]}
-COMPONENTS = {"stack": "3: FastAPI, PostgreSQL, Redis", "redis": "2: the service, Redis", "dunlin": "1"}
+TITLES = {"stack": "FastAPI stack", "redis": "C++ with Redis", "python": "FastAPI on dunlin", "dunlin": "dunlin"}
+CODE = {"stack": ["app.py", "schema.sql"], "redis": ["redis_service.cpp"], "python": ["app_on_dunlin.py"],
+        "dunlin": ["service.cpp"]}
+COMPONENTS = {"stack": "3: FastAPI, PostgreSQL, Redis", "redis": "2: the service, Redis", "python": "1", "dunlin": "1"}
 
 
 def missing():
@@ -67,6 +68,13 @@ def asker(side):
     return ask
 
 
+def fill_python(ask):
+    for k in range(1, COUNT + 1):
+        ask("POST", f"/counter/{k}?wait=no")
+        for s in range(1, SKUS + 1):
+            ask("POST", f"/cart/{k}?wait=no", {"sku": f"sku{s}", "quantity": 1})
+
+
 def fill_service(ask):
     """For dunlin and for the service with Redis, which have the same routes."""
     for k in range(1, COUNT + 1):
@@ -79,7 +87,7 @@ def answers(side):
     """What the side answers to some requests, before and after a change."""
     ask, found = asker(side), []
     for _ in range(2):
-        if side.name == "stack":
+        if side.name in ("stack", "python"):
             found += [ask("GET", "/constant"), ask("POST", "/counter/7"), ask("GET", "/counter/7"),
                       ask("GET", "/cart/7")]
             ask("POST", "/cart/7", {"sku": "sku9", "quantity": 2})
@@ -139,12 +147,12 @@ def measure(sides, seconds, rounds):
 # ---- the tables -----------------------------------------------------------------------------------------------------
 
 
-def print_loads(name, rows):
+def print_loads(name, rows, ours="dunlin"):
     """Compares one side with dunlin. Bold numbers say how many times better dunlin is."""
-    print(f"| {TITLES[name]} / dunlin | Requests per second | | p50, ms | p99, ms | CPU time per request, µs | |")
+    print(f"| {TITLES[name]} / {TITLES[ours]} | Requests per second | | p50, ms | p99, ms | CPU time per request, µs | |")
     print("|---" * 7 + "|")
     for title, row in rows:
-        other, dunlin = row[name], row["dunlin"]
+        other, dunlin = row[name], row[ours]
 
         def both(key, unit=1):
             return f"{figure(other[key] / unit)} / {figure(dunlin[key] / unit)}"
@@ -191,15 +199,17 @@ def run(folder, wanted):
         sides.append(servers.start_stack(folder))
         if wanted.redis_service:
             sides.append(servers.start_redis_service(folder, wanted.redis_service))
+        if wanted.python:
+            sides.append(servers.start_python(folder))
         sides.append(servers.start_dunlin(folder, wanted.program))
         asyncio.run(fill_stack(sides[0].database))
         for side in sides[1:]:
-            fill_service(asker(side))
+            (fill_python if side.name == "python" else fill_service)(asker(side))
         compare(sides)
         rows = list(measure(sides, wanted.seconds, wanted.rounds))
         print("Bold numbers say how many times better dunlin is.\n")
         for side in sides[:-1]:
-            print_loads(side.name, rows)
+            print_loads(*(("stack", rows, "python") if side.name == "python" else (side.name, rows)))
         print_servers(sides, rows)
         print_sizes(sides)
     finally:
@@ -212,6 +222,7 @@ def main():
     parser.add_argument("program", type=os.path.abspath, help="the service with dunlin, compiled from service.cpp")
     parser.add_argument("--redis-service", type=os.path.abspath, metavar="PROGRAM",
                         help="compiled from redis_service.cpp; without it, that side is left out")
+    parser.add_argument("--python", action="store_true", help="also FastAPI on dunlin; needs the package dunlin")
     parser.add_argument("--seconds", type=int, default=3, help="for each load, side and round")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--folder", help="where the servers keep their data (default: beside the program)")

@@ -1,6 +1,6 @@
 -- The load for wrk: wrk -s load.lua URL -- SIDE LOAD. Prints the result as JSON.
---   SIDE  stack, redis or dunlin: the same requests, each in its own form
---   LOAD  constant, read, mixed (nine reads of a cart for each item that is added), write; dunlin and redis also
+--   SIDE  stack, redis, python or dunlin: the same requests, each in its own form
+--   LOAD  constant, read, mixed (nine reads of a cart for each item that is added), write; the other sides also
 --         have mixed_saved and write_saved, whose answers wait for the disk as those of PostgreSQL do
 local count = 1000 -- counters and carts
 local json = {["Content-Type"] = "application/json"}
@@ -8,9 +8,11 @@ local json = {["Content-Type"] = "application/json"}
 local sides = {
    stack = {
       read = function(k) return wrk.format("GET", "/counter/" .. k) end,
-      write = function(k) return wrk.format("POST", "/counter/" .. k) end,
+      write = function(k, _, wait) return wrk.format("POST", "/counter/" .. k .. wait) end,
       look = function(k) return wrk.format("GET", "/cart/" .. k) end,
-      add = function(k, sku) return wrk.format("POST", "/cart/" .. k, json, '{"sku":"' .. sku .. '","quantity":1}') end,
+      add = function(k, sku, wait)
+         return wrk.format("POST", "/cart/" .. k .. wait, json, '{"sku":"' .. sku .. '","quantity":1}')
+      end,
    },
    dunlin = {
       read = function(k) return wrk.format("GET", "/v1/main/counter/" .. k) end,
@@ -25,6 +27,7 @@ local sides = {
       end,
    },
 }
+sides.python = sides.stack
 sides.redis = sides.dunlin -- redis_service.cpp has the routes of dunlin's gateway
 
 -- The requests are made before the run, so that wrk needs little time for each.
@@ -37,7 +40,7 @@ end
 function init(args)
    math.randomseed(os.time())
    local side, load = sides[args[1]], args[2]
-   local wait = load:find("_saved") and "" or "?wait=no"
+   local wait = (load:find("_saved") or args[1] == "stack") and "" or "?wait=no"
    load = load:gsub("_saved", "")
    if load == "constant" then
       local made = wrk.format("GET", "/constant")

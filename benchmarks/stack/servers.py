@@ -241,17 +241,34 @@ def start_redis_with_replicas(side, count):
     return [primary, *replicas]
 
 
+def start_uvicorn(side, name, app, settings, workers=2, folder=HERE):
+    port = free_port()
+    command = [sys.executable, "-m", "uvicorn", app, "--host", "127.0.0.1", "--port", str(port),
+               "--workers", str(workers), "--loop", "uvloop", "--http", "httptools", "--no-access-log",
+               "--log-level", "warning"]
+    inherited = {k: v for k, v in os.environ.items() if not k.startswith("DUNLIN_")}
+    wait_for_port(port, side.start(name, command, text="", cwd=folder,
+                                   env={**inherited, **settings, "PYTHONDONTWRITEBYTECODE": "1"}))
+    side.url = f"http://127.0.0.1:{port}"
+
+
 def start_stack(folder):
     side = Side("stack", folder)
     try:
         urls = {"DATABASE_URL": start_postgres(side), "REDIS_URL": Redis(side, "Redis", ["appendonly no"]).url}
-        port = free_port()
-        command = [sys.executable, "-m", "uvicorn", "app:app", "--host", "127.0.0.1", "--port", str(port),
-                   "--workers", "2", "--loop", "uvloop", "--http", "httptools", "--no-access-log",
-                   "--log-level", "warning"]
-        wait_for_port(port, side.start("FastAPI", command, text="", cwd=HERE,
-                                       env={**os.environ, **urls, "PYTHONDONTWRITEBYTECODE": "1"}))
-        side.url, side.database = f"http://127.0.0.1:{port}", urls["DATABASE_URL"]
+        start_uvicorn(side, "FastAPI", "app:app", urls)
+        side.database = urls["DATABASE_URL"]
+    except BaseException:
+        side.stop()
+        raise
+    return side
+
+
+def start_python(folder):
+    """As many workers as the stack has. Each is a node with a file of its own."""
+    side = Side("python", folder)
+    try:
+        start_uvicorn(side, "FastAPI on dunlin", "app_on_dunlin:app", {"DUNLIN_DATA": os.path.join(folder, "workers")})
     except BaseException:
         side.stop()
         raise

@@ -1,0 +1,26 @@
+# The module dunlin._native. pip runs this file (pyproject.toml); a C++ build never reads it.
+cmake_minimum_required(VERSION 3.25)
+project(dunlin_python LANGUAGES CXX)
+set(CMAKE_POSITION_INDEPENDENT_CODE ON)
+set(CMAKE_CXX_VISIBILITY_PRESET hidden)
+set(CMAKE_VISIBILITY_INLINES_HIDDEN ON)
+set(top ${PROJECT_SOURCE_DIR}/..)
+
+find_package(Python 3.11 REQUIRED COMPONENTS Interpreter Development.Module)
+find_package(nanobind CONFIG REQUIRED)
+file(GLOB sources CONFIGURE_DEPENDS native/*.cpp)
+nanobind_add_module(_native NOMINSIZE PROTECT_STACK NB_SUPPRESS_WARNINGS NB_DOMAIN dunlin ${sources})
+set_target_properties(_native PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 4)
+target_compile_features(_native PRIVATE cxx_std_20)
+target_compile_options(_native PRIVATE -Wall -Wextra -Wconversion $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
+target_link_options(_native PRIVATE $<$<PLATFORM_ID:Linux>:LINKER:--exclude-libs,ALL>)
+
+# Compiling the library takes minutes. So the tests and the benchmarks name a build of a preset that has it already.
+set(DUNLIN_BUILD "" CACHE PATH "A build whose libraries are used")
+if(DUNLIN_BUILD)
+  include(${DUNLIN_BUILD}/for_python.cmake)
+else()
+  add_subdirectory(${top} dunlin EXCLUDE_FROM_ALL)
+  target_link_libraries(_native PRIVATE dunlin::dunlin)
+endif()
+install(TARGETS _native LIBRARY DESTINATION dunlin)

@@ -1,0 +1,81 @@
+"""Objects that outlive the request: replicated between processes, and saved without a database server.
+
+docs/python.md is the manual. This package only translates: the C++ library does the work.
+"""
+
+from ._decisions import Ownership, Stock
+from ._errors import (
+    BadCall,
+    BadType,
+    BadValue,
+    CallFailed,
+    Error,
+    NoHolder,
+    NoMajority,
+    NotOwner,
+    Overloaded,
+    Stopped,
+    TimedOut,
+    TooFewRights,
+    UnknownOutcome,
+)
+from ._fields import BoundedCounter, Expiry, List, Map, Set, Text
+from ._jobs import Job, Queue
+from ._native import Counter
+from ._node import Node
+from ._object import Flag, Indexed, Maximum, Minimum, Object, erase, exists, key, plain
+from ._query import Objects, Query, Row, Rows
+from ._receipt import Atomic, Receipt
+from ._sharded import Sharded, ShardFunction
+from ._space import Space
+from ._values import UInt
+from ._watch import Change, Watch
+
+__all__ = [
+    "Atomic",
+    "BadCall",
+    "BadType",
+    "BadValue",
+    "BoundedCounter",
+    "CallFailed",
+    "Change",
+    "Counter",
+    "Error",
+    "Expiry",
+    "Flag",
+    "Indexed",
+    "Job",
+    "List",
+    "Map",
+    "Maximum",
+    "Minimum",
+    "NoHolder",
+    "NoMajority",
+    "Node",
+    "NotOwner",
+    "Object",
+    "Objects",
+    "Overloaded",
+    "Ownership",
+    "Query",
+    "Queue",
+    "Receipt",
+    "Row",
+    "Rows",
+    "Set",
+    "ShardFunction",
+    "Sharded",
+    "Space",
+    "Stock",
+    "Stopped",
+    "Text",
+    "TimedOut",
+    "TooFewRights",
+    "UInt",
+    "UnknownOutcome",
+    "Watch",
+    "erase",
+    "exists",
+    "key",
+    "plain",
+]

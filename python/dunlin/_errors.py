@@ -1,0 +1,87 @@
+"""Errors: the exceptions of dunlin. Those that programs often handle have a class of their own."""
+
+
+class Error(Exception):
+    """Any error of dunlin."""
+
+    code: str = ""
+    """Its name in the manual, such as "timed_out". Empty for an error of the operating system."""
+
+
+class BadCall(Error, RuntimeError):
+    """The call is not allowed here, and has changed nothing."""
+
+
+class BadType(Error, TypeError):
+    """A class cannot be used as it is declared."""
+
+
+class BadValue(Error, ValueError):
+    """A key, an option, an amount or another value is not valid."""
+
+
+class TimedOut(Error, TimeoutError):
+    """A timeout has passed. Changes are not undone."""
+
+
+class Stopped(Error):
+    """The node has stopped, or the space was closed."""
+
+
+class Overloaded(Error):
+    """The node has too much to do. Try again later."""
+
+
+class TooFewRights(Error):
+    """This node cannot spend so much now."""
+
+
+class NoMajority(Error):
+    """Too few voters answer. The call may still take effect, and is safe to repeat."""
+
+
+class NotOwner(Error):
+    """The ownership has ended."""
+
+
+class NoHolder(Error):
+    """No holder of the shard has taken the call, so it has not run."""
+
+
+class UnknownOutcome(Error):
+    """A call to a shard may have run, or may still run."""
+
+
+class CallFailed(Error):
+    """The function of a sharded space has raised an exception."""
+
+
+_CODES: dict[type[Error], tuple[str, ...]] = {
+    BadCall: ("bad_call", "forked", "read_only", "not_indexed"),
+    BadType: ("bad_struct",),
+    BadValue: ("bad_name", "bad_option", "bad_token", "bad_amount", "bad_address", "out_of_bound", "not_utf8"),
+    TimedOut: ("timed_out",),
+    Stopped: ("stopped", "closed"),
+    Overloaded: ("overloaded", "memory_full", "shard_busy"),
+    TooFewRights: ("too_few_rights",),
+    NoMajority: ("no_majority",),
+    NotOwner: ("not_owner",),
+    NoHolder: ("no_holder",),
+    UnknownOutcome: ("unknown_outcome",),
+    CallFailed: ("call_failed",),
+}
+_CLASSES = {code: kind for kind, codes in _CODES.items() for code in codes}
+
+
+def error(code: str, text: str) -> Error:
+    made = _CLASSES.get(code, Error)(text)
+    made.code = code
+    return made
+
+
+def error_for(message: bytes, subject: bytes) -> Error:
+    """The C++ half calls this. A message looks like "dunlin.node.stopped: the node was stopped"."""
+    text = message.decode(errors="replace")
+    name, _, rest = text.partition(": ")
+    code, text = (name.rpartition(".")[2], rest) if name.startswith("dunlin.") else ("", text)
+    return error(code, f"{subject.decode(errors='replace')}: {text}" if subject else text)

@@ -1,0 +1,166 @@
+"""Node: one member of a cluster."""
+
+import asyncio
+import contextlib
+import json
+import os
+from collections.abc import AsyncIterator, Callable
+from typing import Any, Self, TypeVar
+
+from . import _native
+from ._decisions import Decisions
+from ._dispatcher import Dispatcher, Handler, log
+from ._errors import Error, error
+from ._jobs import Queue
+from ._life import Life, Part
+from ._sharded import Sharded
+from ._space import Space
+from ._values import Duration, require, seconds
+from ._waiting import Steps, await_, twins, wait
+
+F = TypeVar("F", bound=Callable[[], object])
+H = TypeVar("H")
+
+
+class Node(Space, Decisions):
+    """Creating a node starts nothing. Its lifespan, a with statement or its first use does.
+
+    The options are those of docs/using.md. What you leave out comes from the variables DUNLIN_DATA and so on.
+    `data` is a folder, which several workers can share. `workers` fixes how many do; with 0, this one has no file.
+    """
+
+    def __init__(
+        self,
+        *,
+        data: str | os.PathLike[str] | None = None,
+        workers: int | None = None,
+        listen: str | None = None,
+        announce: str | None = None,
+        join: str | None = None,
+        key_file: str | os.PathLike[str] | None = None,
+        name: str | None = None,
+        zone: str | None = None,
+        disk: str | None = None,
+        memory: int | None = None,
+        node_memory: int | None = None,
+        log_budget: int | None = None,
+        voters: int | None = None,
+        save_delay: Duration | None = None,
+        sync_deadline: Duration | None = None,
+    ) -> None:
+        addresses = {"listen": listen, "announce": announce, "join": join}
+        given = {"data": data, "key_file": key_file, "name": name, "zone": zone, "disk": disk, **addresses}
+        texts = {option: text for option, value in given.items() if (text := _text_of(option, value))}
+        counts = {"memory": memory, "node_memory": node_memory, "log_budget": log_budget, "voters": voters}
+        amounts = {"save_delay": save_delay, "sync_deadline": sync_deadline, **counts}
+        numbers = {option: float(seconds(value)) for option, value in amounts.items() if value is not None}
+        if workers is not None and workers < 0:
+            raise error("bad_option", f"workers={workers}: it is 0 or more")
+        self._life = Life(texts, numbers, workers)
+        self._handles: dict[tuple[object, ...], Any] = {}
+        super().__init__(Part(self._life, lambda node: node.space("main")))
+
+    # ---- starting and stopping
+
+    def _start(self) -> Steps[None]:
+        """Opens the file and the port. A node that was stopped starts again; open its objects anew."""
+        self._life.allow_start()
+        yield from self._life.started()
+
+    def _stop(self) -> Steps[None]:
+        """Saves everything, and sends the peers the last changes. The end of the program does that too."""
+        return self._life.stop()
+
+    start, astart = twins(_start)
+    stop, astop = twins(_stop)
+
+    def __enter__(self) -> Self:
+        self.start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.stop()
+
+    async def __aenter__(self) -> Self:
+        await self.astart()
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.astop()
+
+    @contextlib.asynccontextmanager
+    async def lifespan(self, app: object = None) -> AsyncIterator[None]:
+        """For FastAPI and Starlette. It does not wait for a slot: a server ends old workers only after this."""
+        self._life.allow_start()
+        later = None if self._life.try_start() else asyncio.create_task(self._start_later())
+        try:
+            yield
+        finally:
+            if later:
+                later.cancel()
+            await self.astop()
+
+    async def _start_later(self) -> None:
+        try:
+            await await_(self._life.started())
+        except Error as failure:
+            log.error("the node has not started: %s", failure)
+
+    # ---- what it has
+
+    def space(self, name: str) -> Space:
+        return self._one(lambda: Space(Part(self._life, lambda node: node.space(name))), "space", name)
+
+    def sharded(self, name: str, *, shards: int = 256, copies: int = 3) -> Sharded:
+        """All nodes pass the same options. The number of shards can never change."""
+        return self._one(lambda: Sharded(self._life, name, shards, copies), "sharded", name, shards, copies)
+
+    def queue(self, name: str) -> Queue:
+        return self._one(lambda: Queue(self._life, name), "queue", name)
+
+    def every(self, name: str, period: Duration) -> Callable[[F], F]:
+        """Decorates a function that runs once in each period, on one node of the cluster."""
+
+        def offer(function: F) -> F:
+            def setup(node: _native.Node, dispatcher: Dispatcher) -> None:
+                node.every(name, seconds(period), dispatcher.mailbox, dispatcher.add(Handler(function, lambda _: ())))
+
+            self._life.set_up(setup)
+            return function
+
+        return offer
+
+    def _one(self, make: Callable[[], H], kind: str, name: str, *options: object) -> H:
+        require(name, str)
+        named = (kind, name, *options)
+        handle: H = self._handles.get(named) or self._handles.setdefault(named, make())
+        return handle
+
+    # ---- how it is
+
+    @property
+    def id(self) -> str:
+        return wait(self._life.started()).id()
+
+    @property
+    def address(self) -> str:
+        """Where it listens, with the real port."""
+        return wait(self._life.started()).address()
+
+    @property
+    def is_ready(self) -> bool:
+        """True once it has started, and has heard from the cluster or waited for `sync_deadline`."""
+        node = self._life.node
+        return node is not None and node.is_ready()
+
+    def status(self) -> Any:
+        """What `dunlin status --json` shows."""
+        return json.loads(wait(self._life.started()).status())
+
+    def metrics(self) -> str:
+        """In the text format of Prometheus."""
+        return wait(self._life.started()).metrics()
+
+
+def _text_of(option: str, value: str | os.PathLike[str] | None) -> str:
+    return os.environ.get(f"DUNLIN_{option.upper()}", "") if value is None else os.fspath(value)

@@ -1,0 +1,70 @@
+"""Receipts, and the atomics that give them."""
+
+from types import TracebackType
+from typing import Self
+
+from . import _native
+from ._errors import error
+from ._life import running_loop
+from ._values import Duration, seconds
+from ._waiting import Steps, twins
+
+
+class Receipt:
+    """Stands for some changes, and lets you wait until they are safe. It is false if nothing was done."""
+
+    def __init__(self, native: _native.Receipt | None) -> None:
+        self._native = native
+
+    def __bool__(self) -> bool:
+        return self._native is not None and self._native.is_made()
+
+    @property
+    def token(self) -> str:
+        """A short text. With it, `reach` waits at any node until these changes have arrived."""
+        return self._made().token()
+
+    def _made(self) -> _native.Receipt:
+        if self._native is None:
+            raise error("bad_call", "this atomic has not ended, or was undone; use its receipt after the with block")
+        return self._native
+
+    def _saved(self) -> Steps[None]:
+        """Waits until the changes are on the disk of this node."""
+        yield self._made().saved()
+
+    def _copies(self, count: int, timeout: Duration | None = 5) -> Steps[None]:
+        """Waits until the changes are on so many disks. After a timeout, they stay."""
+        yield self._made().copies(count, None if timeout is None else seconds(timeout))
+
+    saved, asaved = twins(_saved)
+    copies, acopies = twins(_copies)
+
+
+class Atomic(Receipt):
+    """Makes all changes of a with block at once, or none if it raises. After the block, it is their receipt."""
+
+    def __init__(self, space: _native.Space) -> None:
+        super().__init__(None)
+        self._space = space
+        self._open: _native.Atomic | None = None
+
+    def __enter__(self) -> Self:
+        self._open = _native.Atomic(self._space)
+        self._native = None
+        # The loop runs again only if the block awaits. All nodes of the process would stand still meanwhile.
+        loop = running_loop()
+        self._guard = loop.call_soon(self._open.interrupt) if loop else None
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, _: BaseException | None, __: TracebackType | None) -> None:
+        begun, self._open = self._open, None
+        if begun is None:
+            raise error("bad_call", "this atomic has not begun, or has ended; use it in a with statement")
+        try:
+            if kind is None:
+                self._native = begun.commit()
+        finally:
+            begun.undo()
+            if self._guard:
+                self._guard.cancel()

@@ -1,0 +1,127 @@
+"""Sharded spaces: each node holds only a share of the objects, and calls travel to the data (docs/sharding.md)."""
+
+import copy
+import inspect
+import typing
+from collections.abc import Callable, Coroutine, Sequence
+from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar, overload
+
+from . import _native
+from ._dispatcher import Dispatcher, Handler
+from ._errors import error
+from ._life import Life, Part
+from ._object import Object, type_of
+from ._query import Objects
+from ._space import Space
+from ._values import Codec, Duration, Reader, codec_of, seconds
+from ._waiting import Steps, await_, twins, wait
+from ._watch import Change, Watch
+
+P = ParamSpec("P")
+R = TypeVar("R")
+T = TypeVar("T", bound=Object)
+
+
+def _encoded(codecs: Sequence[Codec], values: Sequence[object]) -> bytes:
+    """As sharding::encoded() in lib/sharded.hpp."""
+    return b"".join(c.kind.encode() + _native.frame("y", c.encode(v)) for c, v in zip(codecs, values, strict=True))
+
+
+def _decoded(codecs: Sequence[Codec], data: bytes) -> list[Any]:
+    reader, found = Reader(data), []
+    while reader.has_more():
+        found.append((reader.letter(), reader.cut("y")))
+    if [kind for kind, _ in found] != [codec.kind for codec in codecs]:
+        raise error("bad_call", "the function has other types at another node; declare it the same everywhere")
+    return [codec.decode(value, kind) for codec, (kind, value) in zip(codecs, found, strict=True)]
+
+
+class ShardFunction(Generic[P, R]):
+    """Runs its function on a node that holds the key, at most once."""
+
+    def __init__(self, part: Part[_native.Sharded], function: Callable[..., Any]) -> None:
+        self._part = part
+        self._name = function.__name__
+        self._timeout: float = 10
+        parameters = list(inspect.signature(function).parameters.values())[1:]
+        self._signature = inspect.Signature(parameters)
+        hints = typing.get_type_hints(function, include_extras=True)
+        if not parameters or hints.get(parameters[0].name) is not str or "return" not in hints:
+            raise error("bad_struct", f"declare it like `def {self._name}(here: Space, key: str, ...) -> None`")
+        for one in parameters:
+            if one.name not in hints or one.kind not in (one.POSITIONAL_ONLY, one.POSITIONAL_OR_KEYWORD):
+                raise error("bad_struct", f"the parameter '{one.name}' of '{self._name}' needs a place and a type")
+        self._arguments = [codec_of(hints[one.name]) for one in parameters]
+        self._result = [] if hints["return"] is type(None) else [codec_of(hints["return"])]
+        handler = Handler(
+            function,
+            lambda sent: (Space(sent[0]), *_decoded(self._arguments, sent[1])),
+            lambda result: _encoded(self._result, [result] if self._result else []),
+        )
+
+        def setup(_: _native.Node, dispatcher: Dispatcher) -> None:
+            part.native.offer(self._name, dispatcher.mailbox, dispatcher.add(handler))
+
+        part.life.set_up(setup)
+
+    def __call__(self, *arguments: P.args, **named: P.kwargs) -> R:
+        return wait(self._call(*arguments, **named))
+
+    async def acall(self, *arguments: P.args, **named: P.kwargs) -> R:
+        return await await_(self._call(*arguments, **named))
+
+    def within(self, timeout: Duration) -> Self:
+        """The same function with another timeout than 10 s."""
+        other = copy.copy(self)
+        other._timeout = seconds(timeout)
+        return other
+
+    def _call(self, *arguments: P.args, **named: P.kwargs) -> Steps[R]:
+        bound = self._signature.bind(*arguments, **named)
+        bound.apply_defaults()
+        data = _encoded(self._arguments, bound.args)
+        answer = yield (yield from self._part.get()).call(self._name, bound.args[0], data, self._timeout)
+        return typing.cast(R, next(iter(_decoded(self._result, answer)), None))
+
+
+class Sharded:
+    def __init__(self, life: Life, name: str, shards: int, copies: int) -> None:
+        self._part = Part(life, lambda node: node.sharded(name, shards, copies))
+
+    @overload
+    def function(self, code: Callable[Concatenate[Space, P], Coroutine[Any, Any, R]]) -> ShardFunction[P, R]: ...
+    @overload
+    def function(self, code: Callable[Concatenate[Space, P], R]) -> ShardFunction[P, R]: ...
+    def function(self, code: Callable[..., Any]) -> ShardFunction[..., Any]:
+        """Decorates a function that takes the shard, the key, and further values. Every node must have it."""
+        return ShardFunction(self._part, code)
+
+    def declare(self, cls: type[T]) -> type[T]:
+        """Makes a type known in all shards. Queries and watches need that on every node. It can decorate the class."""
+        kind = type_of(cls)
+        self._part.life.set_up(lambda *_: self._part.native.declare(kind))
+        return cls
+
+    def all(self, cls: type[Object]) -> Objects:
+        kind = type_of(cls)
+
+        def make() -> Steps[_native.Query]:
+            return (yield from self._part.get()).query(kind)
+
+        return Objects(cls, make)
+
+    def _shard_of(self, key: str) -> Steps[Space]:
+        """A node that does not hold the shard fetches it first."""
+        return Space((yield (yield from self._part.get()).shard_of(key)))
+
+    def _watch(self, cls: type[Object]) -> Steps[Watch[Change]]:
+        return Watch((yield (yield from self._part.get()).watch(type_of(cls))), Change._make)
+
+    shard_of, ashard_of = twins(_shard_of)
+    watch, awatch = twins(_watch)
+
+    def open(self, cls: type[T], key: str) -> T:
+        return self.shard_of(key).open(cls, key)
+
+    async def aopen(self, cls: type[T], key: str) -> T:
+        return await (await self.ashard_of(key)).aopen(cls, key)

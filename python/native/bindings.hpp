@@ -1,0 +1,21 @@
+// Bindings: the parts of the module dunlin._native. python/dunlin/_native.pyi describes it.
+#pragma once
+#include "mailbox.hpp"
+
+namespace dunlin::python {
+
+void bind_fields(nb::module_& m);
+void bind_spaces(nb::module_& m);
+void bind_nodes(nb::module_& m);
+
+/// Sets the Python exception for the one that is being handled. For code that nanobind does not call.
+void raise_in_python() noexcept;
+
+/// Converts the result of an operation into a `held` of the same node as `of`.
+template <class T> auto holding(held<T> const& of) {
+    return [of](auto value) { return later(of.with(std::move(value))); };
+}
+
+template <class T> nb::class_<T> bind_class(nb::module_& m, char const* name) { return {m, name, nb::is_final()}; }
+
+} // namespace dunlin::python

@@ -1,0 +1,237 @@
+#include "engine.hpp"
+#include <boost/asio/executor_work_guard.hpp>
+#include <csignal>
+#include <dunlin/net/explain.hpp>
+#include <pthread.h>
+#include <unistd.h>
+
+namespace dunlin::python {
+
+namespace {
+namespace execution = boost::asio::execution;
+using namespace std::chrono_literals;
+
+engine* current_engine = nullptr;
+PyObject* atomic_of_task = nullptr; // a ContextVar with the id of the last atomic that the task has begun
+
+/// When the interpreter ends, it unwinds each daemon thread that asks for the GIL. C++ frames would abort then, so the
+/// thread sleeps for ever instead.
+void take_gil_back(PyThreadState* state) {
+    struct sleeper {
+        bool has_gil = false;
+        ~sleeper() {
+            while (!has_gil) ::pause();
+        }
+    } guard;
+    PyEval_RestoreThread(state);
+    guard.has_gil = true;
+}
+
+[[noreturn]] void throw_interrupted() {
+    throw_bad_call("this atomic was undone, because its task has awaited something; await before or after it");
+}
+} // namespace
+
+thread_local bool engine::is_changing_ = false;
+
+/// Runs each handler under the lock.
+class engine::locking_executor {
+public:
+    explicit locking_executor(engine& e, bool posts = false) : engine_(&e), posts_(posts) {}
+
+    boost::asio::execution_context& query(execution::context_t) const noexcept { return engine_->io_; }
+    execution::blocking_t query(execution::blocking_t) const noexcept {
+        return posts_ ? execution::blocking_t(execution::blocking.never) : execution::blocking.possibly;
+    }
+    locking_executor require(execution::blocking_t::never_t) const noexcept { return locking_executor(*engine_, true); }
+    locking_executor require(execution::blocking_t::possibly_t) const noexcept { return locking_executor(*engine_); }
+    bool operator==(locking_executor const&) const noexcept = default;
+
+    template <class F> void execute(F f) const {
+        auto locked = [e = engine_, f = std::move(f)]() mutable {
+            e->lock_on_own_thread();
+            std::lock_guard const unlocks(e->mutex_, std::adopt_lock);
+            F own(std::move(f)); // what it has captured is destroyed under the lock too
+            own();
+        };
+        if (!posts_ && engine_->io_.get_executor().running_in_this_thread()) return locked();
+        is_changing_ ? engine_->pace(std::move(locked)) : boost::asio::post(engine_->io_, std::move(locked));
+    }
+
+private:
+    engine* engine_;
+    bool posts_;
+};
+
+// ---- life
+
+void engine::prepare() {
+    atomic_of_task = PyContextVar_New("dunlin.atomic", nullptr);
+    if (!atomic_of_task) throw nb::python_error();
+    ::pthread_atfork(nullptr, nullptr, [] {
+        if (auto* const inherited = std::exchange(current_engine, nullptr)) inherited->is_forked_ = true;
+    });
+    // Static variables are destroyed next, so no handler may run any more. If the lock is not free, a thread has ended
+    // inside an atomic, and keeps the handlers out.
+    Py_AtExit([] {
+        if (!current_engine) return;
+        current_engine->has_ended_ = true;
+        ++current_engine->waiting_;
+        static_cast<void>(current_engine->mutex_.try_lock_for(5s));
+        --current_engine->waiting_;
+    });
+}
+
+engine& engine::current() {
+    if (!current_engine) current_engine = new engine;
+    return *current_engine;
+}
+
+/// The thread inherits the mask, so signals reach only the threads of Python.
+engine::engine() {
+    sigset_t all, before;
+    ::sigfillset(&all);
+    ::pthread_sigmask(SIG_SETMASK, &all, &before);
+    std::unique_ptr<sigset_t, void (*)(sigset_t*)> const restores(
+        &before, [](sigset_t* mask) { ::pthread_sigmask(SIG_SETMASK, mask, nullptr); });
+    std::thread([this] { run(); }).detach();
+}
+
+void engine::run() {
+    auto const keeps_running = boost::asio::make_work_guard(io_);
+    for (;;) try {
+            io_.run();
+        } catch (std::exception const& e) { log_to_standard_error(severity::error, e.what(), {}); }
+}
+
+any_io_executor engine::executor() { return locking_executor(*this); }
+
+void engine::require_own_process() const {
+    if (is_forked_)
+        throw boost::system::system_error(
+            reworded(node_errc::forked,
+                     "this node was started before os.fork(); use it only in the child, or only in the parent"));
+}
+
+void engine::dispose(std::function<void()> destroy) {
+    if (is_forked_ || has_ended_) return void(new auto(std::move(destroy)));
+    if (std::unique_lock const locked(mutex_, std::try_to_lock); locked && !atomic_)
+        return std::exchange(destroy, nullptr)();
+    boost::asio::post(executor(), std::move(destroy));
+}
+
+/// Ending a turn costs far more than a change, so a busy program gets one turn for many changes.
+void engine::pace(work w) {
+    auto const now = std::chrono::steady_clock::now();
+    if (paced_.empty() && now >= next_turn_) {
+        next_turn_ = now + 1ms;
+        return boost::asio::post(io_, std::move(w));
+    }
+    paced_.push_back(std::move(w));
+    if (paced_.size() > 1) return;
+    pace_.expires_at(next_turn_);
+    pace_.async_wait([this](boost::system::error_code) {
+        lock_on_own_thread();
+        std::lock_guard const unlocks(mutex_, std::adopt_lock);
+        next_turn_ = std::chrono::steady_clock::now() + 1ms;
+        for (auto& one : std::exchange(paced_, {})) std::move(one)();
+    });
+}
+
+// ---- the lock
+
+/// A mutex is not fair, so a busy node could keep Python waiting. It gives way a few times.
+void engine::lock_on_own_thread() {
+    constexpr int yields_max = 100;
+    for (int k = 0; waiting_ && k < yields_max; ++k) std::this_thread::yield();
+    mutex_.lock();
+}
+
+void engine::lock() {
+    require_own_process();
+    if (mutex_.try_lock()) return;
+    if (atomic_) wait_for_atomic();
+    ++waiting_;
+    mutex_.lock();
+    --waiting_;
+}
+
+/// The thread of the atomic needs the GIL to end it.
+void engine::wait_for_atomic() {
+    auto const until = std::chrono::steady_clock::now() + 30s;
+    while (atomic_) {
+        if (std::chrono::steady_clock::now() > until)
+            throw boost::system::system_error(reworded(
+                node_errc::timed_out, "another thread has been inside an atomic for 30 s; do not wait in an atomic"));
+        auto* const state = PyEval_SaveThread();
+        if (mutex_.try_lock_for(100ms)) mutex_.unlock();
+        take_gil_back(state);
+    }
+}
+
+engine::access::access(engine& e) : engine_(e) {
+    e.lock();
+    if (!e.atomic_ && e.interrupted_.empty()) return;
+    std::unique_lock unless_it_fails(e.mutex_, std::adopt_lock);
+    e.check_task();
+    unless_it_fails.release();
+}
+
+void engine::access::require_no_atomic() const {
+    if (engine_.atomic_)
+        throw_bad_call("this call is not possible inside an atomic; make it before or after, and open objects before");
+}
+
+// ---- atomics
+
+void engine::check_task() {
+    PyObject* value = nullptr;
+    if (PyContextVar_Get(atomic_of_task, nullptr, &value) < 0) throw nb::python_error();
+    std::uint64_t id = 0;
+    if (value) nb::try_cast(nb::steal(value), id, false);
+    if (atomic_ && atomic_->id != id) interrupt_atomic(atomic_->id);
+    if (interrupted_.contains(id)) throw_interrupted();
+}
+
+std::uint64_t engine::begin_atomic(space const& in) {
+    {
+        access const locked(*this);
+        if (atomic_) throw_bad_call("an atomic was begun inside an atomic; make all changes in one");
+        atomic_ = {++last_atomic_, std::this_thread::get_id(), std::make_unique<dynamic_objects::atomic>(in)};
+        mutex_.lock();
+    }
+    auto const id = last_atomic_;
+    if (nb::steal(PyContextVar_Set(atomic_of_task, nb::int_(id).ptr())).is_valid()) return id;
+    undo_atomic(id);
+    throw nb::python_error();
+}
+
+bool engine::is_own_atomic(std::uint64_t id) const {
+    return !is_forked_ && atomic_ && (!id || atomic_->id == id) && atomic_->thread == std::this_thread::get_id();
+}
+
+void engine::end_atomic() {
+    atomic_.reset();
+    mutex_.unlock();
+}
+
+receipt engine::commit_atomic(std::uint64_t id) {
+    require_own_process();
+    if (interrupted_.erase(id)) throw_interrupted();
+    if (!id || !is_own_atomic(id)) throw_bad_call("an atomic ends once, on the thread on which it began");
+    std::unique_ptr<engine, void (*)(engine*)> const ends(this, [](engine* e) { e->end_atomic(); });
+    return atomic_->scope->commit();
+}
+
+void engine::undo_atomic(std::uint64_t id) {
+    if (!is_forked_) interrupted_.erase(id);
+    if (is_own_atomic(id)) end_atomic();
+}
+
+void engine::interrupt_atomic(std::uint64_t id) {
+    if (!is_own_atomic(id)) return;
+    interrupted_.insert(atomic_->id);
+    end_atomic();
+}
+
+} // namespace dunlin::python

@@ -1,0 +1,137 @@
+// Engine: the one thread on which all nodes of this process run, and the lock under which Python threads use them.
+//
+// These rules keep a Python program from crashing or blocking the process:
+//   - The engine's thread never takes the GIL, and touches no Python object. It answers through mailboxes.
+//   - No Python code runs under an `access`. So a thread may keep the GIL while it waits for the lock. The exception is
+//     an atomic, which keeps the lock between calls. Other threads then wait without the GIL.
+//   - Python has C++ objects only as `held`, which any thread may drop at any time.
+//   - An engine is never destroyed. A forked child leaves that of its parent alone, and makes its own.
+//
+// Folder python/native/: the C++ half of the Python package. Read next: mailbox.hpp (calls that wait).
+#pragma once
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <dunlin/lib/dynamic.hpp>
+#include <mutex>
+#include <nanobind/nanobind.h>
+#include <set>
+#include <thread>
+
+namespace dunlin::python {
+
+namespace nb = nanobind;
+
+class engine {
+public:
+    /// The first call in a process starts the thread. It needs the GIL.
+    static engine& current();
+    /// Called once, when the module is loaded.
+    static void prepare();
+
+    any_io_executor executor();
+    /// Throws in a forked child.
+    void require_own_process() const;
+    /// Runs `destroy` under the lock, now or soon. In a forked child, it does nothing.
+    void dispose(std::function<void()> destroy);
+
+    /// Holds the lock. The thread must have the GIL.
+    class access {
+    public:
+        explicit access(engine& e);
+        ~access() { engine_.mutex_.unlock(); }
+        access(access const&) = delete;
+        access& operator=(access const&) = delete;
+
+        /// For calls that wait, or that do more than to change objects.
+        void require_no_atomic() const;
+
+    private:
+        engine& engine_;
+    };
+    /// An access that changes fields. Their turn ends at once, but at most once in a millisecond.
+    class change : access {
+    public:
+        explicit change(engine& e) : access(e), of_(e) { of_.is_changing_ = true; }
+        ~change() { of_.is_changing_ = false; }
+        change(change const&) = delete;
+        change& operator=(change const&) = delete;
+
+    private:
+        engine& of_;
+    };
+
+    /// An atomic belongs to the task that has begun it. If another task of that thread uses a node, the first has
+    /// awaited something. The atomic is then undone, and its task gets errors until it has ended the atomic.
+    std::uint64_t begin_atomic(space const& in);
+    receipt commit_atomic(std::uint64_t id);
+    /// These two do nothing on another thread, or if the atomic has ended. An id of 0 stands for any.
+    void undo_atomic(std::uint64_t id);
+    void interrupt_atomic(std::uint64_t id);
+
+private:
+    class locking_executor;
+    using work = boost::asio::any_completion_handler<void()>;
+    struct open_atomic {
+        std::uint64_t id;
+        std::thread::id thread;
+        std::unique_ptr<dynamic_objects::atomic> scope;
+    };
+
+    boost::asio::io_context io_;
+    std::recursive_timed_mutex mutex_;
+    std::atomic<int> waiting_ = 0; // Python threads that want the lock
+    std::atomic<bool> is_forked_ = false, has_ended_ = false;
+    // These change only with the GIL and the lock, so either is enough for reading.
+    std::optional<open_atomic> atomic_;
+    std::uint64_t last_atomic_ = 0;
+    // This needs only the GIL.
+    std::set<std::uint64_t> interrupted_;
+    // These need the lock.
+    static thread_local bool is_changing_;
+    boost::asio::steady_timer pace_{io_};
+    std::chrono::steady_clock::time_point next_turn_{};
+    std::vector<work> paced_;
+
+    engine();
+    void run();
+    void lock();
+    void lock_on_own_thread();
+    void wait_for_atomic();
+    void check_task();
+    bool is_own_atomic(std::uint64_t id) const;
+    void end_atomic();
+    void pace(work w);
+};
+
+/// A C++ object that Python holds. Copies share it. It keeps its node from being destroyed.
+template <class T> class held {
+public:
+    held(engine& e, std::shared_ptr<void> node, T value)
+        : engine_(&e), node_(node),
+          value_(new T(std::move(value)), [&e, node](T* last) { e.dispose([last, node] { delete last; }); }) {}
+
+    engine& its_engine() const { return *engine_; }
+    /// The node itself has none above it.
+    std::shared_ptr<void> node() const { return node_ ? node_ : value_; }
+    /// Another object of the same node.
+    template <class U> held<U> with(U other) const { return {*engine_, node(), std::move(other)}; }
+
+    /// These two call f with the object. f must not use Python.
+    template <class F> auto read(F f) const {
+        engine::access const locked(*engine_);
+        return f(*value_);
+    }
+    template <class F> auto change(F f) const {
+        engine::change const locked(*engine_);
+        return f(*value_);
+    }
+    /// For the engine's thread, for code under an access, and for what never changes.
+    T& get() const { return *value_; }
+
+private:
+    engine* engine_;
+    std::shared_ptr<void> node_;
+    std::shared_ptr<T> value_;
+};
+
+} // namespace dunlin::python

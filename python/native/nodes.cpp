@@ -1,0 +1,238 @@
+// Nodes: their options, their life, their decisions and their jobs.
+#include "bindings.hpp"
+#include <dunlin/lib/metrics.hpp>
+#include <dunlin/net/key.hpp>
+#include <dunlin/net/system.hpp>
+#include <nanobind/stl/map.h>
+
+namespace dunlin::python {
+
+namespace {
+using any_node = held<node>;
+using any_queue = held<job_queue>;
+using std::chrono::milliseconds;
+
+milliseconds in_ms(double seconds) { return std::chrono::ceil<milliseconds>(from_seconds(std::min(seconds, 9e9))); }
+
+std::size_t count_of(std::string const& name, double number) {
+    if (!(number >= 0 && number < 1e18)) throw nb::value_error(("the option " + name + " is out of range").c_str());
+    return std::size_t(number);
+}
+
+/// What is not named comes from the environment.
+options options_of(std::map<std::string, std::string> const& texts, std::map<std::string, double> const& numbers) {
+    auto o = options::from_env();
+    std::map<std::string, options& (options::*)(std::string)> const of_text{
+        {"data", &options::data}, {"listen", &options::listen},     {"announce", &options::announce},
+        {"name", &options::name}, {"key_file", &options::key_file}, {"zone", &options::zone},
+        {"disk", &options::disk}};
+    std::map<std::string, options& (options::*)(std::size_t)> const of_count{{"memory", &options::memory},
+                                                                             {"node_memory", &options::node_memory},
+                                                                             {"log_budget", &options::log_budget},
+                                                                             {"voters", &options::voters}};
+    for (auto const& [name, text] : texts) name == "join" ? o.join(text) : (o.*of_text.at(name))(text);
+    for (auto const& [name, number] : numbers) {
+        if (name == "save_delay")
+            o.save_delay(in_ms(number));
+        else if (name == "sync_deadline")
+            o.sync_deadline(in_ms(number));
+        else
+            (o.*of_count.at(name))(count_of(name, number));
+    }
+    return o;
+}
+
+any_node make_node(std::map<std::string, std::string> const& texts, std::map<std::string, double> const& numbers,
+                   mailbox const& log) {
+    auto const o = options_of(texts, numbers);
+    auto& e = engine::current();
+    engine::access const locked(e);
+    locked.require_no_atomic();
+    node made(e.executor(), o);
+    made.on_log([log](severity level, std::string const& text, log_fields const& fields) {
+        // Texts may have names from other nodes, which need not be UTF-8.
+        log.put(
+            [=, line = later_bytes(text)] {
+                nb::dict more;
+                for (auto const& [name, value] : fields) more[name.c_str()] = later_bytes(value)();
+                return nb::make_tuple(0, int(level), line(), more);
+            },
+            true);
+    });
+    return {e, nullptr, std::move(made)};
+}
+
+template <class F> auto outside_atomics(any_node const& n, F f) {
+    engine::access const locked(n.its_engine());
+    locked.require_no_atomic();
+    return f(n.get());
+}
+
+awaitable<void> without_result(awaitable<std::string> asking) { co_await std::move(asking); }
+
+void bind_life(nb::class_<any_node>& c) {
+    c.def("start",
+          [](any_node const& n) { return operation(n, [](node& it, auto done) { it.start(std::move(done)); }); })
+        .def("stop",
+             [](any_node const& n) { return operation(n, [](node& it, auto done) { it.stop(std::move(done)); }); })
+        .def("id", [](any_node const& n) { return n.read([](node const& it) { return hex_of(it.id()); }); })
+        .def("address", [](any_node const& n) { return n.read(std::mem_fn(&node::address)); })
+        .def("status", [](any_node const& n) { return outside_atomics(n, std::mem_fn(&node::status)); })
+        .def("metrics",
+             [](any_node const& n) {
+                 return outside_atomics(n, [](node const& it) { return metrics_text(it.stats()); });
+             })
+        .def("is_ready", [](any_node const& n) { return n.read(std::mem_fn(&node::readiness)) == readiness::ready; })
+        .def("space",
+             [](any_node const& n, std::string const& name) {
+                 return outside_atomics(n, [&](node const& it) { return n.with(dynamic_objects(it.space(name))); });
+             })
+        .def("sharded",
+             [](any_node const& n, std::string const& name, std::uint32_t shards, std::uint32_t copies) {
+                 return outside_atomics(n, [&](node const& it) {
+                     return n.with(it.sharded(name, shard_options().shards(shards).copies(copies)));
+                 });
+             })
+        .def("queue",
+             [](any_node const& n, std::string const& name) {
+                 return outside_atomics(n, [&](node const& it) { return n.with(it.queue(name)); });
+             })
+        .def("every",
+             [](any_node const& n, std::string const& name, double period, mailbox const& box, std::uint64_t handler) {
+                 auto const work = [&e = n.its_engine(), box, handler] {
+                     return without_result(request::ask(e, box, handler, later()));
+                 };
+                 outside_atomics(n, [&, each = in_ms(period)](node const& it) { it.every(name, each, work); });
+             });
+}
+
+/// Binds a call whose last arguments are a deadline and a handler.
+template <class T, class... A, class Call> auto with_timeout(Call call) {
+    return [call](held<T> const& of, A const&... arguments, double timeout) {
+        auto const deadline = from_seconds(timeout);
+        return operation(of, [&](T const& it, auto done) { call(it, arguments..., deadline, std::move(done)); });
+    };
+}
+
+void bind_decisions(nb::module_& m, nb::class_<any_node>& c) {
+    using text = std::string;
+    c.def("claim", with_timeout<node, text, text, text>([](auto& n, auto&&... a) { n.claim(std::move(a)...); }))
+        .def("release_claim",
+             with_timeout<node, text, text, text>([](auto& n, auto&&... a) { n.release_claim(std::move(a)...); }))
+        .def("holder_of", with_timeout<node, text, text>([](auto& n, auto&&... a) { n.holder_of(std::move(a)...); }))
+        .def("next_number",
+             with_timeout<node, text>([](auto& n, auto& name, auto&&... a) { n.sequence(name).next(std::move(a)...); }))
+        .def("add_stock", with_timeout<node, text, std::int64_t, text>(
+                              [](auto& n, auto& name, auto&&... a) { n.stock(name).add(std::move(a)...); }))
+        .def("take_stock", with_timeout<node, text, std::int64_t, text>(
+                               [](auto& n, auto& name, auto&&... a) { n.stock(name).take(std::move(a)...); }))
+        .def("give_back_stock", with_timeout<node, text, text>(
+                                    [](auto& n, auto& name, auto&&... a) { n.stock(name).give_back(std::move(a)...); }))
+        .def("stock_left",
+             with_timeout<node, text>([](auto& n, auto& name, auto&&... a) { n.stock(name).left(std::move(a)...); }))
+        .def(
+            "own",
+            [](any_node const& n, text const& name, std::optional<double> timeout) {
+                auto const deadline = from_seconds(timeout);
+                return operation(
+                    n, [&](node const& it, auto done) { it.own(name, deadline, std::move(done)); }, holding(n));
+            },
+            nb::arg(), nb::arg().none())
+        .def("owner_of", [](any_node const& n, text const& name, double timeout) {
+            auto const deadline = from_seconds(timeout);
+            return operation(
+                n, [&](node const& it, auto done) { it.owner_of(name, deadline, std::move(done)); },
+                [](std::optional<node_id> const& id) { return id ? later(hex_of(*id)) : later(); });
+        });
+    using owned = held<ownership>;
+    bind_class<owned>(m, "Ownership")
+        .def("valid", [](owned const& o) { return o.read(std::mem_fn(&ownership::valid)); })
+        .def("token", [](owned const& o) { return o.read(std::mem_fn(&ownership::token)); })
+        .def("value", [](owned const& o) { return later_bytes(o.read(std::mem_fn(&ownership::value)))(); })
+        .def("store",
+             [](owned const& o, nb::bytes const& value, double timeout) {
+                 return with_timeout<ownership, text>([](auto& it, auto&&... a) { it.store(std::move(a)...); })(
+                     o, string_of(value), timeout);
+             })
+        .def("release", with_timeout<ownership>([](auto& it, auto&&... a) { it.release(std::move(a)...); }))
+        .def("ended",
+             [](owned const& o) { return operation(o, [](auto& it, auto done) { it.ended(std::move(done)); }); });
+}
+
+for_python job_for_python(queued_job job) {
+    return [job = std::move(job)] {
+        auto const due = std::chrono::duration<double>(job.due.time_since_epoch()).count();
+        return nb::make_tuple(job.id, later_bytes(job.payload)(), due, job.attempt, later_bytes(job.error)());
+    };
+}
+
+void work_on(any_queue const& q, mailbox const& box, std::uint64_t handler, std::size_t concurrency,
+             std::size_t attempts, std::pair<double, double> pauses, double time_limit) {
+    auto const o = job_options()
+                       .concurrency(concurrency)
+                       .attempts(attempts)
+                       .pauses(in_ms(pauses.first), in_ms(pauses.second))
+                       .time_limit(from_seconds(time_limit));
+    auto const run = [&e = q.its_engine(), box, handler](queued_job job) {
+        return without_result(request::ask(e, box, handler, job_for_python(std::move(job))));
+    };
+    engine::access const locked(q.its_engine());
+    locked.require_no_atomic();
+    q.get().work(run, o);
+}
+
+void bind_jobs(nb::module_& m) {
+    bind_class<any_queue>(m, "Queue")
+        .def("push",
+             [](any_queue const& q, nb::bytes const& payload, double delay) {
+                 return q.change([bytes = string_of(payload), after = in_ms(delay)](job_queue const& it) {
+                     return it.push(bytes, after);
+                 });
+             })
+        .def("remind",
+             [](any_queue const& q, std::string const& id, double due, nb::bytes const& payload, double period) {
+                 auto const start = [&, at = job_queue::time_point(from_seconds(due)), bytes = string_of(payload),
+                                     each = in_ms(period)](job_queue const& it, auto done) {
+                     it.remind(id, at, bytes, each, std::move(done));
+                 };
+                 return operation(q, start, holding(q));
+             })
+        .def("cancel",
+             [](any_queue const& q, std::string const& id) {
+                 return operation(
+                     q, [&](job_queue const& it, auto done) { it.cancel(id, std::move(done)); }, holding(q));
+             })
+        .def("retry",
+             [](any_queue const& q, std::string const& id) {
+                 return operation(
+                     q, [&](job_queue const& it, auto done) { it.retry(id, std::move(done)); }, holding(q));
+             })
+        .def("failed",
+             [](any_queue const& q, std::size_t limit) {
+                 auto const convert = [](std::vector<queued_job> jobs) -> for_python {
+                     return [jobs = std::move(jobs)] {
+                         nb::list all;
+                         for (auto const& one : jobs) all.append(job_for_python(one)());
+                         return all;
+                     };
+                 };
+                 return operation(
+                     q, [&](job_queue const& it, auto done) { it.failed(limit, std::move(done)); }, convert);
+             })
+        .def("work", work_on);
+}
+} // namespace
+
+void bind_nodes(nb::module_& m) {
+    auto c = bind_class<any_node>(m, "Node");
+    m.def("make_node", make_node);
+    m.def("new_key", [] {
+        machine_chance chance;
+        return cluster_key::make(chance).text();
+    });
+    bind_life(c);
+    bind_decisions(m, c);
+    bind_jobs(m);
+}
+
+} // namespace dunlin::python

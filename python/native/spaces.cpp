@@ -1,0 +1,239 @@
+// Spaces: objects, atomics, receipts, watches and queries, also those of sharded spaces.
+#include "bindings.hpp"
+#include "values.hpp"
+#include <boost/asio/co_spawn.hpp>
+
+namespace dunlin::python {
+
+namespace {
+using any_space = held<dynamic_objects>;
+using any_query = held<dynamic_query>;
+using any_sharded = held<sharded>;
+
+/// It is undone if Python drops it.
+class python_atomic {
+public:
+    explicit python_atomic(any_space const& in) : in_(in), id_(in.its_engine().begin_atomic(in.get().space())) {}
+    python_atomic(python_atomic const&) = delete;
+    python_atomic& operator=(python_atomic const&) = delete;
+    ~python_atomic() { undo(); }
+
+    held<receipt> commit() const { return in_.with(in_.its_engine().commit_atomic(id_)); }
+    void undo() const { in_.its_engine().undo_atomic(id_); }
+    void interrupt() const { in_.its_engine().interrupt_atomic(id_); }
+
+private:
+    any_space in_;
+    std::uint64_t id_;
+};
+
+/// For calls that may end the turn, or declare a type.
+template <class T, class F> auto outside_atomic(held<T> const& of, F f) {
+    engine::access const locked(of.its_engine());
+    locked.require_no_atomic();
+    return of.with(f(of.get()));
+}
+
+object_watch::when when_of(bool saved) { return saved ? object_watch::when::saved : object_watch::when::applied; }
+
+void bind_objects(nb::module_& m) {
+    bind_class<any_space>(m, "Space")
+        .def("name", [](any_space const& s) { return s.get().space().name(); })
+        .def("declare", [](any_space const& s, dynamic_type type) { s.read([&](auto& all) { all.declare(type); }); })
+        .def("local",
+             [](any_space const& s, dynamic_type type, std::string const& key) {
+                 return s.read([&](dynamic_objects const& all) {
+                     // Only open() waits for the cluster, and refuses a bad key.
+                     bool const is_plain = all.space().synced() && !key.empty() && key.size() <= 512;
+                     auto found = is_plain ? all.local(type, key) : dynamic_ref();
+                     return found ? std::optional(s.with(std::move(found))) : std::nullopt;
+                 });
+             })
+        .def("open",
+             [](any_space const& s, dynamic_type type, std::string const& key) {
+                 return operation(
+                     s, [&](auto& all, auto done) { all.open(type, key, std::move(done)); }, holding(s));
+             })
+        .def("seal", [](any_space const& s) { return outside_atomic(s, std::mem_fn(&dynamic_objects::seal_all)); })
+        .def("reach",
+             [](any_space const& s, std::string const& token, double timeout) {
+                 auto const deadline = from_seconds(timeout);
+                 return operation(s,
+                                  [&](auto& all, auto done) { all.space().reach(token, deadline, std::move(done)); });
+             })
+        .def("ready",
+             [](any_space const& s) {
+                 return operation(s, [&](auto& all, auto done) { all.space().ready(std::move(done)); });
+             })
+        .def("watch",
+             [](any_space const& s, dynamic_type type, bool saved) {
+                 return outside_atomic(s, [&](auto& all) { return all.watch(type, when_of(saved)); });
+             })
+        .def("query", [](any_space const& s, dynamic_type type) { return s.with(s.get().all(type)); });
+    bind_class<python_atomic>(m, "Atomic")
+        .def(nb::init<any_space const&>())
+        .def("commit", &python_atomic::commit)
+        .def("undo", &python_atomic::undo)
+        .def("interrupt", &python_atomic::interrupt);
+    m.def("undo_atomic", [] { engine::current().undo_atomic(0); });
+    bind_class<held<receipt>>(m, "Receipt")
+        .def("is_made", [](held<receipt> const& r) { return bool(r.get()); })
+        .def("token", [](held<receipt> const& r) { return r.read(std::mem_fn(&receipt::token)); })
+        .def("saved",
+             [](held<receipt> const& r) {
+                 return operation(r, [](receipt const& made, auto done) { made.saved(std::move(done)); });
+             })
+        .def(
+            "copies",
+            [](held<receipt> const& r, std::size_t count, std::optional<double> timeout) {
+                auto const deadline = from_seconds(timeout);
+                return operation(
+                    r, [&](receipt const& made, auto done) { made.copies(count, deadline, std::move(done)); });
+            },
+            nb::arg(), nb::arg().none());
+}
+
+for_python change_for_python(std::optional<dynamic_change> c) {
+    return c ? later(std::tuple(c->key, c->touched, c->erased, c->remote)) : later();
+}
+
+void bind_watches(nb::module_& m) {
+    m.def("watch_object", [](held<dynamic_field> const& object, bool saved) {
+        return outside_atomic(object, [&](auto& ref) { return dynamic_objects::watch(ref, when_of(saved)); });
+    });
+    bind_class<held<dynamic_watch>>(m, "Watch").def("next", [](held<dynamic_watch> const& w) {
+        return operation(
+            w, [](auto& changes, auto done) { changes.next(std::move(done)); }, change_for_python);
+    });
+    bind_class<held<shard_watch>>(m, "ShardWatch").def("next", [](held<shard_watch> const& w) {
+        auto const convert = [](std::optional<changed_object> const& c) {
+            return c ? change_for_python(dynamic_change{c->key, {}, c->erased, true}) : later();
+        };
+        return operation(
+            w, [](auto& changes, auto done) { changes.next(std::move(done)); }, convert);
+    });
+}
+
+auto rows_for_python(char kind) {
+    return [kind](std::optional<index_page> page) -> for_python {
+        if (!page) return later();
+        return [kind, page = std::move(*page)] {
+            nb::list rows;
+            for (auto const& row : page.rows) rows.append(nb::make_tuple(row.key, from_value({kind, row.value})));
+            return nb::make_tuple(rows, page.first, page.total);
+        };
+    };
+}
+
+struct followed_query {
+    dynamic_query rows;
+    std::shared_ptr<reported_page> last = std::make_shared<reported_page>();
+};
+
+/// A query is a plain value, so these need no lock.
+auto with_bound(dynamic_query (dynamic_query::*call)(dynamic_value const&) const) {
+    return [call](any_query const& q, nb::handle bound) {
+        return q.with((q.get().*call)(to_value(q.get().value_kind(), bound)));
+    };
+}
+
+void bind_queries(nb::module_& m) {
+    bind_class<any_query>(m, "Query")
+        .def("where", [](any_query const& q, std::string const& field, char kind,
+                         nb::handle value) { return q.with(q.get().where(field, to_value(kind, value))); })
+        .def("order_by",
+             [](any_query const& q, std::string const& field, bool is_descending) {
+                 return q.with(q.get().order_by(field, is_descending ? descending : ascending));
+             })
+        .def("at_least", with_bound(&dynamic_query::at_least))
+        .def("at_most", with_bound(&dynamic_query::at_most))
+        .def("after",
+             [](any_query const& q, std::string const& key, nb::handle value) {
+                 return q.with(q.get().after(key, to_value(q.get().value_kind(), value)));
+             })
+        .def("skip", [](any_query const& q, std::size_t n) { return q.with(q.get().skip(n)); })
+        .def("limit", [](any_query const& q, std::size_t n) { return q.with(q.get().limit(n)); })
+        .def("rank",
+             [](any_query const& q, std::string const& key) {
+                 return outside_atomic(q, [&](auto& rows) { return rows.rank(key); }).get();
+             })
+        .def("read",
+             [](any_query const& q) {
+                 return operation(
+                     q, [](auto& rows, auto done) { rows.read(std::move(done)); },
+                     rows_for_python(q.get().value_kind()));
+             })
+        .def("watch", [](any_query const& q) { return q.with(followed_query{q.get()}); })
+        .def("keys",
+             [](any_query const& q, std::string const& prefix, std::string const& after, std::size_t limit) {
+                 auto const start = [&](auto& all, auto done) {
+                     all.keys().prefix(prefix).after(after).limit(limit).read(std::move(done));
+                 };
+                 return operation(q, start, [](key_page page) { return later(std::move(page.keys)); });
+             })
+        .def("count", [](any_query const& q, std::string const& prefix) {
+            return operation(q, [&](auto& all, auto done) { all.keys().prefix(prefix).count(std::move(done)); });
+        });
+    bind_class<held<followed_query>>(m, "QueryWatch").def("next", [](held<followed_query> const& w) {
+        return operation(
+            w, [](followed_query const& f, auto done) { f.rows.next(f.last, std::move(done)); },
+            rows_for_python(w.get().rows.value_kind()));
+    });
+}
+
+/// Makes an operation of a coroutine of the sharded space.
+template <class Make, class Convert> operation awaiting(any_sharded const& s, Make make, Convert convert) {
+    auto const start = [&](sharded const& all, auto done) {
+        boost::asio::co_spawn(all.address().executor, make(all), std::move(done));
+    };
+    return operation(s, start, convert);
+}
+
+void offer_function(any_sharded const& s, std::string const& name, mailbox const& box, std::uint64_t handler) {
+    auto code = [&e = s.its_engine(), node = std::weak_ptr(s.node()), box, handler](space here, std::string bytes) {
+        any_space const in(e, node.lock(), dynamic_objects(std::move(here)));
+        return request::ask(e, box, handler,
+                            [in, rest = later_bytes(std::move(bytes))] { return nb::make_tuple(later(in)(), rest()); });
+    };
+    s.read([&](sharded const& all) { all.function_of_bytes(name, code); });
+}
+
+void bind_shards(nb::module_& m) {
+    bind_class<any_sharded>(m, "Sharded")
+        .def("declare",
+             [](any_sharded const& s, dynamic_type type) { s.read([&](sharded const& all) { all.declare(type); }); })
+        .def("offer", offer_function)
+        .def("call",
+             [](any_sharded const& s, std::string const& name, std::string const& key, nb::bytes const& arguments,
+                double timeout) {
+                 auto const make = [&, bytes = string_of(arguments),
+                                    deadline = from_seconds(timeout)](sharded const& all) {
+                     return sharding::call(all.address(), sharding::shard_of(all.address(), key), name, bytes,
+                                           deadline);
+                 };
+                 return awaiting(s, make, later_bytes);
+             })
+        .def("shard_of",
+             [](any_sharded const& s, std::string const& key) {
+                 return awaiting(
+                     s, [&](sharded const& all) { return all.shard_of(key); },
+                     [s](space here) { return later(s.with(dynamic_objects(std::move(here)))); });
+             })
+        .def("watch",
+             [](any_sharded const& s, dynamic_type type) {
+                 return awaiting(
+                     s, [&](sharded const& all) { return all.watch(type); }, holding(s));
+             })
+        .def("query",
+             [](any_sharded const& s, dynamic_type type) { return s.with(dynamic_query(s.get().scope(), type)); });
+}
+} // namespace
+
+void bind_spaces(nb::module_& m) {
+    bind_objects(m);
+    bind_watches(m);
+    bind_queries(m);
+    bind_shards(m);
+}
+
+} // namespace dunlin::python

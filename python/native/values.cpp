@@ -1,0 +1,168 @@
+#include "values.hpp"
+#include "mailbox.hpp"
+#include <boost/unordered/unordered_flat_map.hpp>
+#include <dunlin/crdt/counter.hpp>
+
+namespace dunlin::python {
+
+namespace {
+[[noreturn]] void throw_other_type(char const* wanted, nb::handle got) {
+    auto const text = std::string(wanted) + " is needed here, not " + nb::type_name(got.type()).c_str();
+    throw nb::type_error(text.c_str());
+}
+
+nb::object checked_object(PyObject* made) {
+    if (!made) throw nb::python_error();
+    return nb::steal(made);
+}
+
+template <class Number> Number checked_number(Number n) {
+    if (n == Number(-1) && PyErr_Occurred()) throw nb::python_error();
+    return n;
+}
+
+struct count_note {
+    std::uint64_t field = 0;
+    std::optional<std::int64_t> difference{};
+};
+
+// An int has no documented room for more data, so the notes are kept beside the objects. The GIL guards them.
+auto& count_notes = *new boost::unordered_flat_map<PyObject*, count_note>;
+PyTypeObject* count_type = nullptr;
+
+template <class Slot> Slot slot_of_int(int number) {
+    return reinterpret_cast<Slot>(PyType_GetSlot(&PyLong_Type, number));
+}
+
+/// Null after an error.
+PyObject* new_count(std::int64_t value, count_note note) noexcept {
+    static auto const make = slot_of_int<newfunc>(Py_tp_new);
+    auto const number = nb::steal(PyLong_FromLongLong(value));
+    auto const arguments = nb::steal(number.is_valid() ? PyTuple_Pack(1, number.ptr()) : nullptr);
+    auto count = nb::steal(arguments.is_valid() ? make(count_type, arguments.ptr(), nullptr) : nullptr);
+    try {
+        if (count.is_valid()) count_notes[count.ptr()] = note;
+    } catch (std::bad_alloc const&) { return PyErr_NoMemory(); }
+    return count.release().ptr();
+}
+
+void free_count(PyObject* count) {
+    static auto const free_int = slot_of_int<destructor>(Py_tp_dealloc);
+    count_notes.erase(count);
+    free_int(count);
+    Py_DECREF(count_type);
+}
+
+template <int Sign> PyObject* add_to_count(PyObject* count, PyObject* other) {
+    if (!PyLong_Check(other)) Py_RETURN_NOTIMPLEMENTED;
+    auto const known = count_notes.find(count);
+    auto note = known == count_notes.end() ? count_note() : known->second;
+    int too_large = 0, too_much = 0;
+    wide_int const value = PyLong_AsLongLongAndOverflow(count, &too_large);
+    auto const more = wide_int(PyLong_AsLongLongAndOverflow(other, &too_much)) * Sign;
+    auto const difference = more + note.difference.value_or(0);
+    if (too_large || too_much || saturated(value + more) != value + more || saturated(difference) != difference)
+        return PyErr_SetString(PyExc_OverflowError, "a Counter has 64 bits"), nullptr;
+    note.difference = std::int64_t(difference);
+    return new_count(std::int64_t(value + more), note);
+}
+
+/// Copies and pickles are plain numbers.
+PyObject* reduce_count(PyObject* count, PyObject*) { return Py_BuildValue("O(N)", &PyLong_Type, PyNumber_Long(count)); }
+
+void bind_count(nb::module_& m) {
+    static PyMethodDef methods[] = {{"__reduce__", reduce_count, METH_NOARGS, nullptr}, {}};
+    static char documentation[] = "The value of a counter. Change the field with += and -=.";
+    PyType_Slot slots[] = {{Py_nb_inplace_add, reinterpret_cast<void*>(add_to_count<1>)},
+                           {Py_nb_inplace_subtract, reinterpret_cast<void*>(add_to_count<-1>)},
+                           {Py_tp_dealloc, reinterpret_cast<void*>(free_count)},
+                           {Py_tp_methods, methods},
+                           {Py_tp_doc, documentation},
+                           {}};
+    PyType_Spec spec{"dunlin.Counter", 0, 0, Py_TPFLAGS_DEFAULT | Py_TPFLAGS_IMMUTABLETYPE, slots};
+    if (!count_type) {
+        auto made = checked_object(PyType_FromSpecWithBases(&spec, reinterpret_cast<PyObject*>(&PyLong_Type)));
+        count_type = reinterpret_cast<PyTypeObject*>(made.release().ptr());
+    }
+    m.attr("Counter") = nb::handle(reinterpret_cast<PyObject*>(count_type));
+}
+
+/// A C++ string may have any bytes. Those that are no UTF-8 become surrogates, as in file names.
+std::string utf8_of(nb::handle text) {
+    if (!PyUnicode_Check(text.ptr())) throw_other_type("a str", text);
+    auto const bytes = checked_object(PyUnicode_AsEncodedString(text.ptr(), "utf-8", "surrogateescape"));
+    return string_of(nb::borrow<nb::bytes>(bytes));
+}
+} // namespace
+
+dynamic_value to_value(char kind, nb::handle from) {
+    auto* const o = from.ptr();
+    bool const is_int = PyLong_Check(o) && !PyBool_Check(o);
+    switch (kind) {
+    case 'i':
+    case 'u':
+        if (!is_int) throw_other_type("an int", from);
+        if (kind == 'u') return checked_number(PyLong_AsUnsignedLongLong(o));
+        return checked_number(PyLong_AsLongLong(o));
+    case 'd':
+        if (!is_int && !PyFloat_Check(o)) throw_other_type("a float", from);
+        return checked_number(is_int ? PyLong_AsDouble(o) : PyFloat_AsDouble(o));
+    case 'b':
+        if (!PyBool_Check(o)) throw_other_type("a bool", from);
+        return o == Py_True;
+    case 's':
+        return {kind, utf8_of(from)};
+    default:
+        if (!PyBytes_Check(o)) throw_other_type("bytes", from);
+        return {kind, string_of(nb::borrow<nb::bytes>(from))};
+    }
+}
+
+nb::object from_value(dynamic_value const& v) {
+    auto const& bytes = v.bytes();
+    switch (v.kind()) {
+    case 'i':
+        return nb::int_(decoder(bytes).i());
+    case 'u':
+        return nb::int_(decoder(bytes).u());
+    case 'd':
+        return nb::float_(bits_double(decoder(bytes).u64()));
+    case 'b':
+        return nb::bool_(decoder(bytes).u8() != 0);
+    case 's':
+        return checked_object(PyUnicode_DecodeUTF8(bytes.data(), std::ssize(bytes), "surrogateescape"));
+    default:
+        return nb::bytes(bytes.data(), bytes.size());
+    }
+}
+
+nb::object make_count(std::int64_t value, std::uint64_t field) { return checked_object(new_count(value, {field})); }
+
+std::int64_t take_difference(nb::handle count, std::uint64_t field) {
+    auto const note = count_notes.find(count.ptr());
+    if (note == count_notes.end() || note->second.field != field || !note->second.difference)
+        throw nb::type_error(
+            "assigning to a Counter would lose the additions of others; use += or -=, or del to reset it");
+    return *std::exchange(note->second.difference, std::nullopt);
+}
+
+void bind_values(nb::module_& m) {
+    bind_count(m);
+    m.def(
+        "encode", [](char kind, nb::handle value) { return later_bytes(to_value(kind, value).bytes())(); }, nb::arg(),
+        nb::arg().none());
+    m.def("decode", [](char kind, nb::bytes const& bytes) { return from_value({kind, string_of(bytes)}); });
+    m.def("frame", [](char kind, nb::bytes const& bytes) {
+        encoder out;
+        put_value(out, kind, string_of(bytes));
+        return later_bytes(out.take())();
+    });
+    m.def("cut", [](char kind, nb::bytes const& bytes, std::size_t from) {
+        decoder in(bytes_view(bytes.c_str(), bytes.size()).substr(std::min(from, bytes.size())));
+        auto const value = cut_value(in, kind);
+        if (!in.ok()) throw nb::value_error("the bytes of a value are damaged");
+        return nb::make_tuple(nb::bytes(value.data(), value.size()), bytes.size() - in.left());
+    });
+}
+
+} // namespace dunlin::python

@@ -1,0 +1,20 @@
+// Values: converts between Python objects and the values of fields. It runs no Python code. Values of the kinds y, v
+// and a are bytes here, which python/dunlin/_values.py reads and writes.
+#pragma once
+#include "engine.hpp"
+
+namespace dunlin::python {
+
+/// Throws TypeError or OverflowError.
+dynamic_value to_value(char kind, nb::handle from);
+nb::object from_value(dynamic_value const& v);
+
+/// Python runs `page.visits += 1` as a read, an addition and an assignment. So a read gives a Counter: an int that
+/// remembers its field. Adding to it gives one that also remembers the difference, and only that is assigned.
+nb::object make_count(std::int64_t value, std::uint64_t field);
+/// Returns the difference, once. Throws TypeError for any other value.
+std::int64_t take_difference(nb::handle count, std::uint64_t field);
+
+void bind_values(nb::module_& m);
+
+} // namespace dunlin::python

@@ -1,0 +1,76 @@
+import json
+import os
+import subprocess
+import sys
+import textwrap
+import time
+import urllib.request
+from pathlib import Path
+
+import pytest
+
+import dunlin
+
+TOP = Path(__file__).resolve().parents[2]
+PROGRAMS = Path(os.environ.get("DUNLIN_PROGRAMS", TOP / "build/quick"))
+
+
+def eventually(is_done, seconds=60):
+    """For what another node or process does."""
+    until = time.monotonic() + seconds
+    while not (result := is_done()):
+        assert time.monotonic() < until, "it did not happen"
+        time.sleep(0.01)
+    return result
+
+
+def ask(method, url, value=None, **headers):
+    body = None if value is None else json.dumps(value).encode()
+    request = urllib.request.Request(url, body, {"Content-Type": "application/json", **headers}, method=method)
+    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=60) as answer:
+        return json.load(answer)
+
+
+@pytest.fixture(autouse=True)
+def _alone(monkeypatch, tmp_path):
+    monkeypatch.chdir(tmp_path)
+    for name in [name for name in os.environ if name.startswith("DUNLIN_")]:
+        monkeypatch.delenv(name)
+
+
+@pytest.fixture
+def node():
+    with dunlin.Node() as started:
+        yield started
+
+
+@pytest.fixture
+def pair():
+    with dunlin.Node(data="a", listen="127.0.0.1:0") as a, dunlin.Node(data="b", join=a.address) as b:
+        yield a, b
+
+
+@pytest.fixture
+def start():
+    """Starts processes, and ends them after the test."""
+    started = []
+
+    def one(*command, **settings):
+        process = subprocess.Popen(command, env=os.environ | settings, stdout=subprocess.PIPE, text=True)
+        started.append(process)
+        return process
+
+    yield one
+    for process in started:
+        process.terminate()
+    for process in started:
+        process.communicate(timeout=60)
+
+
+def run_script(text):
+    """Returns what it prints. It must end by itself, without a signal or a complaint."""
+    head = "import dunlin\nclass Page(dunlin.Object):\n    visits: dunlin.Counter\n"
+    command = [sys.executable, "-X", "faulthandler", "-W", "ignore", "-c", head + textwrap.dedent(text)]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+    assert (done.returncode, done.stderr) == (0, "")
+    return done.stdout.strip()

@@ -1,0 +1,34 @@
+# What `./run tests python` does; sourced by ./run. It installs the package in build/python, and tests it there.
+# The package links the libraries of build/quick. With the argument `whole`, pip compiles them, as it does for users.
+environment=$top/build/python
+wanted=tests/python/requirements.txt
+
+install_test_packages() {
+    if cmp -s $wanted "$environment/installed"; then return 0; fi
+    if [ -n "${DUNLIN_NO_INSTALL:-}" ]; then die "Please install $wanted in a virtual environment build/python"; fi
+    ensure_python python3
+    python3 -m venv --clear "$environment"
+    "$environment/bin/pip" install -q --disable-pip-version-check -r $wanted
+    cp $wanted "$environment/installed"
+}
+
+install_package() {
+    local quick=(--no-build-isolation --config-settings=build-dir="$environment/build"
+        --config-settings=cmake.define.DUNLIN_BUILD="$top/build/quick")
+    if [ "$1" = whole ]; then quick=(); fi
+    CMAKE_BUILD_PARALLEL_LEVEL=$jobs "$environment/bin/pip" install -q --disable-pip-version-check ${quick[@]+"${quick[@]}"} .
+}
+
+run_pytest() {
+    local log=$logs/python.log good bad
+    DUNLIN_PROGRAMS=$top/build/quick "$environment/bin/python" -B -m pytest -q -p no:cacheprovider tests/python | tee "$log" || true
+    good=$(tail -n 1 "$log" | grep -oE '[0-9]+ passed' | cut -d ' ' -f 1) || fail 'pytest did not end.'
+    bad=$(grep -cE '^(FAILED|ERROR) ' "$log" || true)
+    passed=$((passed + ${good:-0})) failed=$((failed + bad))
+}
+
+built quick dunlin python_peer
+install_test_packages
+check 'pip install' install_package "${2:-}"
+check 'mypy --strict' "$environment/bin/mypy" --strict --cache-dir "$environment/cache" python/dunlin examples/python/pages.py
+run_pytest

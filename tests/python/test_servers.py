@@ -1,0 +1,99 @@
+"""The examples and the README, under uvicorn and gunicorn with several workers."""
+
+import json
+import os
+import re
+import signal
+import socket
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+from conftest import PROGRAMS, TOP, ask, eventually, run_script
+
+
+@pytest.fixture
+def server(start):
+    def started(*command):
+        with socket.create_server(("127.0.0.1", 0)) as probe:
+            port = probe.getsockname()[1]
+        place = ["--port", str(port), "--no-access-log"] if command[0] == "uvicorn" else ["-b", f"127.0.0.1:{port}"]
+        settings = {"PYTHONPATH": str(TOP / "examples/python"), "PYTHONDONTWRITEBYTECODE": "1", "HOME": os.getcwd()}
+        process = start(sys.executable, "-m", *command, *place, **settings)
+        eventually(lambda: listens(port))
+        return process, f"http://127.0.0.1:{port}"
+
+    return started
+
+
+def listens(port):
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
+def workers():
+    """The processes that have written their slot."""
+    texts = [path.read_text() for path in sorted(Path("state").glob("*.slot"))]
+    return [json.loads(text)[-1] for text in texts if text]
+
+
+def test_the_readme_runs_on_two_nodes_and_the_server_joins_them(server, start):
+    Path("app.py").write_text(re.search(r"```python\n(.*?)```", (TOP / "README.md").read_text(), re.DOTALL)[1])
+    _, url = server("uvicorn", "app:app", "--workers", "2")
+    eventually(lambda: len(workers()) == 2)
+    for _ in range(10):
+        ask("POST", f"{url}/pages/home")
+    join = json.loads(Path("state/0.slot").read_text())[0]
+    serve = start(PROGRAMS / "dunlin", "serve", "--http=127.0.0.1:0", DUNLIN_JOIN=join, DUNLIN_KEY_FILE="state/cluster.key")
+    gateway = serve.stdout.readline().strip().removesuffix("/inspector")
+    eventually(lambda: "Page" in json.dumps(ask("GET", f"{gateway}/v1/main")))
+    eventually(lambda: ask("GET", f"{gateway}/v1/main/Page/home")["visits"] == 10)
+
+
+def survive_a_kill_and_a_reload(process, write, count_after):
+    """Each confirmed write counts once, and no slot is added."""
+    written = []
+
+    def write_until(is_done):
+        def step():
+            with ThreadPoolExecutor(8) as pool:
+                written.extend(pool.map(lambda _: write()["token"], range(16)))
+            return is_done()
+
+        eventually(step)
+        assert count_after(written[-1]) >= 1  # the client reads its own write at any worker
+        eventually(lambda: count_after(written[-1]) == len(written))
+
+    write_until(lambda: len(workers()) == 3)
+    born, killed = time.monotonic(), workers()[1]
+    os.kill(killed, signal.SIGKILL)
+    eventually(lambda: not Path(f"/proc/{killed}").exists())
+    write_until(lambda: killed not in workers() and len(workers()) == 3 and time.monotonic() > born + 2)
+    old = set(workers())
+    process.send_signal(signal.SIGHUP)
+    eventually(lambda: not any(Path(f"/proc/{one}").exists() for one in old))
+    write_until(lambda: not old & set(workers()))
+    assert len(list(Path("state").glob("*.slot"))) == 3
+
+
+def test_fastapi_under_uvicorn(server):
+    process, url = server("uvicorn", "pages:app", "--workers", "3")
+    page = f"{url}/pages/home"
+    survive_a_kill_and_a_reload(process, lambda: ask("POST", page), lambda t: ask("GET", page, token=t)["visits"])
+    assert list(ask("GET", f"{url}/top")) == ["home"]
+
+
+def test_django_under_gunicorn(server):
+    process, url = server("gunicorn", "carts:application", "--workers", "3", "--preload")
+    cart = f"{url}/carts/ada"
+    survive_a_kill_and_a_reload(
+        process, lambda: ask("POST", f"{cart}?sku=nail"), lambda t: ask("GET", cart, token=t)["items"]["nail"]
+    )
+
+
+def test_the_blocks_of_the_manual_run():
+    blocks = re.findall(r"```python\n(.*?)```", (TOP / "docs/python.md").read_text(), re.DOTALL)
+    assert len(blocks) > 3
+    run_script("\n".join(blocks))
