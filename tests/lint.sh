@@ -3,7 +3,7 @@
 . tests/count.sh
 . tests/web/tools.sh
 release=f4e347cb
-python_linters=(ruff==0.17.8 mypy==2.5.0)
+python_linters=(ruff==0.17.8 mypy==2.5.0 nanobind==3.1.0) # clang-tidy needs the headers of nanobind
 
 new_files() { # REGEX
     { git diff --name-only --find-renames --diff-filter=A $release && git ls-files --others --exclude-standard; } | grep -E "$1" || true
@@ -33,13 +33,16 @@ lint_cpp() {
     # These do not compile by themselves: they are templates for the manual's blocks, wrong on purpose, or instrumented.
     whole=$(grep -vE '^tests/(snippets|crdt/compile_errors|points|gateway/points)/' <<<"$files") || return 0
     configure quick # this creates the include folder with dunlin/ in it
-    check clang-tidy tidy_finds_nothing $whole
+    install_python_linters
+    CPLUS_INCLUDE_PATH=$(build/lint/bin/python -c \
+        'import nanobind, sysconfig; print(nanobind.include_dir(), sysconfig.get_path("include"), sep=":")') \
+        check clang-tidy tidy_finds_nothing $whole
 }
 
 install_python_linters() {
     if [ "$(cat build/lint/installed 2>/dev/null)" = "${python_linters[*]}" ]; then return 0; fi
     if [ -n "${DUNLIN_NO_INSTALL:-}" ]; then die "Please install, in a virtual environment build/lint: ${python_linters[*]}"; fi
-    if ! python3 -c 'import ensurepip' 2>/dev/null && command -v apt-get >/dev/null; then install_missing absent python3-venv; fi
+    ensure_python python3
     say "Installing ${python_linters[*]} in build/lint"
     python3 -m venv --clear build/lint
     build/lint/bin/pip install -q --disable-pip-version-check "${python_linters[@]}"
@@ -53,7 +56,8 @@ lint_python() {
     install_python_linters
     check ruff build/lint/bin/ruff check --no-cache $files
     typed=$(grep -v '^tests/' <<<"$files") || return 0
-    check mypy build/lint/bin/mypy --cache-dir build/lint/cache --disallow-untyped-defs --follow-imports=silent $typed
+    check mypy build/lint/bin/mypy --cache-dir build/lint/cache --disallow-untyped-defs --follow-imports=silent \
+        --ignore-missing-imports $typed
 }
 
 # The configuration is copied next to the packages that it imports.

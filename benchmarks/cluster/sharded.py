@@ -9,7 +9,16 @@ from contextlib import ExitStack
 from io import BufferedRWPair
 from pathlib import Path
 
-from clusters import CONNECTIONS, COUNTERS, PATIENCE, Cluster, Dunlin, connect, send, servers
+from clusters import (
+    CONNECTIONS,
+    COUNTERS,
+    PATIENCE,
+    Cluster,
+    Dunlin,
+    connect,
+    send,
+    servers,
+)
 
 COPIES = 3
 SLOTS = 16384  # of Redis Cluster

@@ -2,9 +2,8 @@
 
 from typing import Any
 
-from fastapi import FastAPI
-
 import dunlin
+from fastapi import FastAPI
 
 
 class Page(dunlin.Object):

@@ -13,14 +13,13 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+import dunlin
 import redis
 from app import Page
 
-import dunlin
-
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "stack"))
-import servers  # noqa: E402
+sys.path.insert(0, str(HERE.parents[1]))
+from benchmarks.stack import servers
 
 
 def cost(work: Callable[[int], object], count: int, others: Callable[[], float] = float) -> float:

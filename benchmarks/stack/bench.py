@@ -28,7 +28,7 @@ LOADS = [  # title, load of the stack, load of the other sides, connections
     ("write, saved, 1 connection", "write", "write_saved", 1),
 ]
 TITLES = {"stack": "FastAPI stack", "redis": "C++ with Redis", "python": "FastAPI on dunlin", "dunlin": "dunlin"}
-CODE = {"stack": ["app.py", "schema.sql"], "redis": ["redis_service.cpp"], "python": ["app_on_dunlin.py"],
+CODE = {"stack": ["app.py", "schema.sql"], "redis": ["redis_service.cpp"], "python": ["../python/service.py"],
         "dunlin": ["service.cpp"]}
 COMPONENTS = {"stack": "3: FastAPI, PostgreSQL, Redis", "redis": "2: the service, Redis", "python": "1", "dunlin": "1"}
 

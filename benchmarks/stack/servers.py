@@ -268,7 +268,8 @@ def start_python(folder):
     """As many workers as the stack has. Each is a node with a file of its own."""
     side = Side("python", folder)
     try:
-        start_uvicorn(side, "FastAPI on dunlin", "app_on_dunlin:app", {"DUNLIN_DATA": os.path.join(folder, "workers")})
+        start_uvicorn(side, "FastAPI on dunlin", "service:app", {"DUNLIN_DATA": os.path.join(folder, "workers")},
+                      folder=os.path.join(HERE, "../python"))
     except BaseException:
         side.stop()
         raise

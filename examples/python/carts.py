@@ -2,12 +2,11 @@
 
 from datetime import timedelta
 
+import dunlin
 from django.conf import settings
 from django.core.wsgi import get_wsgi_application
 from django.http import HttpRequest, JsonResponse
 from django.urls import path
-
-import dunlin
 
 node = dunlin.Node(data="state/")  # each worker starts its own, at its first request
 

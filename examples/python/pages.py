@@ -1,8 +1,7 @@
 """Counts visits with FastAPI. Run: uvicorn pages:app --workers 4"""
 
-from fastapi import FastAPI, Header
-
 import dunlin
+from fastapi import FastAPI, Header
 
 
 class Page(dunlin.Object):

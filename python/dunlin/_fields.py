@@ -2,7 +2,15 @@
 
 import operator
 import sys
-from collections.abc import ItemsView, Iterable, Iterator, MutableMapping, MutableSequence, MutableSet, ValuesView
+from collections.abc import (
+    ItemsView,
+    Iterable,
+    Iterator,
+    MutableMapping,
+    MutableSequence,
+    MutableSet,
+    ValuesView,
+)
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, Protocol, Self, SupportsIndex, TypeVar, overload
 

@@ -7,9 +7,8 @@ import time
 import urllib.request
 from pathlib import Path
 
-import pytest
-
 import dunlin
+import pytest
 
 TOP = Path(__file__).resolve().parents[2]
 PROGRAMS = Path(os.environ.get("DUNLIN_PROGRAMS", TOP / "build/quick"))

@@ -7,10 +7,9 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 
+import dunlin
 import pytest
 from conftest import PROGRAMS, ask, eventually
-
-import dunlin
 from dunlin import Counter, List, Map
 
 

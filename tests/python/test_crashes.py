@@ -122,8 +122,9 @@ def test_any_call_of_the_native_module_with_any_arguments_only_raises():
             node = dunlin.Node()
             whole = node.open(All, "a")._field
             things = [node._life.node, node._now(), whole, node.open(Shelf, "a")._field.member("a"),
-                      node.sharded("s", shards=2)._part.now(), node.queue("q")._part.now(), node._now().query(All._type),
-                      node.receipt()._native, *map(whole.member, "abcdefgh"), _native.Field.__new__(_native.Field)]
+                      node.sharded("s", shards=2)._part.now(), node.queue("q")._part.now(), node.receipt()._native,
+                      node._now().query(All._type), *map(whole.member, "abcdefgh"),
+                      _native.Field.__new__(_native.Field)]
             if round % 3 == 1:
                 things.append(_native.Atomic(node._now()))
             if round % 3 == 2:

@@ -8,10 +8,9 @@ import random
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 
+import dunlin
 import pytest
 from conftest import eventually
-
-import dunlin
 from dunlin import Counter, List, Map, Set
 
 
@@ -144,7 +143,7 @@ def test_other_mistakes_have_fitting_errors(node, thing):
     with pytest.raises(OverflowError):
         thing.level = 2**63
     with pytest.raises(ValueError, match="time zone"):
-        thing.born = datetime(2020, 1, 1)  # noqa: DTZ001
+        thing.born = datetime(2020, 1, 1)
     with pytest.raises(dunlin.BadValue, match="MiB"):
         thing.title = "a" * (2**20 + 1)
     with pytest.raises(dunlin.BadValue) as refused:
@@ -166,22 +165,21 @@ def test_a_maximum_keeps_the_greatest(thing):
     assert thing.best == 5
 
 
-OPERATIONS = {
-    "numbers": (list, "x.append(a)|x.insert(a, b)|x.pop(a)|x.pop()|x.remove(a)|x[a]|x[a:b]|x.index(a)|x.reverse()|"
-                "x.extend([a, b])|x.__setitem__(a, b)|x.__delitem__(slice(a, b))|x.__setitem__(slice(a, b), [b])|"
-                "a in x|len(x)|list(reversed(x))|x.__delitem__(a)"),
-    "names": (dict, "x.__setitem__(a, str(b))|x[a]|x.get(a)|x.pop(a)|x.pop(a, 0)|x.setdefault(a, 'z')|a in x|'a' in x|"
-              "x.__delitem__(a)|x.update({a: 'a', b: ''})|sorted(x.items())|len(x)"),
-    "tags": (set, "x.add(str(a))|x.discard(str(a))|x.remove(str(a))|a in x|x & {str(a)}|x - {str(a)}|x <= {str(a)}|"
-             "x.update([str(a), str(b)])|len(x)|x.discard(a)"),
-}  # fmt: skip
+OF_LIST = """x.append(a) | x.insert(a, b) | x.pop(a) | x.pop() | x.remove(a) | x[a] | x[a:b] | x.index(a) | x.reverse()
+    | x.extend([a, b]) | x.__setitem__(a, b) | x.__delitem__(slice(a, b)) | x.__setitem__(slice(a, b), [b]) | a in x
+    | len(x) | list(reversed(x)) | x.__delitem__(a)"""
+OF_DICT = """x.__setitem__(a, str(b)) | x[a] | x.get(a) | x.pop(a) | x.pop(a, 0) | x.setdefault(a, 'z') | a in x
+    | 'a' in x | x.__delitem__(a) | x.update({a: 'a', b: ''}) | sorted(x.items()) | len(x)"""
+OF_SET = """x.add(str(a)) | x.discard(str(a)) | x.remove(str(a)) | a in x | x & {str(a)} | x - {str(a)} | x <= {str(a)}
+    | x.update([str(a), str(b)]) | len(x) | x.discard(a)"""
+OPERATIONS = {"numbers": (list, OF_LIST), "names": (dict, OF_DICT), "tags": (set, OF_SET)}
 
 
 @pytest.mark.parametrize("field", OPERATIONS)
 def test_a_collection_does_what_that_of_python_does(thing, field):
     def outcome(operation, names):
         try:
-            return eval(operation, names)
+            return eval(operation.strip(), names)
         except (LookupError, ValueError) as failure:
             return type(failure)
 

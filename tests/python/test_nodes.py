@@ -6,10 +6,9 @@ import queue
 import threading
 from datetime import UTC, datetime
 
+import dunlin
 import pytest
 from conftest import eventually
-
-import dunlin
 
 
 class Player(dunlin.Object):

@@ -46,7 +46,8 @@ def test_the_readme_runs_on_two_nodes_and_the_server_joins_them(server, start):
     for _ in range(10):
         ask("POST", f"{url}/pages/home")
     join = json.loads(Path("state/0.slot").read_text())[0]
-    serve = start(PROGRAMS / "dunlin", "serve", "--http=127.0.0.1:0", DUNLIN_JOIN=join, DUNLIN_KEY_FILE="state/cluster.key")
+    command = [PROGRAMS / "dunlin", "serve", "--http=127.0.0.1:0", "--key-file=state/cluster.key"]
+    serve = start(*command, DUNLIN_JOIN=join)
     gateway = serve.stdout.readline().strip().removesuffix("/inspector")
     eventually(lambda: "Page" in json.dumps(ask("GET", f"{gateway}/v1/main")))
     eventually(lambda: ask("GET", f"{gateway}/v1/main/Page/home")["visits"] == 10)

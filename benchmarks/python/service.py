@@ -1,10 +1,9 @@
-"""The service of app.py, with its state in dunlin."""
+"""The service of ../stack/app.py, with its state in dunlin."""
 
+import dunlin
 from fastapi import FastAPI, Response
 from fastapi.responses import JSONResponse
 from pydantic import BaseModel
-
-import dunlin
 
 node = dunlin.Node()
 app = FastAPI(on_startup=[node.astart], on_shutdown=[node.astop])  # Debian's FastAPI has no `lifespan`
