@@ -1,4 +1,4 @@
-"""Shopping carts with Django, in one file. Run: gunicorn carts:application --workers 4"""
+"""Shopping carts with Django, in one file. Run in this folder: gunicorn carts:application --workers 4"""
 
 from datetime import timedelta
 
@@ -8,7 +8,7 @@ from django.core.wsgi import get_wsgi_application
 from django.http import HttpRequest, JsonResponse
 from django.urls import path
 
-node = dunlin.Node(data="state/")  # each worker starts its own, at its first request
+node = dunlin.Node(data="state/")  # gunicorn.conf.py starts it in each worker
 
 
 @node.declare
@@ -20,7 +20,7 @@ class Cart(dunlin.Object):
 def cart(request: HttpRequest, user: str) -> JsonResponse:
     mine = node.open(Cart, user)
     if request.method != "POST":
-        node.reach(request.headers.get("Token", ""))
+        node.reach(request.headers.get("Token"))
         return JsonResponse({"items": dunlin.plain(mine.items)})
     with node.atomic() as change:
         mine.items[request.GET["sku"]] += 1

@@ -19,11 +19,11 @@ from ._errors import (
     TooFewRights,
     UnknownOutcome,
 )
-from ._fields import BoundedCounter, Expiry, List, Map, Set, Text
+from ._fields import BoundedCounter, Expiry, List, Map, Set, Text, plain
 from ._jobs import Job, Queue
 from ._native import Counter
 from ._node import Node
-from ._object import Flag, Indexed, Maximum, Minimum, Object, erase, exists, key, plain
+from ._object import Flag, Indexed, Maximum, Minimum, Object, erase, exists, key
 from ._query import Objects, Query, Row, Rows
 from ._receipt import Atomic, Receipt
 from ._sharded import Sharded, ShardFunction

@@ -6,6 +6,7 @@ import contextvars
 import functools
 import inspect
 import logging
+import queue
 import threading
 from collections.abc import Callable
 from typing import Any, NamedTuple
@@ -23,6 +24,49 @@ class Handler(NamedTuple):
     result: Callable[[Any], bytes] = lambda _: b""
 
 
+class _Pool:
+    """Unlike those of ThreadPoolExecutor, its threads do not keep the program from ending. A job then runs again."""
+
+    def __init__(self) -> None:
+        self._calls: queue.SimpleQueue[tuple[concurrent.futures.Future[Any], Callable[[], object]] | None]
+        self._calls = queue.SimpleQueue()
+        self._idle = threading.Semaphore(0)
+        self._threads = 0
+
+    def submit(self, call: Callable[[], object]) -> concurrent.futures.Future[Any]:
+        if not self._idle.acquire(blocking=False) and self._threads < _THREADS_MAX:
+            threading.Thread(target=self._work, name="dunlin worker", daemon=True).start()
+            self._threads += 1
+        future: concurrent.futures.Future[Any] = concurrent.futures.Future()
+        self._calls.put((future, call))
+        return future
+
+    def close(self) -> None:
+        for _ in range(self._threads):
+            self._calls.put(None)
+
+    def _work(self) -> None:
+        while next_call := self._calls.get():
+            self._run(*next_call)
+            del next_call  # its arguments keep a shard open
+            self._idle.release()
+
+    @staticmethod
+    def _run(future: concurrent.futures.Future[Any], call: Callable[[], object]) -> None:
+        if future.set_running_or_notify_cancel():
+            try:
+                future.set_result(contextvars.Context().run(call))
+            except BaseException as failure:  # noqa: BLE001
+                future.set_exception(failure)
+
+
+async def _without_exit(call: Callable[[], Any]) -> object:
+    try:
+        return await call()
+    except (SystemExit, KeyboardInterrupt) as ending:  # these would end the loop
+        raise RuntimeError(repr(ending)) from ending
+
+
 class Dispatcher:
     """Serves one run of a node. Plain functions run in a pool of threads. Coroutines run on the loop that has started
     the node, or else on the loop of this thread."""
@@ -32,7 +76,7 @@ class Dispatcher:
         self._program_loop = program_loop
         self._handlers: list[Handler] = []
         self._running: dict[int, concurrent.futures.Future[Any]] = {}
-        self._pool = concurrent.futures.ThreadPoolExecutor(_THREADS_MAX, "dunlin")
+        self._pool = _Pool()
         self._loop = asyncio.SelectorEventLoop()
         self._loop.add_reader(self.mailbox.fileno(), self._read)
         threading.Thread(target=self._run, name="dunlin", daemon=True).start()
@@ -42,6 +86,9 @@ class Dispatcher:
         self._handlers.append(handler)
         return len(self._handlers)
 
+    def call_later(self, seconds: float, call: Callable[[], object]) -> None:
+        self._loop.call_soon_threadsafe(self._loop.call_later, seconds, call)
+
     def close(self) -> None:
         self._loop.call_soon_threadsafe(self._loop.stop)
 
@@ -49,7 +96,9 @@ class Dispatcher:
         with asyncio.Runner(loop_factory=lambda: self._loop) as runner:
             runner.get_loop().run_forever()
             self._read()
-        self._pool.shutdown(wait=False, cancel_futures=True)
+        for future in self._running.copy().values():
+            future.cancel()
+        self._pool.close()
 
     def _read(self) -> None:
         for number, *rest in self.mailbox.take():
@@ -63,12 +112,12 @@ class Dispatcher:
     def _begin(self, handler: Handler, serial: int, request: _native.Request, sent: object) -> None:
         future: concurrent.futures.Future[Any]
         try:
-            arguments = handler.arguments(sent)
+            call = functools.partial(handler.function, *handler.arguments(sent))
             if inspect.iscoroutinefunction(handler.function):
                 loop = self._program_loop if self._program_loop and self._program_loop.is_running() else self._loop
-                future = asyncio.run_coroutine_threadsafe(handler.function(*arguments), loop)
+                future = asyncio.run_coroutine_threadsafe(_without_exit(call), loop)
             else:
-                future = self._pool.submit(contextvars.Context().run, handler.function, *arguments)
+                future = self._pool.submit(call)
         except Exception as failure:  # noqa: BLE001
             future = concurrent.futures.Future()
             future.set_exception(failure)

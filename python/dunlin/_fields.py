@@ -1,11 +1,14 @@
 """Fields: collections, texts, bounded counters and expiries. Collections always show the present state."""
 
+import enum
 import operator
 import sys
 from collections.abc import (
+    Callable,
     ItemsView,
     Iterable,
     Iterator,
+    Mapping,
     MutableMapping,
     MutableSequence,
     MutableSet,
@@ -16,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Protocol, Self, SupportsIndex, TypeVar, o
 
 from . import _native
 from ._receipt import Receipt
-from ._values import Codec, Duration, seconds
+from ._values import Codec, Duration, Watched, seconds
 from ._waiting import Steps, twins
 
 T = TypeVar("T")
@@ -85,6 +88,21 @@ class Set(MutableSet[T]):
     def copy(self) -> set[T]:
         return set(self)
 
+    def union(self, *others: Iterable[T]) -> set[T]:
+        return set(self).union(*others)
+
+    def intersection(self, *others: Iterable[object]) -> set[T]:
+        return set(self).intersection(*others)
+
+    def difference(self, *others: Iterable[object]) -> set[T]:
+        return set(self).difference(*others)
+
+    def issubset(self, other: Iterable[object]) -> bool:
+        return set(self).issubset(other)
+
+    def issuperset(self, other: Iterable[object]) -> bool:
+        return all(value in self for value in other)
+
 
 class Map(MutableMapping[K, T]):
     """A missing key of a map of values raises KeyError. In any other map it reads as empty, and a change creates it."""
@@ -132,12 +150,23 @@ class Map(MutableMapping[K, T]):
         return default
 
     def pop(self, key: K, default: Any = _MISSING) -> Any:
-        value = self.get(key, _MISSING)
+        """Returns a plain copy, because the element itself becomes empty."""
+        value = plain(self.get(key, _MISSING))
         if value is not _MISSING:
             self._field.remove(self._codec.to_native(key))
         elif default is _MISSING:
             raise KeyError(key)
         return default if value is _MISSING else value
+
+    def popitem(self) -> tuple[K, Any]:
+        for key in self:
+            if (value := self.pop(key, None)) is not None or self._element.is_value:
+                return key, value
+        raise KeyError("the map is empty")
+
+    def __ior__(self, other: Mapping[K, T]) -> Self:
+        self.update(other)
+        return self
 
     def copy(self) -> dict[K, T]:
         return {key: value for key in self if (value := self.get(key, _MISSING)) is not _MISSING}
@@ -157,7 +186,7 @@ class List(MutableSequence[T]):
 
     __slots__ = ("_element", "_field")
 
-    def __init__(self, field: _native.Field, element: Codec | Access) -> None:
+    def __init__(self, field: _native.Field, element: Watched | Access) -> None:
         self._field = field
         self._element = element
 
@@ -165,7 +194,7 @@ class List(MutableSequence[T]):
         return self._field.size()
 
     def __iter__(self) -> Iterator[T]:
-        if isinstance(self._element, Codec):
+        if isinstance(self._element, Watched):
             return map(self._element.from_native, self._field.values())
         return map(self._element.read, self._field.fields())
 
@@ -185,15 +214,15 @@ class List(MutableSequence[T]):
     def __getitem__(self, index: int | slice) -> Any:
         if isinstance(index, slice):
             return self.copy()[index]
-        if isinstance(self._element, Codec):
+        if isinstance(self._element, Watched):
             return self._element.from_native(self._field.value_at(_position(index)))
         return self._element.read(self._field.field_at(_position(index)))
 
     def __setitem__(self, index: int | slice, value: Any) -> None:
         if isinstance(index, slice):
             self._field.splice(*_ends(index), tuple(map(self._codec().to_native, value)))
-        elif isinstance(self._element, Codec):
-            self._field.set_at(_position(index), self._element.to_native(value))
+        elif isinstance(self._element, Watched):
+            self._field.set_at(_position(index), self._element.assigned(value))
         else:
             self._element.assign(self._field.field_at(_position(index)), value)
 
@@ -224,7 +253,7 @@ class List(MutableSequence[T]):
 
     def new(self, index: int = sys.maxsize) -> T:
         """Inserts an empty element into a list of fields, and returns it."""
-        if isinstance(self._element, Codec):
+        if isinstance(self._element, Watched):
             raise TypeError("this list holds values; use append() or insert()")
         element: T = self._element.read(self._field.insert_field(_position(index)))
         return element
@@ -237,8 +266,19 @@ class List(MutableSequence[T]):
         for index in range(1, len(self)):
             self.move(index, 0)
 
+    def sort(self, *, key: Callable[[T], Any] | None = None, reverse: bool = False) -> None:
+        values: list[Any] = [key(value) if key else value for value in self]
+        places = list(range(len(values)))
+        for new, element in enumerate(sorted(places, key=values.__getitem__, reverse=reverse)):
+            if (old := places.index(element, new)) != new:
+                self.move(old, new)
+                places.insert(new, places.pop(old))
+
+    def __add__(self, other: list[T]) -> list[T]:
+        return self.copy() + other
+
     def _codec(self) -> Codec:
-        if not isinstance(self._element, Codec):
+        if not isinstance(self._element, Watched):
             raise TypeError("this list holds fields; add one with new(), and remove one with del")
         return self._element
 
@@ -347,3 +387,20 @@ class Expiry:
 
     def never(self) -> None:
         self._field.never()
+
+
+def plain(value: Any) -> Any:
+    """A copy of an object or a field that consists of Python's own types."""
+    if hasattr(type(value), "_forms"):  # an Object
+        return dict(value)
+    if isinstance(value, Map):
+        return {name: plain(element) for name, element in value.items()}
+    if isinstance(value, List):
+        return [plain(element) for element in value]
+    if isinstance(value, Set):
+        return set(value)
+    if isinstance(value, Expiry):
+        return value.deadline
+    if isinstance(value, bool | enum.Enum):
+        return value
+    return next((kind(value) for kind in (int, float, str) if isinstance(value, kind)), value)

@@ -6,7 +6,7 @@ from typing import Any
 
 from . import _native
 from ._fields import BoundedCounter, Text
-from ._values import Codec, require
+from ._values import Codec, Watched, require
 
 
 class Form:
@@ -67,29 +67,9 @@ class ValueForm(Form):
     is_value = True
 
     def __init__(self, name: str, codec: Codec) -> None:
-        self.codec = self._codec = codec
-        self._sum: type | None
-        number = {"int": int, "unsigned": int, "double": float}.get(codec.name) if type(codec) is Codec else None
-        wrap, self._sum = _watched_number(number) if number else (codec.from_native, None)
-        super().__init__(name, lambda field: wrap(field.get()))
+        self.codec = codec
+        self.watched = watched = Watched(codec)
+        super().__init__(name, lambda field: watched.from_native(field.get()))
 
     def assign(self, field: _native.Field, value: Any) -> None:
-        if type(value) is self._sum:
-            raise TypeError("+= and -= on a plain number would lose the additions of others; use a dunlin.Counter")
-        field.set(self._codec.to_native(value))
-
-
-def _watched_number(plain: type) -> tuple[type, type]:
-    """A class for the numbers that one field gives, and one for what += and -= make of them."""
-    members = {
-        "__slots__": (),
-        "__iadd__": lambda self, other: summed(self + other),
-        "__isub__": lambda self, other: summed(self - other),
-        "__reduce__": lambda self: (plain, (plain(self),)),
-    }
-    of_field, of_sum = type(plain.__name__, (plain,), members), type(plain.__name__, (plain,), members)
-
-    def summed(result: object) -> object:
-        return of_sum(result) if type(result) is plain else result
-
-    return of_field, of_sum
+        field.set(self.watched.assigned(value))

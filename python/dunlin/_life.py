@@ -2,6 +2,7 @@
 
 import asyncio
 import atexit
+import multiprocessing
 import os
 import threading
 import time
@@ -16,6 +17,8 @@ from ._waiting import Pause, Steps, wait
 from ._workers import Folder
 
 N = TypeVar("N")
+_CHECK_SLOTS_AFTER = 30
+_LAST = "dunlin, at the end"
 _running: list["Life"] = []
 _inherited: list[object] = []  # a child must not close what it shares with its parent, such as an epoll
 
@@ -104,6 +107,9 @@ class Life:
             raise
         if self._folder:
             self._folder.publish(node.address())
+            self._dispatcher.call_later(_CHECK_SLOTS_AFTER, self._folder.warn_of_empty_slots)
+        if multiprocessing.parent_process() and not any(t.name == _LAST for t in threading.enumerate()):
+            threading.Thread(target=_stop_all_at_the_end, name=_LAST, daemon=False).start()
         self.node = node
         _running.append(self)
 
@@ -147,6 +153,14 @@ def _stop_all() -> None:
             wait(life.stop())
         except Error as failure:
             log.error("the node could not save everything: %s", failure)
+
+
+def _stop_all_at_the_end() -> None:
+    """A child of multiprocessing may end without atexit, but it waits for its threads."""
+    threading.main_thread().join()
+    while others := [t for t in threading.enumerate() if t.is_alive() and not t.daemon and t.name != _LAST]:
+        others[0].join()
+    _stop_all()
 
 
 def _forget_all() -> None:

@@ -53,7 +53,7 @@ class Node(Space, Decisions):
         texts = {option: text for option, value in given.items() if (text := _text_of(option, value))}
         counts = {"memory": memory, "node_memory": node_memory, "log_budget": log_budget, "voters": voters}
         amounts = {"save_delay": save_delay, "sync_deadline": sync_deadline, **counts}
-        numbers = {option: float(seconds(value)) for option, value in amounts.items() if value is not None}
+        numbers = {option: _number_of(option, value) for option, value in amounts.items() if value is not None}
         if workers is not None and workers < 0:
             raise error("bad_option", f"workers={workers}: it is 0 or more")
         self._life = Life(texts, numbers, workers)
@@ -163,4 +163,13 @@ class Node(Space, Decisions):
 
 
 def _text_of(option: str, value: str | os.PathLike[str] | None) -> str:
+    if not isinstance(value, str | os.PathLike | None):
+        raise error("bad_option", f"{option}={value!r}: pass a string")
     return os.environ.get(f"DUNLIN_{option.upper()}", "") if value is None else os.fspath(value)
+
+
+def _number_of(option: str, value: Duration) -> float:
+    try:
+        return float(seconds(value))
+    except TypeError:
+        raise error("bad_option", f"{option}={value!r}: pass a number") from None

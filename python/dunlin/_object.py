@@ -1,13 +1,13 @@
 """Objects: turns the annotations of a class into a type of dunlin."""
 
-import enum
+import reprlib
 import typing
 from collections.abc import Iterator
 from typing import Annotated, Any, ClassVar, Self, TypeAlias, TypeVar
 
 from . import _native
 from ._errors import error
-from ._fields import BoundedCounter, Expiry, List, Map, Set, Text
+from ._fields import BoundedCounter, Expiry, List, Map, Set, Text, plain
 from ._forms import BoundedCounterForm, CounterForm, Form, TextForm, ValueForm
 from ._values import codec_of
 
@@ -34,7 +34,10 @@ class _Member:
         return self if instance is None else self.form.read(instance._field.member(self.name))
 
     def __set__(self, instance: "Object", value: object) -> None:
-        self.form.assign(instance._field.member(self.name), value)
+        try:
+            self.form.assign(instance._field.member(self.name), value)
+        except (TypeError, OverflowError) as problem:
+            raise type(problem)(f"{type(instance).__name__}.{self.name} = {reprlib.repr(value)}: {problem}") from None
 
     def __delete__(self, instance: "Object") -> None:
         instance._field.member(self.name).erase()
@@ -156,7 +159,7 @@ def _merging_form(hint: Any, structs: dict[str, _native.Type]) -> Form | None:
         return Form(f"map<{key.name}, {child.name}>", lambda field: Map(field, key, child), "use update() or clear()")
     if origin is List:
         child = _form_of(arguments[0], structs)
-        element = child.codec if child.codec and child.name == child.codec.name else child
+        element = child.watched if isinstance(child, ValueForm) and child.name == child.watched.name else child
         return Form(f"list<{child.name}>", lambda field: List(field, element), "use extend() or clear()")
     if isinstance(hint, type) and issubclass(hint, Object):
         structs[hint._name] = type_of(hint)
@@ -177,20 +180,3 @@ def exists(of: Object) -> bool:
 def erase(of: Object) -> None:
     """Empties all fields. Changes that this node has not seen yet stay."""
     of._field.erase()
-
-
-def plain(value: Any) -> Any:
-    """A copy of an object or a field that consists of Python's own types."""
-    if isinstance(value, Object):
-        return dict(value)
-    if isinstance(value, Map):
-        return {name: plain(element) for name, element in value.items()}
-    if isinstance(value, List):
-        return [plain(element) for element in value]
-    if isinstance(value, Set):
-        return set(value)
-    if isinstance(value, Expiry):
-        return value.deadline
-    if isinstance(value, bool | enum.Enum):
-        return value
-    return next((kind(value) for kind in (int, float, str) if isinstance(value, kind)), value)

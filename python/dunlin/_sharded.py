@@ -9,7 +9,7 @@ from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar, overload
 from . import _native
 from ._dispatcher import Dispatcher, Handler
 from ._errors import error
-from ._life import Life, Part
+from ._life import Life, Part, running_loop
 from ._object import Object, type_of
 from ._query import Objects
 from ._space import Space
@@ -42,6 +42,7 @@ class ShardFunction(Generic[P, R]):
     def __init__(self, part: Part[_native.Sharded], function: Callable[..., Any]) -> None:
         self._part = part
         self._name = function.__name__
+        self._is_async = inspect.iscoroutinefunction(function)
         self._timeout: float = 10
         parameters = list(inspect.signature(function).parameters.values())[1:]
         self._signature = inspect.Signature(parameters)
@@ -65,6 +66,8 @@ class ShardFunction(Generic[P, R]):
         part.life.set_up(setup)
 
     def __call__(self, *arguments: P.args, **named: P.kwargs) -> R:
+        if self._is_async and running_loop():
+            raise error("bad_call", f"this would block the loop that must run it; use await {self._name}.acall(...)")
         return wait(self._call(*arguments, **named))
 
     async def acall(self, *arguments: P.args, **named: P.kwargs) -> R:

@@ -66,9 +66,9 @@ class Space:
             return Watch(_native.watch_object(what._field, saved), Change._make)
         return Watch(self._now().watch(type_of(what), saved), Change._make)
 
-    def _reach(self, token: str, timeout: Duration = 5) -> Steps[None]:
+    def _reach(self, token: str | None, timeout: Duration = 5) -> Steps[None]:
         """Waits until the changes of a receipt's token have arrived here."""
-        yield (yield from self._get()).reach(token, seconds(timeout))
+        yield (yield from self._get()).reach(token or "", seconds(timeout))
 
     def _ready(self) -> Steps[None]:
         """Waits until the disk has caught up, after an Overloaded."""

@@ -4,6 +4,7 @@ import dataclasses
 import enum
 import types
 import typing
+from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from typing import Annotated, Any, TypeAlias
 
@@ -16,7 +17,11 @@ Duration: TypeAlias = float | timedelta
 
 
 def seconds(duration: Duration) -> float:
-    return duration.total_seconds() if isinstance(duration, timedelta) else duration
+    if isinstance(duration, timedelta):
+        return duration.total_seconds()
+    if not isinstance(duration, int | float):
+        raise TypeError(f"{duration!r} is no time span; pass seconds or a timedelta")
+    return duration
 
 
 def require(value: object, kind: type) -> None:
@@ -89,14 +94,17 @@ class _Time(Codec):
         require(value, datetime)
         if value.utcoffset() is None:
             raise ValueError(f"{value} has no time zone; give it one, as in datetime.now(UTC)")
-        return (value - _EPOCH) // _MICROSECOND * 1000
+        nanoseconds = (value - _EPOCH) // _MICROSECOND * 1000
+        if abs(nanoseconds) >= 2**63:
+            raise ValueError(f"{value} is out of range; times go from the year 1678 to 2261")
+        return nanoseconds
 
     def from_native(self, native: int) -> datetime:
         return _EPOCH + native // 1000 * _MICROSECOND
 
 
 class _Enum(Codec):
-    """A value that only a newer program knows stays a plain number or string."""
+    """A value that only a newer program knows stays a plain number or string. An empty field has the first member."""
 
     def __init__(self, of: type[enum.Enum], plain: Codec) -> None:
         super().__init__(plain.name, plain.kind)
@@ -109,7 +117,7 @@ class _Enum(Codec):
         try:
             return self.of(native)
         except ValueError:
-            return native
+            return native or next(iter(self.of))
 
 
 class _Optional(Codec):
@@ -173,6 +181,45 @@ class _Struct(Codec):
             if name in self.members:
                 found[name] = self.members[name].decode(data, kind)
         return self.of(**found)
+
+
+def _number_class(plain: type, summed: Callable[[object], object]) -> type:
+    members = {
+        "__slots__": (),
+        "__iadd__": lambda self, other: summed(self + other),
+        "__isub__": lambda self, other: summed(self - other),
+        "__reduce__": lambda self: (plain, (plain(self),)),
+    }
+    return type(plain.__name__, (plain,), members)
+
+
+class Watched(Codec):
+    """Gives numbers whose class shows whether += or -= has made them, so that their field can refuse them."""
+
+    def __init__(self, of: Codec) -> None:
+        super().__init__(of.name, of.kind)
+        self._of = of
+        kinds: tuple[type, ...] = (int, float) if of.kind in "iuda" else ()
+        self._read = {plain: _number_class(plain, self._summed) for plain in kinds}
+        self._sums = {plain: _number_class(plain, self._summed) for plain in kinds}
+
+    def _summed(self, result: object) -> object:
+        marked = self._sums.get(type(result))
+        return marked(result) if marked else result
+
+    def to_native(self, value: object) -> Any:
+        return self._of.to_native(value)
+
+    def from_native(self, native: object) -> Any:
+        value = self._of.from_native(native)
+        marked = self._read.get(type(value))
+        return marked(value) if marked else value
+
+    def assigned(self, value: object) -> Any:
+        """`to_native` for a value that replaces another."""
+        if type(value) in self._sums.values():
+            raise TypeError("+= and -= on a plain number would lose the additions of others; use a dunlin.Counter")
+        return self._of.to_native(value)
 
 
 def codec_of(annotation: Any, outer: tuple[object, ...] = ()) -> Codec:

@@ -6,6 +6,7 @@
     cluster.key          keeps other users of the machine out, if the nodes link to nobody else
 """
 
+import contextlib
 import fcntl
 import itertools
 import json
@@ -105,7 +106,8 @@ class Folder:
         self._path.mkdir(parents=True, exist_ok=True)
         self._starting = _open_private(self._path / "folder")
         if _try_lock(self._starting):
-            number, holders = self._survey()
+            free, holders = self._survey()
+            number = min(free, default=None)
             if self._workers == 0:
                 return self._options(texts, None, holders)
             if number is None and self._may_grow(holders, waited):
@@ -137,8 +139,18 @@ class Folder:
                 file.close()
         self._slot = self._starting = None
 
-    def _survey(self) -> tuple[int | None, list[_Holder]]:
-        """The first free slot, and who has the others."""
+    def warn_of_empty_slots(self) -> None:
+        with contextlib.suppress(OSError), _open_private(self._path / "folder") as folder:
+            if _try_lock(folder) and (free := self._survey()[0]):
+                log.warning(
+                    "the slots %s of '%s' have no worker, which can stop decisions and jobs; start the node in each "
+                    "worker, or remove them: see 'Several workers' in docs/python.md",
+                    free,
+                    self._path,
+                )
+
+    def _survey(self) -> tuple[list[int], list[_Holder]]:
+        """The free slots, and who has the others."""
         free, holders = [], []
         for number in itertools.takewhile(lambda n: (self._path / f"{n}.slot").exists(), itertools.count()):
             with _open_private(self._path / f"{number}.slot") as file:
@@ -146,7 +158,7 @@ class Folder:
                     free.append(number)
                 else:
                     holders.append(_Holder(*json.loads(file.read() or '["", 0, 0, 0]')))
-        return min(free, default=None), holders
+        return free, holders
 
     def _may_grow(self, holders: list[_Holder], waited: float) -> bool:
         """A server that reloads starts new workers before the old ones end. Their slots would stay empty for good."""

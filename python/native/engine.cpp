@@ -158,14 +158,15 @@ void engine::lock() {
 
 /// The thread of the atomic needs the GIL to end it.
 void engine::wait_for_atomic() {
-    auto const until = std::chrono::steady_clock::now() + 30s;
+    auto const until = std::chrono::steady_clock::now() + 10s;
     while (atomic_) {
         if (std::chrono::steady_clock::now() > until)
             throw boost::system::system_error(reworded(
-                node_errc::timed_out, "another thread has been inside an atomic for 30 s; do not wait in an atomic"));
+                node_errc::timed_out, "another thread has been inside an atomic for 10 s; do not wait in an atomic"));
         auto* const state = PyEval_SaveThread();
         if (mutex_.try_lock_for(100ms)) mutex_.unlock();
         take_gil_back(state);
+        if (PyErr_CheckSignals() < 0) throw nb::python_error();
     }
 }
 

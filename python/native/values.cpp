@@ -142,7 +142,7 @@ std::int64_t take_difference(nb::handle count, std::uint64_t field) {
     auto const note = count_notes.find(count.ptr());
     if (note == count_notes.end() || note->second.field != field || !note->second.difference)
         throw nb::type_error(
-            "assigning to a Counter would lose the additions of others; use += or -=, or del to reset it");
+            "a Counter changes only by += and -= with an int, or by del; assigning would lose the additions of others");
     return *std::exchange(note->second.difference, std::nullopt);
 }
 

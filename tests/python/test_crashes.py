@@ -83,6 +83,37 @@ def test_modules_can_be_loaded_again():
     assert printed.split() == ["1", "True", "2"]
 
 
+def test_a_child_of_multiprocessing_saves_at_its_end():
+    printed = run_script("""
+        import multiprocessing
+        def add():
+            dunlin.Node(data="state", save_delay=10).open(Page, "home").visits += 1
+        child = multiprocessing.get_context("fork").Process(target=add)
+        child.start()
+        child.join()
+        print(dunlin.Node(data="state").open(Page, "home").visits)
+    """)
+    assert printed == "1"
+
+
+def test_jobs_that_exit_or_hang_stop_neither_others_nor_the_end():
+    printed = run_script("""
+        import logging, sys, threading
+        logging.disable()
+        node, has_run, hangs = dunlin.Node(), threading.Event(), threading.Event()
+        @node.queue("a").work(pauses=(0.001, 0.001))
+        async def leave(job):
+            has_run.set() if job.attempt == 2 else sys.exit()
+        @node.every("b", 1)
+        def hang():
+            hangs.set()
+            threading.Event().wait()
+        node.queue("a").push("")
+        print(has_run.wait(60) and hangs.wait(60))
+    """)
+    assert printed == "True"
+
+
 def test_a_signal_ends_a_wait():
     printed = run_script("""
         import signal

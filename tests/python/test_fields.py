@@ -41,6 +41,7 @@ class Thing(dunlin.Object):
     colour: Colour
     home: Place
     note: str | None
+    age: int | None
     best: dunlin.Maximum[int]
     done: dunlin.Flag
     tags: Set[str]
@@ -137,6 +138,23 @@ def test_a_wrong_assignment_raises_and_changes_nothing(thing, statement):
     assert not dunlin.exists(thing)
 
 
+def test_adding_to_a_plain_number_raises_wherever_it_is(thing):
+    thing.age = 1
+    thing.numbers.append(1)
+    with pytest.raises(TypeError, match="Thing.age = 2.*Counter"):
+        thing.age += 1
+    with pytest.raises(TypeError, match="Counter"):
+        thing.numbers[0] += 1
+    assert (thing.age, thing.numbers) == (1, [1])
+
+
+def test_pop_returns_what_the_element_had(thing):
+    thing.lines["a"].count += 3
+    thing.groups["a"].add(1)
+    assert (thing.lines.pop("a"), thing.groups.popitem()) == ({"sku": "", "count": 3}, ("a", {1}))
+    assert not dunlin.exists(thing)
+
+
 def test_other_mistakes_have_fitting_errors(node, thing):
     with pytest.raises(AttributeError):
         thing.titel = "a"
@@ -167,11 +185,11 @@ def test_a_maximum_keeps_the_greatest(thing):
 
 OF_LIST = """x.append(a) | x.insert(a, b) | x.pop(a) | x.pop() | x.remove(a) | x[a] | x[a:b] | x.index(a) | x.reverse()
     | x.extend([a, b]) | x.__setitem__(a, b) | x.__delitem__(slice(a, b)) | x.__setitem__(slice(a, b), [b]) | a in x
-    | len(x) | list(reversed(x)) | x.__delitem__(a)"""
+    | len(x) | list(reversed(x)) | x.__delitem__(a) | x.sort(key=abs, reverse=a > 0) | x + [a]"""
 OF_DICT = """x.__setitem__(a, str(b)) | x[a] | x.get(a) | x.pop(a) | x.pop(a, 0) | x.setdefault(a, 'z') | a in x
     | 'a' in x | x.__delitem__(a) | x.update({a: 'a', b: ''}) | sorted(x.items()) | len(x)"""
 OF_SET = """x.add(str(a)) | x.discard(str(a)) | x.remove(str(a)) | a in x | x & {str(a)} | x - {str(a)} | x <= {str(a)}
-    | x.update([str(a), str(b)]) | len(x) | x.discard(a)"""
+    | x.update([str(a), str(b)]) | len(x) | x.discard(a) | x.union([a]) | x.difference([str(a)]) | x.issuperset([a])"""
 OPERATIONS = {"numbers": (list, OF_LIST), "names": (dict, OF_DICT), "tags": (set, OF_SET)}
 
 

@@ -230,3 +230,11 @@ def test_workers_of_one_folder_link_and_count_as_one_disk():
             assert worker.open(Player, "ada").score == 1
         with pytest.raises(dunlin.TimedOut):
             receipt.copies(2, timeout=0.5)
+
+
+def test_a_slot_without_a_worker_causes_a_warning(caplog, monkeypatch):
+    with dunlin.Node(data="state"), dunlin.Node(data="state"):
+        pass
+    monkeypatch.setattr("dunlin._life._CHECK_SLOTS_AFTER", 0)
+    with dunlin.Node(data="state"):
+        eventually(lambda: "the slots [1] of" in caplog.text)

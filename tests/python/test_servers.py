@@ -87,7 +87,9 @@ def test_fastapi_under_uvicorn(server):
 
 
 def test_django_under_gunicorn(server):
-    process, url = server("gunicorn", "carts:application", "--workers", "3", "--preload")
+    hooks = TOP / "examples/python/gunicorn.conf.py"
+    process, url = server("gunicorn", "carts:application", "--workers", "3", "--preload", "--config", hooks)
+    eventually(lambda: len(workers()) == 3)
     cart = f"{url}/carts/ada"
     survive_a_kill_and_a_reload(
         process, lambda: ask("POST", f"{cart}?sku=nail"), lambda t: ask("GET", cart, token=t)["items"]["nail"]
