@@ -140,8 +140,9 @@ public:
         if (!has_space_)
             throw std::runtime_error("there is no space '" + space_ + "'; `dunlin status` lists the spaces");
         if (!has_type_)
-            throw std::runtime_error("no object of the type '" + type_ +
-                                     "' was ever written; `dunlin ls` lists the types");
+            throw std::runtime_error(
+                "no object of the type '" + type_ +
+                "' was ever written in this space; `dunlin ls` lists the types, and --space names another space");
         if (!out_.flush()) write("");
         return written_;
     }

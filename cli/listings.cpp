@@ -42,7 +42,8 @@ usage read_usage(call const& c, std::size_t largest_max) {
             all.types[type].objects += sum.at("objects").to_number<std::uint64_t>();
             all.types[type].bytes += bytes_in(sum);
         }
-        std::ranges::copy(step.at("largest").as_array(), std::back_inserter(all.largest));
+        std::ranges::copy_if(step.at("largest").as_array(), std::back_inserter(all.largest),
+                             [](json::value const& o) { return o.at("type") != "dunlin.copies"; }); // one in each shard
         std::ranges::stable_sort(all.largest, std::greater(), bytes_in);
         all.largest.resize(std::min(all.largest.size(), largest_max));
         after = step.at("next");

@@ -190,12 +190,14 @@ int restore(call const& c) {
     }
     std::cerr << "Restored the backup of " << time_text(head.made)
               << ". Start a node with DUNLIN_DATA=" << shown_text(target)
-              << (is_new_cluster ? ", and without DUNLIN_JOIN. Then let the other nodes join it, with empty folders.\n"
-                                   "Its jobs are paused until `dunlin jobs start`.\n"
+              << (is_new_cluster ? ", and without DUNLIN_JOIN.\n"
                                  : ". It is a new member. If it replaces one, `dunlin remove` that.\n");
     if (files.size() > 1)
         std::cerr << "The shards are in " << files.size() << " files, up to " << shown_text(files.back().second)
-                  << ". Give each, with its .identity, to one of the nodes that join.\n";
+                  << ". Let one node join with each. Move each file together with its .identity.\n";
+    if (is_new_cluster)
+        std::cerr << "Then let the other nodes join, with empty folders.\n"
+                     "Jobs are paused until `dunlin jobs start`.\n";
     if (!c.wants_json) return 0;
     return print_json(boost::json::object{{"file", json_name(target)},
                                           {"files", targets},

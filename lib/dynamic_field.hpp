@@ -45,6 +45,7 @@ private:
     std::string bytes_;
 };
 
+// NOLINTNEXTLINE(cppcoreguidelines-slicing): the assignment of pinned takes a value
 class dynamic_field : private pinned {
 public:
     dynamic_field() = default;

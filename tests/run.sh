@@ -11,12 +11,14 @@ built() { prepare "$@" || fail "Some targets of build/$1 could not be built."; }
 
 # tested TEST-PRESET BUILD TARGETS...: the tests of one preset, see CMakePresets.json.
 tested() {
-    local tests=$1 log=$logs/$1.log launcher=()
+    local tests=$1 log=$logs/$1.log launcher=() at_once=$jobs
     shift
     built "$@"
     # ThreadSanitizer of g++ 12 needs the addresses of a kernel with fewer random bits.
     if [ "$1" = tsan ] && setarch -R true 2>/dev/null; then launcher=(setarch -R); fi
-    ${launcher[@]+"${launcher[@]}"} ctest --preset "$tests" -j "$jobs" 2>&1 </dev/null | tee "$log" | without_passed || true
+    # Many quick tests wait for the system, and none depends on timing.
+    if [[ $tests = quick || $tests = asan_layers ]]; then at_once=$((jobs + jobs / 2)); fi
+    ${launcher[@]+"${launcher[@]}"} ctest --preset "$tests" -j "$at_once" 2>&1 </dev/null | tee "$log" | without_passed || true
     count "$log" "build/$1/Testing/Temporary/LastTest.log"
 }
 

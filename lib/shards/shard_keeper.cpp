@@ -90,7 +90,7 @@ bool shard_keeper::check_count() {
     if (!count || count == options_.shards()) return true;
     refusal_ =
         reworded(node_errc::bad_option, "the sharded space '" + printable(name_) + "' has " + std::to_string(count) +
-                                            " shards, and that cannot change; set this number in shard_options");
+                                            " shards, and that cannot change; give every node this number");
     node_.alarm({alarm_kind::setting, refusal_.message(), severity::error});
     for (auto& s : shards_) answer_visitors(s);
     return false;

@@ -47,6 +47,8 @@ space_figures space_body::figures() {
     f.lag_of_others = {counts.made, counts.first_stamp};
     if (!gossip_.has_machine()) return f;
     for (auto& [node, peer] : machine().confirmed().peers()) {
+        bool const is_listed = !context_.setup.has_own_members || context_.cluster.members.contains(node);
+        if (context_.cluster.is_known && !is_listed && !machine().is_linked(node)) continue; // it has dropped the space
         // In a larger cluster, a peer confirms an entry promptly only to its author.
         bool const reports_little = !machine().hears_all_heads() && machine().is_linked(node);
         f.lags[node] = lag_of(node, peer, known(), log_.entries(), reports_little ? &context_.setup.node : nullptr);

@@ -265,6 +265,16 @@ TEST(shard_leaving, a_copy_is_a_shard_from_the_moment_of_its_opening) {
     EXPECT_TRUE(spaces.at(the_shard)->context().setup.is_shard);
 }
 
+TEST(shard_leaving, leaves_no_lag_behind) {
+    one_shard c(2, seed(1), 1);
+    auto const heir = c.ranked[1];
+    c.at.at(c.ranked[0]).players.drain();
+    ASSERT_RESTS(c);
+    c.points(heir, "a", 1);
+    c.advance(5s);
+    EXPECT_EQ(c.node(heir).stats().peers.at(0).lag_changes, 0u);
+}
+
 TEST(shard_leaving, forgets_the_answer_of_a_node_to_which_it_has_given_way) {
     using namespace matches;
     cluster c(4, seed(12));

@@ -353,9 +353,9 @@ public:
             c_.advance(std::chrono::milliseconds(draw_.below(draw_.happens(0.5) ? 400 : 4000)));
             if (auto const i = draw_.below(c_.size()); c_.running(i)) strike(i);
         }
-        is_calm_ = true;
         recover();
-        c_.advance(5s);
+        c_.advance(5s); // with some seeds, no write could be confirmed before
+        is_calm_ = true;
         for (std::size_t i = 0; i < c_.size(); ++i) c_.at.at(i).players.drain(false);
         c_.advance(15s);
         ASSERT_RESTS(c_);
