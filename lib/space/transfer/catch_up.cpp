@@ -28,6 +28,7 @@ void catch_up::read_log(std::uint64_t request, id_vector const& have, std::size_
     auto& known = log_.known();
     std::uint64_t lacking = 0;
     for (std::uint32_t s = 0; s < known.size(); ++s) lacking += known[s].number;
+    auto const half = lacking / 2;
     for (auto& h : have) lacking -= std::min(lacking, std::min(h.number, known.of(h.writer).number));
     auto& table = known.table();
     // `have` does not list closed runs. But a peer that asks for entries has all entries of these runs, so add them.
@@ -35,7 +36,7 @@ void catch_up::read_log(std::uint64_t request, id_vector const& have, std::size_
     for (std::uint32_t s = 0; known.closed().closing() && s < table.size(); ++s)
         if (known.is_closed(s)) all.push_back({table.id(s), dot::number_max});
     // A new holder takes many shards, so what it gets needlessly adds up, even if each log is short.
-    bool const is_strict = context_.setup.is_shard && have.empty();
+    bool const is_strict = context_.setup.is_shard && lacking > half;
     collect_log(all, budget_bytes, [this, request, lacking, is_strict](log_range&& range) {
         auto shared = std::make_shared<log_range>(std::move(range));
         auto answer = [this, request, shared](bool state_is_less) {
@@ -49,7 +50,7 @@ void catch_up::read_log(std::uint64_t request, id_vector const& have, std::size_
             read.count += double(s.count);
             read.bytes += double(s.size());
         }
-        if ((!shared->more && !is_strict) || !read.count) return answer(false);
+        if (!shared->more || !read.count) return answer(false);
         weigh_state({double(lacking), read.bytes / read.count * double(lacking)}, is_strict, answer);
     });
 }
