@@ -41,6 +41,7 @@ bool run_closer::may_step() const {
 }
 
 void run_closer::cluster_is(cluster_view view_of_roster) {
+    if (view_of_roster.disks != context_.cluster.disks) context_.post([this] { context_.observer().copies_changed(); });
     context_.cluster = std::move(view_of_roster);
     due_ = {};
     if (object_) promised_ = closing::promised(view(), agreement());

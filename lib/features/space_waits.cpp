@@ -135,6 +135,7 @@ std::size_t space_waits::copies_of(dot change) const {
     if (!gossip_.has_machine()) return is_here;
     if (context_.cluster.disks.empty()) return gossip_.machine().copies(writer, change.number()) + is_here;
     auto holders = gossip_.machine().holders(writer, change.number());
+    std::erase_if(holders, [&](node_id const& n) { return !context_.cluster.disks.contains(n); });
     if (is_here) holders.push_back(context_.setup.node);
     return context_.cluster.disks_of(holders);
 }

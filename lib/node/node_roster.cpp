@@ -338,6 +338,10 @@ void node_links::tell_cluster() {
     name_older_nodes(view);
     view.disks = disks_;
     if (!node_.settings().disk().empty()) view.disks[node_.id()] = node_.settings().disk();
+    if (!view.disks.empty()) { // then a node that is not listed counts as no copy: its disk is not known yet
+        view.disks.try_emplace(node_.id(), hex_of(node_.id()));
+        for (auto const& n : members_) view.disks.try_emplace(n, hex_of(n));
+    }
     for (auto& p : roster_)
         if (p.addresses.empty()) view.without_address.insert(p.node);
     if (whole_) name_nodes(view);

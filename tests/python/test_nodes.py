@@ -220,7 +220,8 @@ def test_a_node_that_cannot_start_says_why_and_frees_its_slot(pair):
         assert again.status()
 
 
-def test_workers_of_one_folder_link_and_count_as_one_disk():
+@pytest.mark.parametrize("attempt", range(8))  # the guest may hear of a copy before it knows the disk
+def test_workers_of_one_folder_link_and_count_as_one_disk(attempt):
     with dunlin.Node(data="state") as a, dunlin.Node(data="state") as b, dunlin.Node(data="state", workers=0) as guest:
         guest.open(Player, "ada").score += 1
         receipt = guest.receipt()
@@ -229,7 +230,7 @@ def test_workers_of_one_folder_link_and_count_as_one_disk():
             worker.reach(receipt.token)
             assert worker.open(Player, "ada").score == 1
         with pytest.raises(dunlin.TimedOut):
-            receipt.copies(2, timeout=0.5)
+            receipt.copies(2, timeout=0.15)
 
 
 def test_a_slot_without_a_worker_causes_a_warning(caplog, monkeypatch):

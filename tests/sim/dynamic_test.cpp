@@ -200,6 +200,17 @@ TEST(shared_disk, counts_as_one_copy_and_has_one_vote) {
     EXPECT_EQ(copies(2), node_errc::timed_out);
 }
 
+TEST(shared_disk, counts_once_also_before_the_roster_names_it) {
+    cluster c(2, seed(4), [](std::size_t, dunlin::options& o) { o.disk("one"); });
+    c.crash(0);
+    c.advance(5s);
+    c.restart(0);
+    auto const p = c.run(1, [](dunlin::node& n) { return n.open<player>("a", use_awaitable); });
+    auto const change = c.node(1).atomic([&] { p->score += 1; });
+    EXPECT_EQ(call<bool>(c, 1, [&](dunlin::node&, auto done) { change.copies(2, 5s, done); }).first,
+              node_errc::timed_out);
+}
+
 TEST(all_spaces, holds_what_other_nodes_hold_but_no_shards) {
     cluster c(2, seed(3), [](std::size_t i, dunlin::options& o) { o.all_spaces(i == 1); });
     for (auto const* const name : {"room", "room#7"}) c.node(0).space(name);
