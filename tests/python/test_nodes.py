@@ -62,6 +62,19 @@ def test_an_await_undoes_an_atomic_and_other_tasks_go_on(node):
     assert (type(failure), result, ada.score) == (dunlin.BadCall, None, 1)
 
 
+def test_an_await_undoes_an_atomic_even_if_no_other_task_uses_the_node(node):
+    ada = node.open(Player, "ada")
+
+    async def wrong():
+        with node.atomic():
+            ada.score += 100
+            await asyncio.sleep(0)
+
+    with pytest.raises(dunlin.BadCall, match="awaited"):
+        asyncio.run(wrong())
+    assert ada.score == 0
+
+
 def test_threads_lose_no_addition_and_see_no_half_atomic(node):
     ada, bob = node.open(Player, "ada"), node.open(Player, "bob")
     total, halves = node.open(Player, "total"), []
