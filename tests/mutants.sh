@@ -284,10 +284,11 @@ shards    shard_keeps_removed_holders            sim_tests   shard_founding.is_r
 shards    shard_is_never_refounded               sim_tests   shard_founding.is_repeated*
 shards    shard_is_published_before_the_disk     sim_tests   shard_taking.ends_only*
 shards    shard_saves_only_a_new_mark            sim_tests   shard_taking.waits_for_the_disk*
-shards    shard_is_not_marked_again              sim_tests   shard_taking.succeeds_although*
+shards    shard_is_not_marked_again              sim_tests   shard_taking.is_not_repeated*
+shards    shard_erases_unlisted_marks            sim_tests   shard_taking.erases_only*
 shards    shard_is_whole_before_it_is_level      sim_tests   shard_taking.does_not_end*
 shards    shard_trusts_any_peer                  sim_tests   shard_taking.does_not_end*
-shards    shard_trusts_an_old_mark_of_a_peer     sim_tests   shard_taking.does_not_end*
+shards    shard_trusts_the_mark_of_a_peer        sim_tests   shard_taking.does_not_end*
 shards    shard_trusts_its_old_mark              sim_tests   shard_taking.does_not_end*
 shards    shard_stays_unlisted                   sim_tests   shard_taking.begins_a_new_stay*
 decide    round_counts_before_catching_up        net_tests   rounds.*

@@ -183,9 +183,7 @@ void shard_keeper::step(shard& s) {
     } else if (stays || !obstacle.empty()) {
         if (s.at == stage::leaving) s.at = stage::taking;
         s.waits_for = s.at == stage::taking ? "the data of a holder" : obstacle;
-        // A node that did not know of our stay may have erased our mark, and those that take the shard need it.
-        bool const is_being_taken = node_.links()->directory().holders(s.space).size() > s.holders.size();
-        if (s.at == stage::taking || is_being_taken) probe(s);
+        if (s.at == stage::taking || s.marked_stay != own_stay(s)) probe(s);
     } else if (s.at == stage::leaving) {
         s.waits_for = "running calls";
         if (!s.calls) drop(s);
@@ -203,13 +201,21 @@ std::string shard_keeper::obstacle_to_leaving(shard const& s) const {
     return {};
 }
 
-void shard_keeper::probe(shard& s) {
-    auto& directory = node_.links()->directory();
+/// 0 while the directory does not list it.
+std::uint64_t shard_keeper::own_stay(shard const& s) const {
+    auto const& directory = node_.links()->directory();
     auto const& stays = directory.holders(s.space);
-    if (s.is_probing || now() < s.next_step || directory.is_pending(s.space) || !stays.contains(node_.id())) return;
+    auto const own = stays.find(node_.id());
+    return own == stays.end() || directory.is_pending(s.space) ? 0 : own->second;
+}
+
+void shard_keeper::probe(shard& s) {
+    auto const stay = own_stay(s);
+    if (s.is_probing || now() < s.next_step || !stay) return;
     s.is_probing = true;
-    auto const take_result = while_alive(weak_from_this(), [this, &s](probe_result const& found) {
+    auto const take_result = while_alive(weak_from_this(), [this, &s, stay](probe_result const& found) {
         if (refusal_) return;
+        if (found.is_whole) s.marked_stay = stay;
         if (!found.is_whole || s.at != stage::taking) return probed(s, found);
         // Otherwise a crash could leave a shard that was founded, but of which nobody has a whole copy.
         node_.when_written(while_alive(weak_from_this(), [this, &s, found](error_code failed) {
@@ -219,8 +225,8 @@ void shard_keeper::probe(shard& s) {
     auto const done = [take_result, to = node_.executor()](probe_result const& found) {
         boost::asio::post(to, [answer = take_result, found]() mutable { answer(found); });
     };
-    boost::asio::post(s.body->executor(), [body = s.body, stays, is_sure = s.at == stage::whole || founds(s), done] {
-        probe_shard(body, stays, is_sure, done);
+    boost::asio::post(s.body->executor(), [body = s.body, stay, is_founder = founds(s), done] {
+        probe_shard(body, stay, is_founder, done);
     });
 }
 
@@ -232,8 +238,7 @@ void shard_keeper::probed(shard& s, probe_result const& found) {
     if (s.at == stage::taking && found.is_whole) {
         s.at = stage::whole;
         boost::asio::post(s.body->executor(), [body = s.body] {
-            body->context().setup.is_whole_shard = true;
-            body->machine().check_rarely();
+            if (!body->stopped()) body->gossip().run([](auto& m, auto& out) { m.become_whole(out); });
         });
     }
     // The refs of a function end with its call.

@@ -79,6 +79,7 @@ private:
         stage at = stage::absent;
         std::shared_ptr<space_body> body; // null while it is absent
         bool is_probing = false, was_probed = false;
+        std::uint64_t marked_stay = 0; // it gets a new stay if the node started with an old file
         std::size_t calls = 0;
         instant next_step{}, visited_until{};
         std::vector<visitor> visitors;
@@ -112,6 +113,7 @@ private:
     void prepare(shard const& s) const;
     void step(shard& s);
     std::string obstacle_to_leaving(shard const& s) const;
+    std::uint64_t own_stay(shard const& s) const;
     void probe(shard& s);
     void probed(shard& s, probe_result const& found);
     void drop(shard& s);

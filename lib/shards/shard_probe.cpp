@@ -11,35 +11,32 @@ bool is_marked(whole_copies const& copies, node_id const& n, std::uint64_t stay)
     return mark && mark->value() == stay;
 }
 
-/// Nodes that have only a part can be level with each other. So one of the peers must be whole in its present stay.
-bool has_caught_up(space_body& shard, whole_copies const& copies, std::map<node_id, std::uint64_t> const& stays) {
-    if (!shard.synced() || !shard.machine().is_level()) return false;
-    return std::ranges::any_of(shard.machine().linked(), [&](node_id const& n) {
-        return stays.contains(n) && is_marked(copies, n, stays.at(n));
-    });
-}
+/// Nodes that have only a part can be level with each other. So one of the peers must be whole.
+bool has_caught_up(space_body& shard) { return shard.machine().has_whole_source() && shard.synced(); }
 
-void mark_as_whole(whole_copies& copies, std::map<node_id, std::uint64_t> const& stays, node_id const& self) {
+/// A node that we do not know as a holder may be a new one, and needs its mark after a crash. So only the marks of
+/// removed nodes are erased.
+void mark_as_whole(space_body& shard, whole_copies& copies, std::uint64_t stay) {
     std::vector<std::string> gone;
-    for (auto const& [name, stay] : copies.stays)
-        if (node_id n; !read_hex(name, n) || !stays.contains(n)) gone.emplace_back(name);
+    for (auto const& [name, mark] : copies.stays)
+        if (node_id n; !read_hex(name, n) || shard.runs().removed().has(n)) gone.emplace_back(name);
     for (auto const& name : gone) copies.stays.erase(name);
-    copies.stays[hex_of(self)] = stays.at(self);
+    copies.stays[hex_of(shard.context().setup.node)] = stay;
+    shard.seal();
 }
 } // namespace
 
-void probe_shard(std::shared_ptr<space_body> const& shard, std::map<node_id, std::uint64_t> stays, bool is_sure,
+void probe_shard(std::shared_ptr<space_body> const& shard, std::uint64_t stay, bool founds,
                  std::function<void(probe_result)> done) {
-    auto const opened = [shard, stays = std::move(stays), is_sure, done](boost::system::error_code failed, object* o) {
+    auto const opened = [shard, stay, founds, done](boost::system::error_code failed, object* o) {
         ref<whole_copies> const copies(shard, o);
         if (failed) return done({});
         auto const& self = shard->context().setup.node;
-        probe_result found{is_marked(*copies, self, stays.at(self)), shard->objects().cache().has_refs()};
+        probe_result found{is_marked(*copies, self, stay), shard->objects().cache().has_refs()};
         try {
-            if (!found.is_whole &&
-                (is_sure || is_marked(*copies, self, restored_stay) || has_caught_up(*shard, *copies, stays))) {
-                mark_as_whole(*copies, stays, self);
-                shard->seal();
+            if (!found.is_whole && (founds || shard->machine().is_whole() || is_marked(*copies, self, restored_stay) ||
+                                    has_caught_up(*shard))) {
+                if (shard->file().exists()) mark_as_whole(*shard, *copies, stay);
                 found.is_whole = true;
             }
         } catch (boost::system::system_error const&) {} // the space takes no changes now, so a later probe marks it

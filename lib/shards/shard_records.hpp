@@ -33,8 +33,9 @@ struct shard_records {
     std::map<node_id, shard_record> of_nodes;
 };
 
-/// In each shard. A holder adds its stay when it has caught up. That change depends on all that it had then. So a copy
-/// that shows the present stay of its node is whole, whatever has happened to the file since.
+/// In each shard. A holder with a file adds its stay when it has caught up. That change depends on all that it had
+/// then. So a copy that shows the present stay of its node is whole, whatever has happened to the file since. A node
+/// reads only its own mark, because what it knows about the stays of others may be old.
 struct whole_copies {
     map<std::string, latest<std::uint64_t>> stays; // by the node id in hex
 };

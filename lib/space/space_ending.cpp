@@ -197,7 +197,7 @@ void space_ending::answer(peer_number from, word::keep const& question) {
     }
     bool const is_sound = state.is(start_stage::done) && state.is(rows_stage::matching) && !space_.file().error() &&
                           !space_.objects().cold().has_unknown();
-    if (context.setup.is_shard && !context.setup.is_whole_shard) return; // it cannot replace a whole copy
+    if (context.setup.is_shard && !space_.machine().is_whole()) return; // it cannot replace a whole copy
     auto& on_disk = space_.file().exists() ? space_.durable() : space_.known().applied();
     if (is_sound && drop_round::has_all(question, space_.known(), on_disk))
         return context.setup.send(from, word::kept{question.ticket});

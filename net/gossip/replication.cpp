@@ -266,7 +266,7 @@ void replication::ask(instant now, chance& random, actions& out) {
     next_told_ = std::size_t(pick); // otherwise all nodes would tell the same peers
     // A peer's first heads are lost if it admits us before we admit it. A wrong digest makes it send them again.
     for (auto& p : peers_)
-        if (!p.heard && !p.congested && !p.apart && bounds_.pull_quiet > bounds_.pull_every)
+        if ((!p.heard || seeks_whole_peer_) && !p.congested && !p.apart && bounds_.pull_quiet > bounds_.pull_every)
             send_digest(p, ~space_.known().digest(), out);
     for (auto& p : peers_) {
         if (p.congested || pick--) continue;

@@ -204,12 +204,14 @@ class replication {
         peer_number number = 0;
         node_id node{};
         bool counted = false, congested = false, synced = false;
+        bool is_whole = false;     // its heads have said so, see become_whole()
         bool heard = false;        // we know all heads of the peer
         bool unknown_more = false; // the peer has entries of a writer that has no slot here
         /// Set if the peer has entries that this node refuses (replica::most_of()). We then do not take its state.
         bool has_refused = false;
         instant withdrawn_since{}; // since when the peer has had entries that we refuse only because of its proposal
         instant catching_until{};  // no pushes to the peer before this time: it is catching up by pulling
+        instant in_a_hurry_until{}; // it has sent `hurry` lately
         instant not_before{};      // no pulls from the peer before this time: it was busy, or its state failed
         // `known`: the entries that the peer has. `offered`: those that we need not announce to it any more.
         // `sent_durable`: those that we have told it are on our disk.
@@ -293,6 +295,7 @@ class replication {
     instant patient_until_{};   // until then, what is missing is expected by a push
     unsigned quiet_rounds_ = 0; // digests since the last news
     bool started_ = false, synced_ = false, wanted_ = false;
+    bool is_whole_ = false, seeks_whole_peer_ = false;
     bool is_refusing_ = false; // see refuse_entries()
     std::uint64_t last_request_ = 0;
     entry_body body_;
@@ -377,12 +380,12 @@ public:
     void offer_all(actions& out);
     /// These nodes have no links to each other. So each of them is told of the entries of the others.
     void relay_between(std::set<node_id> nodes) { relayed_ = std::move(nodes); }
-    /// For a node with many busy spaces, each of which has few peers. Pushes bring nearly all entries there, and the
-    /// usual digests and announcements would cost more than the entries.
-    void check_rarely() {
-        bounds_.pull_every = std::chrono::seconds(8);
-        bounds_.heads_every = std::chrono::seconds(1);
-    }
+    /// For a shard: tells the peers that this copy has all of it. A node has many shards with few peers each. Pushes
+    /// bring nearly all entries there, so from now on digests, announcements and reports of the disk are rare.
+    void become_whole(actions& out);
+    bool is_whole() const { return is_whole_; }
+    /// True if this node is level with its peers, and one of them is whole. While none is, it keeps asking them.
+    bool has_whole_source();
     /// True if each peer announces its new heads to all others.
     bool hears_all_heads() const { return peers_.size() <= bounds_.heads_fanout; }
     /// Asks the next peer for its whole state. Call it when data is missing here, for example after a damaged row.

@@ -41,6 +41,7 @@ void replication::on(peer& p, word::heads& w, instant now, actions& out) {
     if (w.complete) {
         p.known = {};
         p.heard = true;
+        p.is_whole = w.whole;
         p.unknown_more = p.has_refused = false;
         if (p.asked) --p.asked;
         if (p.last_check == peer::check::asked) p.last_check = peer::check::answered;
@@ -149,6 +150,7 @@ void replication::send_heads(peer& p, bool complete, bool reply, actions& out, b
         w.list.resize(wire_bounds::vector_max);
         w.complete = false;
     }
+    w.whole = w.complete && is_whole_;
     auto digest = durable_digest();
     if (complete || answer || digest != p.durable_sent) {
         auto& durable = space_.durable();
@@ -175,6 +177,8 @@ void replication::offer(peer& p, actions& out) {
 void replication::flush_heads(instant now, actions& out) {
     if (heads_due_ == instant{} || now < heads_due_) return;
     heads_due_ = {};
+    if (is_whole_)
+        for (auto& p : peers_) report_durable(p, out);
     if (std::exchange(must_relay_, false))
         for (auto& p : peers_)
             if (relayed_.contains(p.node)) announce(p, out);
@@ -206,6 +210,19 @@ bool replication::announce(peer& p, actions& out) {
 void replication::offer_all(actions& out) {
     for (auto& p : peers_)
         if (!p.congested) send_heads(p, true, false, out);
+}
+
+void replication::become_whole(actions& out) {
+    if (std::exchange(is_whole_, true)) return;
+    seeks_whole_peer_ = false;
+    bounds_.pull_every = std::chrono::seconds(8);
+    bounds_.heads_every = std::chrono::seconds(1);
+    offer_all(out);
+}
+
+bool replication::has_whole_source() {
+    seeks_whole_peer_ = std::ranges::none_of(peers_, [](peer const& p) { return p.is_whole && !p.apart; });
+    return !seeks_whole_peer_ && is_level();
 }
 
 } // namespace dunlin

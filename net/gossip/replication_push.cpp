@@ -59,7 +59,14 @@ void replication::committed(actions& out) {
         }
         shown_own_ = space_.known().of(own_).number;
     }
-    for (auto& p : peers_) report_durable(p, out);
+    // In a shard, a commit seldom has more than one entry. So reports go with the next announcement, unless they are
+    // awaited.
+    for (auto& p : peers_) {
+        if (!is_whole_ || now_ < p.in_a_hurry_until)
+            report_durable(p, out);
+        else if (!p.owed.empty() && heads_due_ == instant{})
+            heads_due_ = now_ + bounds_.heads_every;
+    }
 }
 
 void replication::report_durable(peer& p, actions& out) {
@@ -102,7 +109,9 @@ void replication::hurry(peer& p, actions& out) {
     send(p, word::hurry{entry}, out);
 }
 
-void replication::on(peer& p, word::hurry& w, instant, actions& out) {
+void replication::on(peer& p, word::hurry& w, instant now, actions& out) {
+    constexpr std::chrono::seconds longest_commit{5}; // after that, a report may be a second late
+    p.in_a_hurry_until = now + longest_commit;
     auto& known = space_.known();
     if (!known.covers(w.entry.writer, w.entry.number)) p.awaits = w.entry; // applied() goes on
     if (auto slot = known.table().find(w.entry.writer); slot != writers::none) {

@@ -4,10 +4,18 @@
 // gets a new value. The receiver keeps the latest definition. Each direction of a link has dictionaries of its own.
 #pragma once
 #include <cstdint>
+#include <functional>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 namespace dunlin {
+
+/// Lets a hash table of strings be searched with a view.
+struct name_hash {
+    using is_transparent = void;
+    std::size_t operator()(std::string_view name) const { return std::hash<std::string_view>()(name); }
+};
 
 /// `map` is a map from values to std::uint32_t. `size_max` is a power of two.
 template <class map, std::uint32_t size_max> class sender_dictionary {

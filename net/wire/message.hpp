@@ -162,6 +162,7 @@ struct heads {
     bool synced = false;
     std::vector<claim> list;
     id_vector durable;
+    bool whole = false; // only in a shard, and with `complete`: whoever has these entries has all of the shard
     bool operator==(heads const&) const = default;
 };
 struct pull {
@@ -330,7 +331,7 @@ struct refusal {
 
 /// Encodes the messages that a node sends over one link.
 class message_writer {
-    using space_numbers = std::map<std::string, std::uint32_t, std::less<>>;
+    using space_numbers = boost::unordered_flat_map<std::string, std::uint32_t, name_hash, std::equal_to<>>;
     using writer_numbers = boost::unordered_flat_map<writer_id, std::uint32_t>;
     sender_dictionary<space_numbers, wire_bounds::spaces_max> spaces_;
     sender_dictionary<writer_numbers, wire_bounds::writers_max> writers_;

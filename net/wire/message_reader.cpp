@@ -66,10 +66,11 @@ struct message_reader::fields {
     }
     void get(word::heads& w) {
         auto flags = in.u8();
-        if (flags > 7) in.fail();
+        if (flags > 15) in.fail();
         w.complete = flags & 1;
         w.reply = flags & 2;
         w.synced = flags & 4;
+        w.whole = flags & 8;
         auto n = in.count(10);
         if (n > wire_bounds::vector_max) return in.fail();
         w.list.reserve(n);

@@ -61,7 +61,7 @@ struct message_writer::fields {
         out.u8(w.synced);
     }
     void operator()(word::heads const& w) {
-        out.u8(std::uint8_t(w.complete | w.reply << 1 | w.synced << 2));
+        out.u8(std::uint8_t(w.complete | w.reply << 1 | w.synced << 2 | w.whole << 3));
         out.u(w.list.size());
         for (auto& c : w.list) {
             writer(c.writer);

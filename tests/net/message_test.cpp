@@ -58,6 +58,7 @@ struct maker {
         h.complete = below(2);
         h.reply = below(2);
         h.synced = below(2);
+        h.whole = below(2);
         h.durable = vector();
         for (auto& w : distinct(5)) h.list.push_back({w, number(), random()});
         return h;

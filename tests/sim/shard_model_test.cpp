@@ -4,9 +4,6 @@
 //
 // Left out: closings, nodes without a file, and the contents of objects. A call takes no time, so a node that leaves
 // begins its drop at once.
-//
-// One rule is stricter here than in the product, where only the usual timing keeps it: a node links with a peer only
-// when it knows the present stay of that peer. Without it, a new holder can serve before it has all entries.
 #include <algorithm>
 #include <array>
 #include <bit>
@@ -40,8 +37,8 @@ enum class fault : std::uint8_t {
     ignores_the_founded_mark, publishes_before_the_disk, trusts_any_peer, is_whole_before_it_is_level,
     trusts_its_mark_of_another_stay, stays_unlisted, keeps_records_of_the_removed, never_refounds,
     // Walks seldom find the following, so each has a test with an order that shows it.
-    trusts_a_peers_mark_of_another_stay, never_marks_again, answers_while_taking, saves_only_a_new_mark,
-    answers_before_its_first_look, links_before_it_knows_the_stay
+    trusts_the_mark_of_a_peer, erases_unlisted_marks, never_marks_again, answers_while_taking, saves_only_a_new_mark,
+    answers_before_its_first_look
 };
 enum class action : std::uint8_t {
     deliver, look, save, roster, entries, part, ask, write, place, unlink, give_up, crash, back_up, old_file, remove,
@@ -81,6 +78,7 @@ struct message {
     file sender;        // what it had in memory
     entry_set part = 0; // what has arrived of that
     std::uint64_t ticket = 0;
+    bool is_whole = false;
 };
 using kind = message::kind;
 
@@ -93,7 +91,8 @@ struct process : file {
     bool is_shard = false, is_whole_shard = false;            // what the keeper has told the space
     std::array<std::optional<entry_set>, nodes_max> linked{}; // the heads of the peers
     std::uint64_t ticket = 0;                                 // 0: no round
-    node_set keepers = 0;
+    std::uint64_t marked_stay = 0;
+    node_set keepers = 0, whole_peers = 0;
 };
 
 struct model {
@@ -156,8 +155,11 @@ struct model {
     void mark_as_whole(std::size_t i) {
         auto& x = at[i];
         entry_set erases = 0;
-        for (auto const& m : marks)
-            if ((x.copy & m.entry) && (m.node == i || !x.known.stay_of(m.node))) erases |= m.entry;
+        for (auto const& m : marks) {
+            bool const is_gone =
+                flaw == fault::erases_unlisted_marks ? !x.known.stay_of(m.node) : (x.known.removed & bit(m.node)) != 0;
+            if ((x.copy & m.entry) && (m.node == i || is_gone)) erases |= m.entry;
+        }
         marks.push_back({bit(entries++), erases, i, x.known.stay_of(i)});
         x.copy |= marks.back().entry;
     }
@@ -167,8 +169,8 @@ struct model {
         for (std::size_t j = 0; j < nodes; ++j) {
             if (!x.linked[j]) continue;
             if ((*x.linked[j] & ~x.copy) && flaw != fault::is_whole_before_it_is_level) return false;
-            has_source |= is_whole(x, j) || flaw == fault::trusts_any_peer ||
-                          (flaw == fault::trusts_a_peers_mark_of_another_stay && mark_in(x.copy, j));
+            has_source |= (x.whole_peers & bit(j)) || flaw == fault::trusts_any_peer ||
+                          (flaw == fault::trusts_the_mark_of_a_peer && is_whole(x, j));
         }
         return has_source;
     }
@@ -204,20 +206,17 @@ struct model {
         } else if (has_mark) {
             x.at = stage::saving_mark; // the mark may have come back from a peer
             if (flaw == fault::saves_only_a_new_mark) become_whole(i);
-        } else if (founds(i) || has_caught_up(i)) {
+        } else if (founds(i) || x.is_whole_shard || has_caught_up(i)) {
             if (founds(i)) ++foundings;
             if (founds(i) && !all_knew_founding) excused = written; // two founders merge later
             mark_as_whole(i);
             x.at = stage::saving_mark;
             if (flaw == fault::publishes_before_the_disk) become_whole(i);
         }
+        if (x.at != stage::taking) x.marked_stay = x.known.stay_of(i);
         x.was_probed |= x.at != stage::saving_mark;
     }
-    bool is_being_taken(std::size_t i) const {
-        std::size_t listed = 0;
-        for (std::size_t j = 0; j < nodes; ++j) listed += at[i].known.stay_of(j) != 0;
-        return listed > size_of(holders(i));
-    }
+    bool has_new_stay(std::size_t i) const { return at[i].marked_stay != at[i].known.stay_of(i); }
     void look(std::size_t i) {
         auto& x = at[i];
         if (!x.has_roster && flaw != fault::founds_with_an_old_roster) return;
@@ -233,7 +232,7 @@ struct model {
         } else if ((x.at == stage::taking || x.at == stage::whole) && x.known.stay_of(i)) {
             bool const has_successors = size_of(wanted[i] & holders(i)) >= k;
             bool const leaves = !is_wanted && (has_successors || flaw == fault::leaves_before_others_are_whole);
-            if (x.at == stage::taking || leaves || is_being_taken(i)) probe(i);
+            if (x.at == stage::taking || leaves || has_new_stay(i)) probe(i);
             if (leaves && x.at != stage::saving_mark) x.at = stage::dropping;
         }
         publish(i);
@@ -295,7 +294,7 @@ struct model {
     void tell(kind is, std::size_t i, std::size_t j, entry_set part = ~entry_set()) {
         if (i == j || !(members & bit(j)) || (is == kind::keep && !at[i].ticket)) return;
         if (is != kind::roster && !(admits(i, j) && admits(j, i))) return;
-        send({is, i, j, static_cast<file const&>(at[i]), at[i].copy & part, at[i].ticket});
+        send({is, i, j, static_cast<file const&>(at[i]), at[i].copy & part, at[i].ticket, at[i].is_whole_shard});
     }
     void deliver(std::size_t which, bool repeats = false) {
         auto const m = net[which];
@@ -306,8 +305,8 @@ struct model {
         if (m.is == kind::keep) answer(m);
         if (m.is == kind::kept && (m.ticket == x.ticket || flaw == fault::counts_old_answers)) x.keepers |= bit(m.from);
         if (m.is != kind::entries) return;
-        bool const knows_stay = x.known.stay_of(m.from) == m.sender.known.stay_of(m.from);
-        if (knows_stay || flaw == fault::links_before_it_knows_the_stay) x.linked[m.from] = m.sender.copy;
+        x.linked[m.from] = m.sender.copy;
+        x.whole_peers = (x.whole_peers & ~bit(m.from)) | (m.is_whole ? bit(m.from) : 0);
         if (!x.ticket || flaw == fault::takes_entries_while_dropping) x.copy |= m.part;
     }
     void tell_now(kind is, std::size_t i, std::size_t j, entry_set part = ~entry_set()) {
@@ -495,15 +494,16 @@ void expect_need(fault flaw, outcome broken, std::size_t nodes, std::size_t copi
     }
 }
 
-/// Node 0 drops the shard and takes it again. Node 2 gets its old mark but not the write, and is then level with it.
-void meet_a_former_holder(model& m, bool knows_its_new_stay) {
+/// Node 0 drops the shard and takes it again, of which node 2 does not hear. Node 2 gets the old mark of node 0 but not
+/// the write, and is then level with node 0.
+void meet_a_former_holder(model& m) {
     m.come_to_rest(0b0011);
     m.write(0);
     auto const old_roster = m.at[0].known;
     m.come_to_rest(0b1010);
     begin_taking(m, 0, {1});
     begin_taking(m, 2, {0, 1});
-    if (!knows_its_new_stay) m.at[2].known.stay[0] = old_roster.stay[0];
+    m.at[2].known.stay[0] = old_roster.stay[0];
     m.tell_now(kind::entries, 1, 2, m.written - 1); // the link breaks before the write arrives
     m.at[2].linked[1].reset();
     catch_up(m, 2, 0);
@@ -511,18 +511,12 @@ void meet_a_former_holder(model& m, bool knows_its_new_stay) {
     m.come_to_rest(0b0101);
 }
 
-TEST(shard_model, trusts_no_mark_that_a_peer_made_in_a_former_stay) {
-    expect_need(fault::trusts_a_peers_mark_of_another_stay, outcome::serves_a_part, 4, 2,
-                [](model& m) { meet_a_former_holder(m, true); });
+TEST(shard_model, trusts_no_mark_of_a_peer) {
+    expect_need(fault::trusts_the_mark_of_a_peer, outcome::serves_a_part, 4, 2, meet_a_former_holder);
 }
 
-TEST(shard_model, links_only_with_a_peer_whose_present_stay_it_knows) {
-    expect_need(fault::links_before_it_knows_the_stay, outcome::serves_a_part, 4, 2,
-                [](model& m) { meet_a_former_holder(m, false); });
-}
-
-TEST(shard_model, marks_again_if_a_node_that_had_not_heard_of_the_holder_erased_its_mark) {
-    expect_need(fault::never_marks_again, outcome::never_rests, 3, 1, [](model& m) {
+TEST(shard_model, keeps_the_mark_of_a_holder_of_which_it_has_not_heard) {
+    expect_need(fault::erases_unlisted_marks, outcome::never_rests, 3, 1, [](model& m) {
         m.come_to_rest(0b001);
         begin_taking(m, 1, {0});
         begin_taking(m, 2, {0});
@@ -531,7 +525,18 @@ TEST(shard_model, marks_again_if_a_node_that_had_not_heard_of_the_holder_erased_
         catch_up(m, 1, 0);
         m.come_to_rest(0b100);
         ASSERT_EQ(m.result, outcome::fine);
-        m.come_to_rest(0b001); // 0 can catch up only with 2
+        m.crash(2);
+        m.come_to_rest(0b100);
+    });
+}
+
+TEST(shard_model, marks_again_in_a_new_stay) {
+    expect_need(fault::never_marks_again, outcome::never_rests, 2, 1, [](model& m) {
+        m.come_to_rest(0b01);
+        m.begin_stay(0);
+        m.come_to_rest(0b01);
+        m.crash(0);
+        m.come_to_rest(0b01);
     });
 }
 

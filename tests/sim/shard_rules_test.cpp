@@ -3,7 +3,7 @@
 #include "match_fixture.hpp"
 #include "shard_fixture.hpp"
 #include <boost/asio/co_spawn.hpp>
-#include <dunlin/lib/node/node_body.hpp>
+#include <dunlin/lib/node/node_links.hpp>
 #include <dunlin/lib/shards/sharded_spaces.hpp>
 
 namespace sharded_players {
@@ -38,6 +38,22 @@ struct one_shard : fleet {
         if (held(i))
             for (auto const& [writer, n] : vector(i, the_shard)) sum += n;
         return sum;
+    }
+    /// The ids of the nodes whose marks the copy has.
+    std::set<std::string> marked(std::size_t i) {
+        using dunlin::sharding::whole_copies;
+        std::set<std::string> all;
+        auto const shard = node(i).body()->spaces().at(the_shard);
+        run(i, [&](dunlin::node&) -> awaitable<void> {
+            auto& type = shard->type_of(dunlin::struct_of<whole_copies>(), true);
+            shard->open(type, "copies", [&](error_code, dunlin::object* o) {
+                dunlin::ref<whole_copies> const copies(shard, o);
+                for (auto const& [id, stay] : copies->stays) all.emplace(id);
+            });
+            co_return;
+        });
+        advance(1s);
+        return all;
     }
     void begin_visit(std::size_t i) {
         auto const ended = [](std::exception_ptr const&, dunlin::space const&) {}; // the tests look at the shard
@@ -151,22 +167,37 @@ TEST(shard_taking, waits_for_the_disk_also_if_the_mark_comes_back_from_a_peer) {
     expect_whole_on_disk(c, heir, holder);
 }
 
-TEST(shard_taking, succeeds_although_the_mark_of_the_holder_was_erased) {
-    using dunlin::sharding::whole_copies;
+/// A node that has dropped the shard looks like a new holder of which the taker has not heard.
+TEST(shard_taking, erases_only_the_marks_of_removed_nodes) {
+    one_shard c(4, seed(6), 1);
+    auto const first = c.ranked[0], second = c.ranked[1], third = c.ranked[2];
+    auto const id = dunlin::hex_of(c.node(first).id());
+    c.at.at(first).players.drain();
+    ASSERT_RESTS(c);
+    c.at.at(second).players.drain();
+    ASSERT_RESTS(c);
+    EXPECT_TRUE(c.marked(third).contains(id));
+    c.stop(first);
+    c.advance(5s);
+    value_of(call<bool>(c, third, [&](dunlin::node& n, auto done) { n.remove(id, done); }));
+    c.at.at(third).players.drain();
+    ASSERT_RESTS(c);
+    EXPECT_FALSE(c.marked(c.ranked[3]).contains(id));
+    EXPECT_EQ(c.marked(c.ranked[3]).size(), 3u);
+}
+
+TEST(shard_taking, is_not_repeated_when_the_only_holder_has_got_a_new_stay) {
     one_shard c(2, seed(6), 1);
-    auto const holder = c.ranked[0], heir = c.ranked[1];
-    // This is what a new holder does that has not heard of the stay.
-    auto const shard = c.node(holder).body()->spaces().at(the_shard);
-    c.run(holder, [&](dunlin::node&) -> awaitable<void> {
-        auto& type = shard->type_of(dunlin::struct_of<whole_copies>(), true);
-        shard->open(type, "copies", [&](error_code, dunlin::object* o) {
-            dunlin::ref<whole_copies>(shard, o)->stays.erase(dunlin::hex_of(c.node(holder).id()));
-        });
+    auto const holder = c.ranked[0];
+    c.run(holder, [](dunlin::node& n) -> awaitable<void> {
+        n.body()->links()->directory().hold(the_shard, true);
         co_return;
     });
-    c.advance(1s);
-    c.begin_visit(heir);
-    EXPECT_TRUE(c.reaches([&] { return c.serves(heir); }));
+    c.advance(3s);
+    c.crash(holder);
+    c.restart(holder);
+    ASSERT_RESTS(c);
+    EXPECT_EQ(c.points(holder, "a"), 7);
 }
 
 TEST(shard_taking, begins_a_new_stay_if_an_old_file_has_a_shard_that_was_dropped) {
