@@ -54,10 +54,11 @@ void any_ref::change(operation const& one) const {
     check_writable();
     auto& o = get();
     o.begin_anew();
-    // The change may use a field that the program does not declare. Clearing this flag makes the space describe the
-    // type in the schema again when the turn is sealed.
-    type_->described = false;
-    dunlin::apply(o.fields(), o.value(), one, &space_->types().registry.kinds());
+    // The change may use a field that the program does not declare. If the space has learned of fields since it has
+    // described the type in the schema, it must do so again when the turn is sealed.
+    auto& registry = space_->types().registry;
+    if (type_->described_at != registry.lines_added()) type_->described = false;
+    dunlin::apply(o.fields(), o.value(), one, &registry.kinds());
 }
 
 void any_ref::erase() const {

@@ -58,7 +58,7 @@ access::action_type action_of(request const& q, target const& t) {
 std::shared_ptr<objects::served_space> objects::find(std::string_view space) {
     auto& open = node_->spaces();
     auto is_open = [&](served_space const& s) {
-        if (s.name == "main") return true;
+        if (s.name == "main" || (s.is_here && !s.all.space().body()->stopped())) return true;
         auto it = open.find(s.name);
         return it != open.end() && it->second == s.all.space().body();
     };

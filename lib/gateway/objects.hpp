@@ -12,6 +12,7 @@
 // SPACE may be a sharded space. A request for one object then travels to a holder (forwarding.cpp).
 // Threads  It runs on the node's executor. If a space has its own executor, the work on that space runs there.
 #pragma once
+#include "../../net/wire/dictionary.hpp"
 #include "../any_objects.hpp"
 #include "../shards/offers.hpp"
 #include "feed.hpp"
@@ -22,6 +23,7 @@
 #include "shared_save.hpp"
 #include "target.hpp"
 #include <deque>
+#include <unordered_map>
 
 namespace dunlin::web {
 
@@ -66,7 +68,7 @@ private:
 
     std::shared_ptr<node_body> node_;
     gateway_options const& options_;
-    std::map<std::string, std::shared_ptr<served_space>, std::less<>> spaces_;
+    std::unordered_map<std::string, std::shared_ptr<served_space>, name_hash, std::equal_to<>> spaces_;
     std::size_t spaces_kept_ = 0; // how many were left when the closed ones were last forgotten
     std::deque<served_index> indexes_;
 

@@ -63,7 +63,8 @@ public:
     std::map<std::string, stored_space> const& closed_spaces() const { return ended_.closed; }
     /// True while the file has rows of a dropped space.
     bool is_clearing() const { return !ended_.uncleared.empty() || !ended_.unlisted_soon.empty(); }
-    std::size_t cluster_nodes_max() const { return (outside_ ? outside_->thresholds : usual_thresholds).cluster_nodes; }
+    dunlin::thresholds const& thresholds() const { return outside_ ? outside_->thresholds : usual_thresholds; }
+    std::size_t cluster_nodes_max() const { return thresholds().cluster_nodes; }
     node_id const& id() const { return id_; }
     writer_id const& writer() const { return writer_; }
     std::string address() const;

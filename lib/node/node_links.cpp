@@ -60,6 +60,8 @@ mesh_options options_of(node_body& node) {
     o.listen = node.settings().listen();
     o.announce = node.settings().announce();
     o.join = node.settings().join();
+    o.busy_entries = node.thresholds().busy_entries;
+    o.gathered_bytes = node.thresholds().gathered_bytes;
     return o;
 }
 } // namespace
@@ -163,6 +165,7 @@ void node_links::open_space(std::shared_ptr<space_body> const& s) {
     l.side = std::make_shared<space_peers>(s);
     if (space_directory::lists(s->name())) {
         l.out = mesh_.open_space(s->name(), s->executor(), l.side, space_access::holders);
+        if (node_.is_shard(s->name())) l.out->gather_pushes();
         return directory_->mark_changed(s->name());
     }
     send_members(l.side);
@@ -212,7 +215,7 @@ void node_links::stop(std::function<void()> done) {
 
 void node_links::fall_silent() {
     open_ = false;
-    for (auto& [name, l] : lines_) mesh_.close_space(name);
+    for (auto& [name, s] : node_.spaces()) mesh_.close_space(name);
 }
 
 } // namespace dunlin

@@ -11,6 +11,7 @@
 #include "tool_backup.hpp"
 #include "tool_objects.hpp"
 #include <set>
+#include <unordered_map>
 
 namespace dunlin {
 
@@ -104,7 +105,7 @@ private:
         std::map<node_id, bool> guests; // and whether each is linked
         bool operator==(holder_basis const&) const = default;
     };
-    std::map<std::string, line> lines_;
+    std::unordered_map<std::string, line> lines_;
     std::shared_ptr<space_body> roster_space_;
     std::shared_ptr<space_observer> roster_observer_; // null after the stop
     object_type *roster_type_ = nullptr, *guest_type_ = nullptr, *reader_type_ = nullptr;

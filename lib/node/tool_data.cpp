@@ -169,6 +169,9 @@ awaitable<tool_reply> import_into_shards(sharding::address in, data_words words)
     co_return tool_reply{false, json_text(first_wrong.empty() ? sums : first_wrong)};
 }
 
+// g++ 12 inlines the operator new of this coroutine's frame, and then takes its operator delete for a wrong one.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wmismatched-new-delete"
 awaitable<tool_reply> answer_in_shards(sharding::address in, data_words words) {
     constexpr std::chrono::seconds patience{30}; // a watch is answered after 20 s
     auto const question = words[0];
@@ -192,6 +195,7 @@ awaitable<tool_reply> answer_in_shards(sharding::address in, data_words words) {
     }
     co_return r;
 }
+#pragma GCC diagnostic pop
 
 void answer_sharded(query_scope const& in, data_words const& words, data_reply const& reply) {
     if (words[0] == "keys") return list_for_tool(in, words, reply);

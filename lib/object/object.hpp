@@ -67,6 +67,7 @@ struct object_type {
     struct_ops const* ops = nullptr;           // operations of the program's struct, or built from the schema
     bool known = false;                        // the program declares a struct for this type
     bool described = false;                    // the schema of the space lists the fields of this type
+    std::uint64_t described_at = 0;            // type_registry::lines_added() at that time
     std::uint32_t number = 0;                  // the number of this type in the file; 0: none yet
     boost::intrusive_ptr<watch_group> watches; // watches of the type; null: none
     bool holds_rights = false;                 // the struct or the schema has bounded counters

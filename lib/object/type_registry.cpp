@@ -17,8 +17,9 @@ std::vector<std::size_t> bounded_counters_in(struct_ops const& ops) {
 } // namespace
 
 object_type* type_registry::find(std::string_view name) const {
+    if (last_found_ && last_found_->name == name) return last_found_;
     auto it = types_.find(name);
-    return it == types_.end() ? nullptr : it->second.get();
+    return it == types_.end() ? nullptr : last_found_ = it->second.get();
 }
 
 object_type& type_registry::make(std::string_view name, struct_ops const* ops) {
@@ -59,6 +60,7 @@ void type_registry::find_deadlines(object_type& type) const {
 bool type_registry::add_line(bytes_view text) {
     schema_line l;
     if (!read_line(text, l) || !kinds_.add(l.type, l.name, l.kind)) return false;
+    ++lines_added_;
     if (l.kind == bounded_counter::of().kind() && with_rights_.emplace(l.type).second)
         if (auto t = find(l.type)) t->holds_rights = true;
     auto kind = kinds_.kind(l.kind);

@@ -41,6 +41,7 @@ public:
 
     /// Learns one field from a line of the schema (schema.hpp). Returns false if the line is not valid.
     bool add_line(bytes_view line);
+    std::uint64_t lines_added() const { return lines_added_; }
     bool may_have_ephemerals(object_type const& type) const {
         return type.ops->ephemeral_members() || with_ephemerals_.contains(type.name);
     }
@@ -57,6 +58,8 @@ public:
 
 private:
     types types_;
+    mutable object_type* last_found_ = nullptr; // most entries of a space name the same type
+    std::uint64_t lines_added_ = 0;
     dunlin::kind_registry kinds_;
     /// The names of the types that have bounded counters, deadlines or ephemeral fields, according to the schema.
     names with_rights_, with_deadlines_, with_ephemerals_;

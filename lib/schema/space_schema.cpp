@@ -71,6 +71,7 @@ void space_schema::describe(object_type& type, node_id const& self) {
         lines.insert(l);
         types_.add_line(l);
     }
+    type.described_at = types_.lines_added();
 }
 
 /// Records the kind of a field. The members of a nested struct have names such as "outer.inner", so "outer" counts as a

@@ -3,8 +3,9 @@
 // Threads Used only on the executor of the mesh.
 #pragma once
 #include "mesh.hpp"
+#include <algorithm>
 #include <boost/asio/post.hpp>
-#include <map>
+#include <unordered_map>
 
 namespace dunlin {
 
@@ -19,7 +20,7 @@ class local_spaces {
 public:
     class space {
         space_access access_;
-        std::set<node_id> holders_;
+        std::vector<node_id> holders_; // sorted
         any_io_executor executor_;
         std::shared_ptr<space_side> side_;
         std::shared_ptr<std::size_t> posted_; // counts pending posted calls; null if the mesh has another executor
@@ -33,10 +34,10 @@ public:
         space_access access() const { return access_; }
         bool admits(link_rights const& peer) const {
             if (access_ == space_access::everybody) return true;
-            return peer.registered &&
-                   (access_ == space_access::registered || !peer.lists_spaces || holders_.contains(peer.node));
+            return peer.registered && (access_ == space_access::registered || !peer.lists_spaces ||
+                                       std::ranges::binary_search(holders_, peer.node));
         }
-        void set_holders(std::set<node_id> all) { holders_ = std::move(all); }
+        void set_holders(std::set<node_id> const& all) { holders_.assign(all.begin(), all.end()); }
 
         /// Calls f(space_side&). The call is posted if `later` is true, if the space has another executor than the
         /// mesh, or if an earlier call is still waiting. Otherwise f runs at once.
@@ -59,10 +60,13 @@ public:
         auto it = open_.find(name);
         return it == open_.end() ? nullptr : &it->second;
     }
-    /// Calls f(name, access) for each open space that the peer may use.
+    /// Calls f(name, access) for each open space that the peer may use, in the order of their names.
     template <class F> void each_for(link_rights const& peer, F f) const {
+        std::vector<std::pair<std::string, space_access>> usable;
         for (auto& [name, s] : open_)
-            if (s.admits(peer)) f(name, s.access());
+            if (s.admits(peer)) usable.emplace_back(name, s.access());
+        std::ranges::sort(usable);
+        for (auto& [name, access] : usable) f(name, access);
     }
     /// True if the space is open and the peer may use it.
     bool may_use(std::string_view name, link_rights const& peer) const {
@@ -79,7 +83,7 @@ public:
     }
 
 private:
-    std::map<std::string, space, std::less<>> open_;
+    std::unordered_map<std::string, space, name_hash, std::equal_to<>> open_;
 };
 
 } // namespace dunlin

@@ -6,12 +6,39 @@ void mesh::inside::drop() {
     stopping = true;
     on_tool = nullptr, on_peer = nullptr, on_fault_of_peer = nullptr, on_removed = nullptr, is_refused = nullptr;
     has_room = nullptr, own_cluster = nullptr, adopt_cluster = nullptr;
-    dial_again->cancel(), accept_again->cancel(), copies.stop();
+    dial_again->cancel(), accept_again->cancel(), gathered.due->cancel(), copies.stop();
     next_beat.reset();
     if (door) door->close();
     spaces.close_all();
     meetings.cancel();
     for (auto& [number, c] : links) c->watch->cancel(), c->over->drop();
+}
+
+/// The push is in the queue of the link. Returns true if a timer will flush it.
+bool mesh::inside::gather(connection& c, std::string_view space, series const& pushed) {
+    auto& g = gathered;
+    if (pushed.first != g.last_number || space != g.last_space) { // otherwise it is the same entry, for another peer
+        g.last_space = space, g.last_number = pushed.first;
+        g.last_waits = g.pace.waits(now());
+        g.entries += g.last_waits;
+    }
+    if (!g.last_waits || c.over->queued_bytes() >= options.gathered_bytes) return false;
+    // The more links the pushes are spread over, the longer it takes until two of them meet.
+    auto const delays = std::clamp<std::size_t>(links.size() / 2, 1, 4);
+    if (g.links.empty()) g.due->expires_after(push_pace::delay * delays, [this] { flush_gathered(); });
+    if (!std::exchange(c.has_gathered, true)) g.links.push_back(c.number);
+    return true;
+}
+
+void mesh::inside::flush_gathered() {
+    gathered.pace.waited(std::exchange(gathered.entries, 0), now());
+    for (auto const number : gathered.links) {
+        auto const it = links.find(number);
+        if (it == links.end()) continue;
+        it->second->has_gathered = false;
+        if (it->second->over->queued_bytes()) flush_soon(*it->second);
+    }
+    gathered.links.clear();
 }
 
 void mesh::inside::plan_beat() {
@@ -92,7 +119,7 @@ struct space_line::inside {
     std::weak_ptr<mesh::inside> core;
     any_io_executor mesh_executor;
     std::string name;
-    bool here;
+    bool here, gathers = false;
 };
 
 space_line::space_line(std::unique_ptr<inside> in) : in_(std::move(in)) {}
@@ -100,13 +127,16 @@ space_line::~space_line() = default;
 
 void space_line::send(peer_number to, space_message&& content) {
     if (in_->here) {
-        if (auto m = in_->core.lock()) m->send(to, in_->name, content);
+        if (auto m = in_->core.lock()) m->send(to, in_->name, content, in_->gathers);
         return;
     }
-    boost::asio::post(in_->mesh_executor, [w = in_->core, name = in_->name, to, content = std::move(content)] {
-        if (auto m = w.lock()) m->send(to, name, content);
-    });
+    boost::asio::post(in_->mesh_executor,
+                      [w = in_->core, name = in_->name, to, content = std::move(content), gathers = in_->gathers] {
+                          if (auto m = w.lock()) m->send(to, name, content, gathers);
+                      });
 }
+
+void space_line::gather_pushes() { in_->gathers = true; }
 
 void space_line::when_idle(peer_number p) {
     if (in_->here) {
@@ -144,7 +174,7 @@ awaitable<void> mesh::stop() { return stop(in_); }
 
 awaitable<void> mesh::stop(std::shared_ptr<inside> in) {
     in->stopping = true;
-    in->dial_again->cancel(), in->accept_again->cancel(), in->copies.stop();
+    in->dial_again->cancel(), in->accept_again->cancel(), in->gathered.due->cancel(), in->copies.stop();
     in->next_beat.reset();
     if (in->door) in->door->close();
     in->meetings.cancel();
@@ -190,11 +220,11 @@ void mesh::register_nodes(std::set<node_id> all) {
     }
 }
 
-void mesh::admit(std::string const& name, std::set<node_id> holders) {
+void mesh::admit(std::string const& name, std::set<node_id> const& holders) {
     auto space = in_->spaces.find(name);
     if (!space) return;
     auto const before = *space;
-    space->set_holders(std::move(holders));
+    space->set_holders(holders);
     for (auto& [number, c] : in_->links) {
         bool const is = space->admits(c->spaces.rights());
         if (c->remote.tool || is == before.admits(c->spaces.rights())) continue;

@@ -67,6 +67,7 @@ struct mesh_options {
     peers_bounds peers;
     std::chrono::seconds ask_after{30}, close_after{90};
     std::size_t congested_bytes = 256 << 10, queue_bytes = 4 << 20;
+    std::size_t busy_entries = 12, gathered_bytes = 64 << 10; // as in replication_bounds, for gather_pushes()
     std::size_t tools = 32;
     std::size_t questions = 16; // the most unanswered questions of one tool; each may read a whole space
 
@@ -100,6 +101,9 @@ class space_line {
 public:
     ~space_line();
     void send(peer_number to, space_message&& content);
+    /// For spaces of which each is seldom busy, but all together are. While they are, their pushes wait a moment on the
+    /// link, to share one system call (push_pace.hpp). Call it before the first send().
+    void gather_pushes();
     /// Calls space_side::idle() once, when the link has nothing to send. Use it for messages that are not urgent.
     void when_idle(peer_number p);
 };
@@ -135,7 +139,7 @@ public:
     /// present link.
     void register_nodes(std::set<node_id> all);
     /// Sets all nodes that may use this space with space_access::holders.
-    void admit(std::string const& name, std::set<node_id> holders);
+    void admit(std::string const& name, std::set<node_id> const& holders);
     /// A node for which `has_room` returns false gets no link, and is told that the cluster is full.
     void limit_nodes(std::function<bool(node_id const&)> has_room);
     /// Switches the failure detector on or off. Switching it off ends all suspicions.

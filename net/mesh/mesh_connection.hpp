@@ -14,6 +14,7 @@ struct mesh::connection {
     hello remote;
     std::string address;
     bool dialled = false, congested = false, flushing = false, ended = false;
+    bool has_gathered = false; // it is in gathered_pushes::links
     encoder frame;
     std::string buffer;
     std::unique_ptr<timer> watch;

@@ -3,6 +3,7 @@
 // dial_one() or answer_one() makes a link, and adopt() decides whether to keep it. introduce() announces our spaces and
 // peers. Then run() reads and flush() writes. At the end, forget() unregisters the link and farewell() closes it.
 #pragma once
+#include "../gossip/push_pace.hpp"
 #include "../system/address.hpp"
 #include "../system/task_group.hpp"
 #include "mesh_connection.hpp"
@@ -19,6 +20,16 @@ using std::chrono::nanoseconds;
 
 class mesh::inside : public std::enable_shared_from_this<mesh::inside> {
     using connected = std::shared_ptr<connection>;
+    /// See space_line::gather_pushes().
+    struct gathered_pushes {
+        push_pace pace;
+        std::unique_ptr<timer> due;
+        std::vector<link_number> links{};
+        std::size_t entries = 0;
+        std::string last_space{};
+        std::uint64_t last_number = 0;
+        bool last_waits = false;
+    };
 
 public:
     seams world;
@@ -32,6 +43,7 @@ public:
     std::unique_ptr<timer> next_beat; // null while the failure detector is off
     std::map<link_number, connected> links;
     std::vector<link_number> unflushed; // the links for which flush_all() is posted
+    gathered_pushes gathered{push_pace(options.busy_entries), world.clock.make_timer(executor)};
     local_spaces spaces;
     std::set<node_id> registered;
     std::shared_ptr<void const> owner_of_world;    // keeps the clock, chance and transport of `world` alive
@@ -384,7 +396,7 @@ public:
         if (c.ended && !std::holds_alternative<word::close>(content)) return;
         if (c.write(content)) flush_soon(c);
     }
-    void send(link_number to, std::string_view space, space_message const& content) {
+    void send(link_number to, std::string_view space, space_message const& content, bool gathers) {
         auto it = links.find(to);
         if (it == links.end()) return;
         auto& c = *it->second;
@@ -392,8 +404,12 @@ public:
         bool pulled = !std::holds_alternative<word::ephemerals>(content) &&
                       !std::holds_alternative<word::closed>(content) && !std::holds_alternative<word::call>(content);
         if (pulled && c.over->queued_bytes() > options.queue_bytes) return; // the peer will pull what is dropped
-        if (c.write(space, content)) flush_soon(c);
+        if (!c.write(space, content)) return;
+        auto const* const push = gathers ? std::get_if<word::push>(&content) : nullptr;
+        if (!push || !gather(c, space, push->series)) flush_soon(c);
     }
+    bool gather(connection& c, std::string_view space, series const& pushed);
+    void flush_gathered();
     void flush_soon(connection& c) {
         if (!c.congested && c.over->queued_bytes() > options.congested_bytes) congest(c, true);
         if (c.flushing) return;

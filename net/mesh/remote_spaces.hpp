@@ -7,7 +7,7 @@
 #pragma once
 #include "local_spaces.hpp"
 #include <algorithm>
-#include <set>
+#include <boost/unordered/unordered_flat_set.hpp>
 
 namespace dunlin {
 
@@ -15,7 +15,7 @@ class remote_spaces {
     local_spaces& local_;
     peer_number peer_;
     link_rights rights_;
-    std::set<std::string, std::less<>> names_;
+    boost::unordered_flat_set<std::string, name_hash, std::equal_to<>> names_;
     std::vector<std::string> wait_for_idle_; // names of the waiting spaces, in the order in which they asked
     bool one_goes_on_ = false;               // true from a call of a waiting space's idle() until went_on()
 
@@ -52,26 +52,26 @@ public:
     }
     /// Passes a message to the local space. The message is ignored if either node has closed the space meanwhile.
     void receive(std::string_view name, space_message&& content) {
-        if (!names_.contains(name) || !may_use(name)) return;
-        local_.call(name, [p = peer_, s = std::move(content)](space_side& x) mutable { x.receive(p, std::move(s)); });
+        auto* const space = local_.find(name);
+        if (!space || !space->admits(rights_) || !contains(name)) return;
+        space->call([p = peer_, s = std::move(content)](space_side& x) mutable { x.receive(p, std::move(s)); });
     }
     void link_down() {
-        for (auto& name : names_)
-            if (may_use(name)) link_down(name);
+        each_shared([this](auto& name) { link_down(name); });
     }
     /// Tells the local spaces whether the link is congested. The calls are posted, because a space may be inside send()
     /// right now and must not be re-entered.
     void congested(bool is) {
-        for (auto& name : names_)
-            if (may_use(name))
-                local_.call(
-                    name, [p = peer_, is](space_side& x) { x.congested(p, is); }, true);
+        each_shared([&](auto& name) {
+            local_.call(
+                name, [p = peer_, is](space_side& x) { x.congested(p, is); }, true);
+        });
     }
     void suspected(bool is) {
-        for (auto& name : names_)
-            if (may_use(name))
-                local_.call(
-                    name, [p = peer_, is](space_side& x) { x.suspected(p, is); }, true);
+        each_shared([&](auto& name) {
+            local_.call(
+                name, [p = peer_, is](space_side& x) { x.suspected(p, is); }, true);
+        });
     }
 
     /// Notes that the space wants to send something as soon as the link is idle.
@@ -99,6 +99,13 @@ public:
 
 private:
     bool may_use(std::string_view name) const { return local_.may_use(name, rights_); }
+    /// Calls f(name) for the spaces that both nodes use, in the order of their names. f may close spaces.
+    template <class F> void each_shared(F const& f) {
+        std::vector<std::string> names(names_.begin(), names_.end());
+        std::erase_if(names, [this](auto& name) { return !may_use(name); });
+        std::ranges::sort(names);
+        for (auto& name : names) f(name);
+    }
     void link_up(std::string const& name, bool later = false) {
         local_.call(
             name, [p = peer_, n = rights_.node](space_side& x) { x.peer_up(p, n); }, later);

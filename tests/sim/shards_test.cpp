@@ -4,6 +4,7 @@
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/co_spawn.hpp>
 #include <dunlin/lib/metrics.hpp>
+#include <dunlin/lib/node/node_body.hpp>
 #include <dunlin/lib/shards/placement.hpp>
 
 namespace sharded_players {
@@ -181,6 +182,60 @@ TEST(shard_calls, are_refused_at_once_when_too_many_run) {
     EXPECT_LT(c.time().now() - asked, 10ms);
     c.advance(6s);
     EXPECT_EQ(c.ended, 10'000);
+}
+
+/// Two nodes with all of 64 shards. Node 0 writes to one shard after the other.
+struct two_holders : fleet {
+    int writes = 0;
+
+    two_holders() : fleet(2, sharded_players::seed(1), shards(64, 2)) {
+        EXPECT_EQ(come_to_rest(), "");
+        for (int k = 0; k < 500; ++k) points(0, key_of(k), 1);
+        advance(5s);
+    }
+    void write(int count, nanoseconds pause) {
+        for (; count--; advance(pause)) points(0, key_of(writes++ % 500), 1);
+    }
+    /// How long node 1 waits for a write.
+    nanoseconds delay() {
+        auto const begun = time().now();
+        auto const value = points(0, key_of(0), 1);
+        while (points(1, key_of(0)) != value) advance(100us);
+        return time().now() - begun;
+    }
+};
+
+TEST(shard_pushes, of_a_busy_node_share_packets_and_wait_at_most_5_ms) {
+    two_holders c;
+    auto const idle = c.delay();
+    c.write(200, 500us);
+    auto const before = c.wire().carried_segments();
+    c.write(1000, 500us);
+    EXPECT_LT(c.wire().carried_segments() - before, 300u);
+    EXPECT_LE(c.delay(), idle + 6ms);
+}
+
+TEST(shard_pushes, do_not_wait_if_the_program_waits_for_them) {
+    two_holders c;
+    c.write(200, 500us);
+    for (int k = 0; k < 100; ++k) {
+        auto const begun = c.time().now();
+        c.points(0, key_of(k), 1, 2);
+        EXPECT_LT(c.time().now() - begun, 50ms);
+    }
+}
+
+TEST(shard_pushes, are_confirmed_within_two_seconds_though_nobody_waits) {
+    two_holders c;
+    c.write(100, 1ms);
+    c.advance(2200ms);
+    auto const& shards = c.node(0).body()->spaces();
+    for (std::uint32_t k = 0; k < 64; ++k) {
+        auto& shard = *shards.at("players#" + std::to_string(k));
+        auto const& own = shard.context().writer();
+        auto const last = shard.known().of(own).number;
+        EXPECT_EQ(shard.machine().copies(own, last), 1u) << "shard " << k;
+    }
 }
 
 TEST(shard_moves, give_a_new_node_its_share_and_empty_a_drained_one_while_no_call_fails) {
