@@ -10,7 +10,14 @@ namespace cli {
 namespace {
 namespace json = boost::json;
 
-void print_sharded(std::string const& name, json::value const& space) {
+/// `id` is the beginning of the id of a node.
+std::string address_of(std::string const& id, json::array const& roster) {
+    for (auto const& one : roster)
+        if (one.at("node").as_string().starts_with(id)) return plain_text(one.at("address"));
+    return {};
+}
+
+void print_sharded(std::string const& name, json::value const& space, json::array const& roster) {
     auto const copies = space.at("copies").to_number<std::size_t>();
     std::map<std::string, std::size_t> by_node;
     table troubles({"SHARD", "HOLDERS", "ANSWERING", "THIS NODE WAITS FOR"});
@@ -27,17 +34,19 @@ void print_sharded(std::string const& name, json::value const& space) {
     }
     std::cout << shown_text(name) << ": " << space.at("shards").as_array().size() << " shards with " << copies
               << " copies" << (space.at("draining").as_bool() ? "; this node is drained" : "") << "\n\n";
-    table nodes({"NODE", "SHARDS"});
-    for (auto const& [node, count] : by_node) nodes.add({node, std::to_string(count)});
+    table nodes({"NODE", "ADDRESS", "SHARDS"});
+    for (auto const& [node, count] : by_node) nodes.add({node, address_of(node, roster), std::to_string(count)});
     nodes.print();
     troubles.print();
 }
 } // namespace
 
 int shards(call const& c) {
-    auto const all = c.connect().json({"shards"});
+    auto node = c.connect();
+    auto const all = node.json({"shards"});
     if (c.wants_json) return print_json(all);
-    for (auto const& [name, space] : all.as_object()) print_sharded(name, space);
+    auto const status = node.json({"status", "quick"});
+    for (auto const& [name, space] : all.as_object()) print_sharded(name, space, status.at("roster").as_array());
     return 0;
 }
 

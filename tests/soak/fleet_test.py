@@ -106,6 +106,7 @@ class Fleet:
         expect(output("import", last, table, "--type", "device", *space)[0]["created"], len(rows))
         expect(output("import", last, table, "--type", "device", *space)[0]["skipped"], len(rows))
         self.come_to_rest(self.nodes)
+        expect(address(last) in dunlin("shards", first).stdout, True)
         expect(output("set", first, *space, "device", "old000", "reports", "add", "9")[0]["reports"], 10)
         expect(output("get", first, "device", "old000", *space)[0]["reports"], 10)
         expect(output("erase", first, "device", "old001", *space), [{"erased": 1}])
