@@ -114,6 +114,18 @@ def test_jobs_that_exit_or_hang_stop_neither_others_nor_the_end():
     assert printed == "True"
 
 
+def test_an_atomic_that_waits_for_another_thread_does_not_hang():
+    printed = run_script("""
+        from concurrent.futures import ThreadPoolExecutor
+        node = dunlin.Node()
+        page = node.open(Page, "home")
+        with ThreadPoolExecutor() as pool, node.atomic():
+            page.visits += 1
+            print(type(pool.submit(lambda: page.visits).exception()).__name__, page.visits)
+    """)
+    assert printed == "TimedOut 1"
+
+
 def test_a_signal_ends_a_wait():
     printed = run_script("""
         import signal

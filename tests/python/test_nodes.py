@@ -252,3 +252,11 @@ def test_a_slot_without_a_worker_causes_a_warning(caplog, monkeypatch):
     monkeypatch.setattr("dunlin._life._CHECK_SLOTS_AFTER", 0)
     with dunlin.Node(data="state"):
         eventually(lambda: "the slots [1] of" in caplog.text)
+
+
+def test_a_new_worker_waits_for_an_old_one_and_warns_before_it_adds_a_slot(caplog, monkeypatch):
+    with dunlin.Node(data="state"):
+        monkeypatch.setattr("dunlin._workers._process_start", lambda: float("inf"))
+        monkeypatch.setattr("dunlin._workers._WAIT_FOR_OLD_WORKERS", 0.1)
+        with dunlin.Node(data="state"):
+            assert "gets another slot" in caplog.text
