@@ -123,9 +123,25 @@ bool shard_keeper::look(cluster_facts facts, shard_records records) {
     return std::ranges::any_of(shards_, [](shard const& s) { return !s.waits_for.empty(); });
 }
 
+void shard_keeper::serve_own_copies(shard_record const& common) {
+    if (refusal_ || common.count != options_.shards()) return;
+    has_looked_ = true;
+    facts_.reached = {node_.id()};
+    for (auto& s : shards_) {
+        s.waits_for = "a link to another member";
+        if (s.at == stage::absent && node_.holds(s.space)) take(s);
+        if (s.at == stage::taking && !s.was_probed) probe(s);
+        s.holders.assign(s.at == stage::whole ? 1 : 0, node_.id());
+        answer_visitors(s);
+    }
+}
+
 /// Only a few at a time, so that the transfers leave room for the work. Those with the fewest copies come first.
 void shard_keeper::take_some() {
-    constexpr std::ptrdiff_t transfers_max = 4;
+    // Each round makes all nodes look at all shards, so a large share must not need more rounds.
+    constexpr std::ptrdiff_t transfers_least = 4, rounds_max = 64;
+    auto const share = std::ranges::count_if(shards_, [&](shard const& s) { return is_wanted(s); });
+    auto const transfers_max = std::max(transfers_least, share / rounds_max);
     auto const has_source = [&](shard const& s) {
         return std::ranges::any_of(s.holders, [&](node_id const& n) { return facts_.reached.contains(n); });
     };
@@ -243,7 +259,7 @@ void shard_keeper::probed(shard& s, probe_result const& found) {
     }
     // The refs of a function end with its call.
     if (!is_wanted(s) && found.has_refs && s.visited_until != instant()) s.visited_until = now() + visit_time;
-    bool const is_visited = !*drains_ && (now() < s.visited_until || !s.visitors.empty());
+    bool const is_visited = !drains_.value_or(false) && (now() < s.visited_until || !s.visitors.empty());
     if (s.at < stage::leaving && !is_wanted(s) && !is_visited && obstacle_to_leaving(s).empty()) s.at = stage::leaving;
     if (s.at != before) host_.wake();
 }
@@ -328,7 +344,7 @@ void shard_keeper::answer_visitors(shard& s) {
     if (!failed && drains_.value_or(false))
         failed = reworded(node_errc::no_holder,
                           "this node is being drained, so it opens no objects of shards; call a function");
-    if (!failed && node_.links() && has_looked_ && !is_wanted(s) && !is_visit(s) &&
+    if (!failed && !s.wanted.empty() && !is_wanted(s) && !is_visit(s) &&
         std::ranges::count_if(shards_, is_visit) >= options_.visits())
         failed = reworded(node_errc::no_holder, "this node has fetched too many shards of other nodes; call a function "
                                                 "instead of open(), or raise shard_options::visits");
@@ -349,8 +365,9 @@ shard_keeper::error_code shard_keeper::drain(bool drains) {
     if (refusal_) return refusal_;
     if (auto const left = has_looked_ ? candidates(false).size() : 0; drains && left < options_.copies())
         return reworded(node_errc::last_copy,
-                        "the sharded space '" + printable(name_) + "' needs " + std::to_string(options_.copies()) +
-                            " nodes, and " + std::to_string(left) + " would remain; add a node first",
+                        "the sharded space '" + printable(name_) + "' has too few nodes: it needs " +
+                            std::to_string(options_.copies()) + ", and " + std::to_string(left) +
+                            " would remain; add a node first",
                         explained_by_others);
     drains_ = drains;
     host_.wake();

@@ -38,6 +38,9 @@ public:
 
     /// Takes the next steps. Returns true if some shard waits for something.
     bool look(cluster_facts facts, shard_records records);
+    /// Instead of look(), while the node has not heard from the cluster. It serves the whole copies in its file, and
+    /// founds, takes and drops nothing.
+    void serve_own_copies(shard_record const& common);
     /// Fails all that waits, and takes no more steps.
     void stop();
 

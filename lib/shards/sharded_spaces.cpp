@@ -169,6 +169,9 @@ void sharded_spaces::look() {
         for (auto const& [name, keeper] : keepers_) is_busy = keeper->look(facts, records_[name]) || is_busy;
         if (links) forget_departed(facts);
         calls_->retry_waiting();
+    } else if (!links->cluster().is_known && links->directory().is_current() && node_.readiness() == readiness::ready) {
+        for (auto const& [name, keeper] : keepers_) keeper->serve_own_copies(records_[name].common);
+        calls_->retry_waiting();
     }
     if (links) next_look_->expires_after(is_busy ? soon : later, [this] { look(); });
 }

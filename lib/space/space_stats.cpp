@@ -49,8 +49,9 @@ space_figures space_body::figures() {
     for (auto& [node, peer] : machine().confirmed().peers()) {
         bool const is_listed = !context_.setup.has_own_members || context_.cluster.members.contains(node);
         if (context_.cluster.is_known && !is_listed && !machine().is_linked(node)) continue; // it has dropped the space
-        // In a larger cluster, a peer confirms an entry promptly only to its author.
-        bool const reports_little = !machine().hears_all_heads() && machine().is_linked(node);
+        // In a larger cluster or in a shard, a peer confirms an entry promptly only to its author.
+        bool const reports_little =
+            (!machine().hears_all_heads() || context_.setup.is_shard) && machine().is_linked(node);
         f.lags[node] = lag_of(node, peer, known(), log_.entries(), reports_little ? &context_.setup.node : nullptr);
     }
     return f;

@@ -197,9 +197,10 @@ void replication::on(peer& p, word::range& w, instant now, actions& out) {
     auto again = find(number);
     if (!again || !asked) return;
     again->fruitless = progress ? 0 : again->fruitless + 1;
-    if (!w.more && !space_.full()) again->unknown_more = false;
+    bool const was_unsure = !w.more && !space_.full() && std::exchange(again->unknown_more, false);
     check_synced(*again, out);
-    if (!progress) return;
+    // A new holder has heard of unknown writers from all peers, and is level only when it has asked each of them.
+    if (!progress && !(was_unsure && bounds_.pull_quiet > bounds_.pull_every)) return;
     if (w.more) return pull_from(*again, now, out);
     room(now, out);
 }

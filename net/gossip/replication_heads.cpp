@@ -38,6 +38,8 @@ bool replication::learn_durable(peer const& p, std::uint64_t digest, actions& ou
 
 void replication::on(peer& p, word::heads& w, instant now, actions& out) {
     auto& known = space_.known();
+    // Our first heads were lost if we have admitted the peer before it admitted us. A shard seldom repeats them.
+    if (is_whole_ && w.complete && !p.heard) send_heads(p, true, false, out);
     if (w.complete) {
         p.known = {};
         p.heard = true;

@@ -217,9 +217,16 @@ struct model {
         x.was_probed |= x.at != stage::saving_mark;
     }
     bool has_new_stay(std::size_t i) const { return at[i].marked_stay != at[i].known.stay_of(i); }
+    void serve_own_copy(std::size_t i) {
+        auto& x = at[i];
+        if (!x.holds || x.at != stage::absent || !is_whole(x, i)) return;
+        x.is_shard = true;
+        x.at = stage::saving_mark;
+        x.marked_stay = x.known.stay_of(i);
+    }
     void look(std::size_t i) {
         auto& x = at[i];
-        if (!x.has_roster && flaw != fault::founds_with_an_old_roster) return;
+        if (!x.has_roster && flaw != fault::founds_with_an_old_roster) return serve_own_copy(i);
         bool const is_wanted = wanted[i] & bit(i), is_listed = x.known.stay_of(i);
         if (x.holds && !is_listed && flaw != fault::stays_unlisted) begin_stay(i);
         if (!x.holds && (is_listed || founds(i) || (is_wanted && holders(i)))) take(i);

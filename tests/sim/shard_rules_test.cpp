@@ -106,6 +106,22 @@ TEST(shard_founding, is_repeated_only_by_the_operator_when_all_holders_were_remo
     EXPECT_EQ(c.points(heir, "a"), 0);
 }
 
+TEST(shard_founding, is_not_needed_by_a_holder_that_starts_while_all_others_are_away) {
+    one_shard c(3, seed(2), 2);
+    auto const holder = c.ranked[0], other = c.ranked[2];
+    for (std::size_t i = 0; i < c.size(); ++i) c.crash(i);
+    c.restart(other);
+    EXPECT_EQ(c.failure(other, c.at.at(other).add("a", 0, 0)).first, node_errc::no_holder);
+    EXPECT_EQ(c.node(other).body()->sharded_spaces().keepers().at("players")->refound(), 0u);
+    c.crash(other);
+    c.restart(holder);
+    EXPECT_EQ(c.points(holder, "a", 1, 1), 8);
+    for (auto const i : {c.ranked[1], other}) c.restart(i);
+    ASSERT_RESTS(c);
+    c.advance(2s);
+    EXPECT_EQ(c.points(c.ranked[1], "a"), 8);
+}
+
 // ---- taking
 
 TEST(shard_taking, does_not_end_with_a_part_that_has_the_mark_of_a_former_stay) {

@@ -268,6 +268,19 @@ TEST(shard_moves, give_a_new_node_its_share_and_empty_a_drained_one_while_no_cal
     EXPECT_NEAR(double(sum), double(calls), 1);
 }
 
+TEST(shard_moves, wait_for_no_timer_and_leave_no_lag) {
+    fleet c(3, seed(1), shards(64, 3));
+    ASSERT_RESTS(c);
+    for (int k = 0; k < 200; ++k) c.points(std::size_t(k % 3), key_of(k), 1);
+    auto const begun = c.time().now();
+    c.grow();
+    ASSERT_RESTS(c);
+    EXPECT_LE(c.time().now() - begun, 10s);
+    c.advance(10s);
+    for (std::size_t i = 0; i < c.size(); ++i)
+        for (auto const& peer : c.node(i).stats().peers) EXPECT_EQ(peer.lag_changes, 0u) << "at node " << i;
+}
+
 TEST(shard_moves, restore_the_copies_of_a_member_that_is_removed_or_long_silent) {
     fleet c(5, seed(11), shards(16, 2));
     ASSERT_RESTS(c);
