@@ -30,6 +30,7 @@ class Faults:
         self.closings = 0
         self.stalls: list[str] = []  # times when only new links made the cluster recover
         self._backups: dict[Node, list[Path]] = defaultdict(list)
+        self._voters: list[str] = []
         self._waited = 0.0  # seconds spent on waiting for the voters; they do not count as time with faults
 
     def run(self, seconds: float) -> None:
@@ -107,6 +108,7 @@ class Faults:
                 raise Failure(f"the voters do not recover within {2 * RECOVERY} s: {problem}")
             time.sleep(0.2)
         self._waited += time.monotonic() - begin
+        self._voters = self.nodes[0].read("/status")["decisions"]["voters"]
         self.note("the voters are ready")
 
     def _trouble_of_voters(self) -> str:
@@ -199,6 +201,9 @@ class Faults:
             self.barrier()
         self.cluster.start(node)
         member = node.read("/status")["node"]
+        if member in self._voters:  # a voter that has restarted needs both others once
+            self.heal()
+            self.wait_for_voters()
         self.stop(node)
         self.history.losses.append(DiskLoss("removed", node.number, time.monotonic()))
         node.replace_files(None)

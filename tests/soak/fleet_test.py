@@ -34,6 +34,19 @@ def dunlin(command, node, *words):
     return subprocess.run([DUNLIN, command, address(node), *words], env=ENVIRONMENT, capture_output=True, text=True, check=False)
 
 
+def on_terminal(command, node):
+    """What a command shows a person. It must fit into the buffer of the terminal."""
+    reader, writer = os.openpty()
+    with open(reader, "rb", buffering=0) as screen, open(writer, "wb") as terminal:
+        subprocess.run([DUNLIN, command, address(node)], env=ENVIRONMENT, stdout=terminal, timeout=PATIENCE, check=True)
+        terminal.write(b"the end\n")
+        terminal.flush()
+        shown = b""
+        while b"the end" not in shown:
+            shown += screen.read(4096)
+        return shown.decode()
+
+
 def output(command, where, *words):
     """The lines of JSON that a command prints. `where` is a node or a file."""
     place = address(where) if isinstance(where, Node) else where
@@ -106,7 +119,7 @@ class Fleet:
         expect(output("import", last, table, "--type", "device", *space)[0]["created"], len(rows))
         expect(output("import", last, table, "--type", "device", *space)[0]["skipped"], len(rows))
         self.come_to_rest(self.nodes)
-        expect(address(last) in dunlin("shards", first).stdout, True)
+        expect(address(last) in on_terminal("shards", first), True)
         expect(output("set", first, *space, "device", "old000", "reports", "add", "9")[0]["reports"], 10)
         expect(output("get", first, "device", "old000", *space)[0]["reports"], 10)
         expect(output("erase", first, "device", "old001", *space), [{"erased": 1}])
