@@ -227,7 +227,10 @@ TEST(shard_taking, begins_a_new_stay_if_an_old_file_has_a_shard_that_was_dropped
     ASSERT_RESTS(c);
     c.crash(first);
     c.disk(first).load(old_file);
+    c.partition({first}, {}); // so it reads its old directory first
     c.restart(first);
+    c.advance(5s);
+    c.heal();
     ASSERT_RESTS(c);
     EXPECT_EQ(c.held(first), 0u);
 }
@@ -286,20 +289,18 @@ TEST(shard_leaving, lets_an_open_wait_until_the_shard_is_back) {
     EXPECT_EQ(c.points(c.ranked[0], "a"), 8);
 }
 
-/// Only with some seeds are the entries on the disk of the taker before its mark is.
 TEST(shard_leaving, is_not_confirmed_by_a_node_that_is_still_taking) {
-    for (auto const first = seed(11); std::uint64_t const k : {0, 1, 2, 3, 4, 5, 6, 7}) {
-        one_shard c(2, first + k, 1);
-        auto const holder = c.ranked[0], taker = c.ranked[1];
-        c.disk(taker).timing.sync = 300ms;
-        c.begin_visit(taker);
-        ASSERT_TRUE(c.reaches([&] { return matches::members(c, holder, the_shard) == 2; }));
-        // The keeper would begin this drop if it had an old record of the taker.
-        auto const shard = c.node(holder).body()->spaces().at(the_shard);
-        matches::begin_drop(c, holder, the_shard);
-        ASSERT_TRUE(c.reaches([&] { return shard->stopped(); }));
-        EXPECT_TRUE(c.serves(taker));
-    }
+    one_shard c(2, seed(11), 1);
+    auto const holder = c.ranked[0], taker = c.ranked[1];
+    c.begin_visit(taker);
+    ASSERT_TRUE(c.reaches([&] { return c.held(taker) == 1; }));
+    c.node(taker).body()->sharded_spaces().keepers().at("players")->stop(); // so it gets all entries, but no mark
+    ASSERT_TRUE(c.reaches([&] { return c.entries_at(taker) == c.entries_at(holder); }));
+    // The keeper would begin this drop if it had an old record of the taker.
+    auto const shard = c.node(holder).body()->spaces().at(the_shard);
+    matches::begin_drop(c, holder, the_shard);
+    c.advance(3s);
+    EXPECT_FALSE(shard->stopped());
 }
 
 /// Otherwise it would confirm a drop, as any other space does, before the keeper has looked at it.
