@@ -215,6 +215,27 @@ TEST(shard_pushes, of_a_busy_node_share_packets_and_wait_at_most_5_ms) {
     EXPECT_LE(c.delay(), idle + 6ms);
 }
 
+TEST(shard_pushes, wait_longer_among_many_nodes_but_at_most_25_ms) {
+    fleet c(10, seed(1), shards(32, 2));
+    ASSERT_RESTS(c);
+    auto const writer = c.find("a", true);
+    std::size_t reader = 0;
+    while (reader == writer || !c.holds(reader, "a")) ++reader;
+    std::vector<std::string> own;
+    for (int k = 0; own.size() < 200; ++k)
+        if (c.holds(writer, key_of(k))) own.push_back(key_of(k));
+    c.points(writer, "a", 1);
+    for (auto const& key : own) c.points(writer, key, 1);
+    c.advance(5s);
+    for (auto const& key : own) c.points(writer, key, 1), c.advance(1ms);
+    c.advance(22ms); // the next write begins a batch, and so waits longest
+    auto const begun = c.time().now();
+    auto const value = c.points(writer, "a", 1);
+    while (c.points(reader, "a") != value) c.advance(100us);
+    EXPECT_GT(c.time().now() - begun, 10ms);
+    EXPECT_LE(c.time().now() - begun, 25ms);
+}
+
 TEST(shard_pushes, do_not_wait_if_the_program_waits_for_them) {
     two_holders c;
     c.write(200, 500us);
