@@ -1,6 +1,7 @@
 """Workers: lets several processes use one data folder. Each is a node of its own, and takes a slot.
 
     0.db, 1.db, ...      the file of each slot
+    data.db, data.db.2   what `dunlin restore` has made; the slots 0, 1, ... use these if they have no file of their own
     0.slot, 1.slot, ...  locked while a process has the slot; it says who that is, and where it listens
     folder               locked while a node starts, so that the next one finds its address; it has the disk's name
     cluster.key          keeps other users of the machine out, if the nodes link to nobody else
@@ -11,6 +12,7 @@ import fcntl
 import itertools
 import json
 import os
+import re
 import secrets
 import time
 import weakref
@@ -24,6 +26,7 @@ from ._errors import error
 _SAME_START = 2  # seconds between the starts of workers that a server has started together
 _WAIT_FOR_OLD_WORKERS = 10
 _WAIT_FOR_SLOT = 30
+_OF_A_SLOT = re.compile(r"\d+\.db|.*\.removed-\d+")
 _LOOPBACK = {"0.0.0.0": "127.0.0.1", "[::]": "[::1]"}
 
 _open_files: weakref.WeakSet[IO[str]] = weakref.WeakSet()
@@ -108,7 +111,8 @@ class Folder:
         if _try_lock(self._starting):
             free, holders = self._survey()
             number = min(free, default=None)
-            if self._workers == 0:
+            # With nobody to join, a script would be an empty cluster of its own.
+            if self._workers == 0 and (texts.get("join", "").strip() or any(h.address for h in holders)):
                 return self._options(texts, None, holders)
             if number is None and self._may_grow(holders, waited):
                 number = len(holders)
@@ -117,6 +121,12 @@ class Folder:
                 fcntl.flock(self._slot, fcntl.LOCK_EX)
                 return self._options(texts, number, holders)
         self.leave()
+        if waited > _WAIT_FOR_SLOT and self._workers == 0:
+            raise error(
+                "timed_out",
+                f"no worker of '{self._path}' has run for {_WAIT_FOR_SLOT} s, and with workers=0 this process has no "
+                "data of its own; start the server, or leave out `workers` to open the files",
+            )
         if waited > _WAIT_FOR_SLOT:
             raise error(
                 "timed_out",
@@ -149,6 +159,22 @@ class Folder:
                     self._path,
                 )
 
+    def _file_of(self, number: int) -> Path:
+        part = f".{number + 1}" if number else ""
+        files = [self._path / name for name in (f"{number}.db", f"data.db{part}", f"0.db{part}")]
+        return next((file for file in files if file.exists()), files[0])
+
+    def _warn_of_unused_files(self) -> None:
+        files = {identity.with_suffix("") for identity in self._path.glob("*.identity")} | {self._path / "data.db"}
+        files -= {self._file_of(number) for number in range(self._workers or len(files))}
+        if unused := sorted(f.name for f in files if f.exists() and not _OF_A_SLOT.fullmatch(f.name)):
+            log.warning(
+                "no worker uses the data files %s of '%s'; to start from a backup, give `dunlin restore` an empty "
+                "folder, and run one worker for each file that it makes",
+                unused,
+                self._path,
+            )
+
     def _survey(self) -> tuple[list[int], list[_Holder]]:
         """The free slots, and who has the others."""
         free, holders = [], []
@@ -180,7 +206,9 @@ class Folder:
         own["join"] = " ".join([texts.get("join", ""), *(h.address for h in holders)])
         if number is None:
             return own | {"data": ":memory:", "listen": "", "announce": ""}
-        own["data"] = str(self._path / f"{number}.db")
+        if number == 0:
+            self._warn_of_unused_files()
+        own["data"] = str(self._file_of(number))
         own["listen"] = _with_later_port(texts.get("listen", "127.0.0.1:0"), number)
         own["announce"] = _with_later_port(texts.get("announce", ""), number)
         if number and "name" in texts:
