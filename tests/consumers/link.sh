@@ -17,8 +17,8 @@ work=$(mktemp -d "${TMPDIR:-/tmp}/dunlin-link-XXXXXX")
 trap 'kill $(jobs -p) 2>/dev/null || true; wait; rm -rf "$work"' EXIT
 cd "$work"
 
-# The public headers of 0.1 and 0.2. This list may only grow.
-promised=(dunlin lib/{sim/cluster,sim/check_type,any_objects,gateway/gateway} net/{error,key,system} crdt/counter)
+# The public headers of 0.1, 0.2 and 0.3. This list may only grow.
+promised=(dunlin lib/{sim/cluster,sim/check_type,any_objects,drop_options,dynamic,metrics,gateway/gateway} net/{error,key,system} crdt/counter)
 
 say() { printf '\n== %s\n' "$*"; }
 die() { printf '%s\n' "$*" >&2; exit 1; }
