@@ -3,6 +3,7 @@
 docs/python.md is the manual. This package only translates: the C++ library does the work.
 """
 
+from ._collections import List, Map, Set
 from ._decisions import Ownership, Stock
 from ._errors import (
     BadCall,
@@ -19,11 +20,12 @@ from ._errors import (
     TooFewRights,
     UnknownOutcome,
 )
-from ._fields import BoundedCounter, Expiry, List, Map, Set, Text, plain
+from ._fields import BoundedCounter, Expiry, Text
 from ._jobs import Job, Queue
 from ._native import Counter
 from ._node import Node
 from ._object import Flag, Indexed, Maximum, Minimum, Object, erase, exists, key
+from ._plain import plain
 from ._query import Objects, Query, Row, Rows
 from ._receipt import Atomic, Receipt
 from ._sharded import Sharded, ShardFunction

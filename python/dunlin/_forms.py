@@ -1,18 +1,24 @@
 """Forms: for each type of field, its name in C++, and what reading and assigning do."""
 
-import sys
-from collections.abc import Callable
+import operator
+from collections.abc import Callable, Mapping
+from datetime import datetime
 from typing import Any
 
 from . import _native
-from ._fields import BoundedCounter, Text
-from ._values import Codec, Watched, require
+from ._collections import List, Map, Set
+from ._fields import BoundedCounter, Expiry, Text
+from ._keys import keys_of
+from ._plain import Popped, plain
+from ._snapshot import is_of, snapshot
+from ._values import Codec, Watched, codec_of, require
 
 
 class Form:
     """A field that is changed through the object that `read` gives. += and |= assign that object back."""
 
     is_value = False
+    is_view = True  # what `read` gives follows the field
     codec: Codec | None = None  # of the value that an index orders by
 
     def __init__(self, name: str, read: Callable[[_native.Field], Any], advice: str = "") -> None:
@@ -20,27 +26,115 @@ class Form:
         self.read = read
         self.advice = advice
 
+    def read_state(self, field: Callable[[], _native.Field], state: Any) -> Any:
+        """Reads the field as it was when it had this state."""
+        return self.read(snapshot(field(), state))
+
     def assign(self, field: _native.Field, value: Any) -> None:
-        if not _is_of(field, value):
+        if not is_of(field, value):
             raise TypeError(f"assigning to a {self.name} would lose the changes of others; {self.advice}")
 
+    def replaces(self, value: Any) -> bool:
+        """True if this value may take the place of an element of a map."""
+        return isinstance(value, Popped)
 
-def _is_of(field: _native.Field, value: object) -> bool:
-    own = getattr(value, "_field", None)
-    return isinstance(own, _native.Field) and own.identity() == field.identity()
+    def state_of(self, value: Any) -> Any:
+        """The state (python/native/states.hpp) of a field that reads as this value."""
+        if isinstance(value, Popped):
+            form, was = value.origin
+            if form is self and plain(self.read(was)) == value:
+                return was.state()  # it also tells which values were never written
+        return self._state_of(plain(value))
+
+    def _state_of(self, value: Any) -> Any:
+        return value
+
+
+class SetForm(Form):
+    def __init__(self, codec: Codec) -> None:
+        self._keys = keys = keys_of(codec)
+        super().__init__(f"set<{codec.name}>", lambda field: Set(field, keys), "use add(), discard() or clear()")
+
+    def _state_of(self, value: Any) -> Any:
+        return dict.fromkeys(map(self._keys.codec.to_native, value))
+
+
+class MapForm(Form):
+    def __init__(self, key: Codec, child: Form) -> None:
+        self._keys = keys = keys_of(key, is_map=True)
+        self._child = child
+        name = f"map<{key.name}, {child.name}>"
+        super().__init__(name, lambda field: Map(field, keys, child), "use update() or clear()")
+
+    def _state_of(self, value: Any) -> Any:
+        require(value, Mapping)
+        return {self._keys.codec.to_native(key): self._child.state_of(part) for key, part in value.items()}
+
+
+class ListForm(Form):
+    def __init__(self, child: Form) -> None:
+        element = child.watched if isinstance(child, ValueForm) and child.name == child.watched.name else child
+        self._element = element
+        super().__init__(f"list<{child.name}>", lambda field: List(field, element), "use extend() or clear()")
+
+    def _state_of(self, value: Any) -> Any:
+        if isinstance(self._element, Watched):
+            return list(map(self._element.to_native, value))
+        return [(None, self._element.state_of(part)) for part in value]
+
+
+class ObjectForm(Form):
+    def __init__(self, name: str, read: Callable[[_native.Field], Any], members: dict[str, Form]) -> None:
+        super().__init__(name, read, "assign to its fields")
+        self._members = members
+
+    def state_of(self, value: Any) -> Any:
+        form, was = value.origin if isinstance(value, Popped) else (None, None)
+        unchanged = {}
+        if was and isinstance(form, ObjectForm) and form._members is self._members:
+            for name, member in self._members.items():
+                if name in value and plain(member.read(was.member(name))) == value[name]:
+                    unchanged[name] = was.member(name).state()
+            value = {name: part for name, part in value.items() if name not in unchanged}
+        return self._state_of(plain(value)) | unchanged
+
+    def _state_of(self, value: Any) -> Any:
+        require(value, Mapping)
+        for name in value.keys() - self._members.keys():
+            raise TypeError(f"a {self.name} has no field {name!r}")
+        return {name: form.state_of(value[name]) if name in value else None for name, form in self._members.items()}
+
+
+class ExpiryForm(Form):
+    def __init__(self) -> None:
+        super().__init__("expiry", Expiry, "use after(), keep() or never()")
+
+    def replaces(self, value: Any) -> bool:
+        return value is None or isinstance(value, datetime)
+
+    def _state_of(self, value: Any) -> Any:
+        return float("inf") if value is None else codec_of(datetime).to_native(value) / 1e9
 
 
 class CounterForm(Form):
+    is_view = False
     codec = Codec("int", "i")
 
     def __init__(self) -> None:
-        super().__init__("counter", _native.Field.count)
+        super().__init__("counter", operator.methodcaller("count"))
+
+    def read_state(self, field: Callable[[], _native.Field], state: Any) -> Any:
+        return field().count_of(state or 0)
 
     def assign(self, field: _native.Field, value: Any) -> None:
         field.store_count(value)
 
+    def _state_of(self, value: Any) -> Any:
+        return self.codec.to_native(value)
+
 
 class BoundedCounterForm(Form):
+    is_view = False
     codec = CounterForm.codec
 
     def __init__(self) -> None:
@@ -48,28 +142,44 @@ class BoundedCounterForm(Form):
 
 
 class TextForm(Form):
+    is_view = False
+
     def __init__(self) -> None:
         super().__init__("text", lambda field: Text._of(field, field.text()))
 
     def assign(self, field: _native.Field, value: Any) -> None:
+        text = self._state_of(value)
+        if not (isinstance(value, Text) and is_of(field, value) and value._append_to(field)):
+            field.set_text(text)
+
+    def replaces(self, value: Any) -> bool:
+        return not (isinstance(value, Text) and value._is_sum)
+
+    def _state_of(self, value: Any) -> Any:
         require(value, str)
         value.encode()  # names a lone surrogate
-        if isinstance(value, Text) and value._appended is not None and _is_of(field, value):
-            more, value._appended = value._appended, ""
-            field.edit_text(sys.maxsize, 0, more)
-        else:
-            field.set_text(value)
+        return value
 
 
 class ValueForm(Form):
     """A field with one value: the latest, the greatest or the least one, or a flag."""
 
     is_value = True
+    is_view = False
 
     def __init__(self, name: str, codec: Codec) -> None:
         self.codec = codec
         self.watched = watched = Watched(codec)
         super().__init__(name, lambda field: watched.from_native(field.get()))
 
+    def read_state(self, field: Callable[[], _native.Field], state: Any) -> Any:
+        return self.watched.from_native(state)
+
     def assign(self, field: _native.Field, value: Any) -> None:
         field.set(self.watched.assigned(value))
+
+    def replaces(self, value: Any) -> bool:
+        return True
+
+    def state_of(self, value: Any) -> Any:
+        return self.watched.assigned(value)

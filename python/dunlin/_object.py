@@ -1,15 +1,30 @@
 """Objects: turns the annotations of a class into a type of dunlin."""
 
+import functools
 import reprlib
 import typing
 from collections.abc import Iterator
 from typing import Annotated, Any, ClassVar, Self, TypeAlias, TypeVar
 
 from . import _native
+from ._caller import warn
+from ._collections import List, Map, Set
 from ._errors import error
-from ._fields import BoundedCounter, Expiry, List, Map, Set, Text, plain
-from ._forms import BoundedCounterForm, CounterForm, Form, TextForm, ValueForm
-from ._values import codec_of
+from ._fields import BoundedCounter, Expiry, Text
+from ._forms import (
+    BoundedCounterForm,
+    CounterForm,
+    ExpiryForm,
+    Form,
+    ListForm,
+    MapForm,
+    ObjectForm,
+    SetForm,
+    TextForm,
+    ValueForm,
+)
+from ._plain import View, plain
+from ._values import UInt, codec_of, warn_of_marks
 
 T = TypeVar("T")
 
@@ -50,7 +65,7 @@ class _WithoutDict(type):
         return super().__new__(cls, name, bases, {"__slots__": (), **members}, **options)
 
 
-class Object(metaclass=_WithoutDict):
+class Object(View, metaclass=_WithoutDict):
     """The base of your classes. Each annotation is a field. `del` empties a field.
 
     The type has the name of the class, unless you give another: `class Page(dunlin.Object, name="page")`.
@@ -65,10 +80,13 @@ class Object(metaclass=_WithoutDict):
     def __init_subclass__(cls, name: str | None = None, **options: Any) -> None:
         super().__init_subclass__(**options)
         cls._name = name or cls.__name__
-        structs: dict[str, _native.Type] = {}
+        structs: dict[str, type[Object]] = {}
         cls._forms = _forms_of(cls, structs)
+        _warn_of_ignored_members(cls)
+        if cls.__dictoffset__ and cls.__setattr__ is object.__setattr__:  # a base class has no __slots__
+            cls.__setattr__ = _set_or_warn  # type: ignore[method-assign, assignment]
         declared = [(field, form.name) for field, form in cls._forms.items()]
-        cls._type = _native.Type(cls._name, declared, list(structs.values())) if declared else None
+        cls._type = _native.Type(cls._name, declared, list(map(type_of, structs.values()))) if declared else None
         for field, form in cls._forms.items():
             is_counter = isinstance(form, CounterForm)
             setattr(cls, field, _native.CounterMember(type_of(cls), field) if is_counter else _Member(field, form))
@@ -90,7 +108,14 @@ class Object(metaclass=_WithoutDict):
 
     def __iter__(self) -> Iterator[tuple[str, Any]]:
         """So dict() takes an object, and FastAPI can return one."""
-        return ((name, plain(getattr(self, name))) for name in self._forms)
+        state = self._field.state() or {}
+        return (
+            (name, plain(form.read_state(functools.partial(self._field.member, name), state.get(name))))
+            for name, form in self._forms.items()
+        )
+
+    def _plain_copy(self) -> dict[str, Any]:
+        return dict(iter(self))  # dict(self) would call a field that is named `keys`
 
     def __repr__(self) -> str:
         return f"{type(self).__name__}({', '.join(f'{name}={value!r}' for name, value in self)})"
@@ -102,7 +127,32 @@ def type_of(cls: type[Object]) -> _native.Type:
     return cls._type
 
 
-def _forms_of(cls: type[Object], structs: dict[str, _native.Type]) -> dict[str, Form]:
+def _set_or_warn(self: Object, name: str, value: object) -> None:
+    if not (name.startswith("_") or hasattr(type(getattr(type(self), name, None)), "__get__")):
+        warn(f"'{type(self).__name__}' has no field '{name}', so this value is not stored")
+    object.__setattr__(self, name, value)
+
+
+def _warn_of_ignored_members(cls: type[Object]) -> None:
+    for base in cls.__mro__[:-1]:
+        for name, value in vars(base).items():
+            where = f"'{base.__name__}.{name}'"
+            if name in cls._forms and not isinstance(value, _Member | _native.CounterMember):
+                warn(f"{where} is ignored: in '{cls.__name__}' it is a field, and begins empty")
+            elif base is not cls:
+                continue
+            elif name in ("__init__", "__post_init__"):
+                warn(f"{where} is never called, because objects come from a node")
+            elif name[0].islower() and _is_field_type(value):
+                warn(f"{where} is no field; declare it with ':' instead of '='")
+
+
+def _is_field_type(value: object) -> bool:
+    kind = typing.get_origin(value) or (value if isinstance(value, type) else type(value))
+    return kind in (_native.Counter, BoundedCounter, Text, Expiry, Set, Map, List, Annotated)
+
+
+def _forms_of(cls: type[Object], structs: dict[str, type[Object]]) -> dict[str, Form]:
     try:
         hints = typing.get_type_hints(cls, include_extras=True)
     except NameError as unknown:
@@ -124,21 +174,25 @@ def _forms_of(cls: type[Object], structs: dict[str, _native.Type]) -> dict[str, 
     return forms
 
 
-def _form_of(hint: Any, structs: dict[str, _native.Type]) -> Form:
+def _form_of(hint: Any, structs: dict[str, type[Object]]) -> Form:
     base, *marks = typing.get_args(hint) if typing.get_origin(hint) is Annotated else (hint,)
     form = _merging_form(base, structs)
     view = next((mark for mark in marks if mark in ("maximum", "minimum")), None)
     if form and view:
         raise TypeError(f"a {form.name} cannot be a {view}")
+    used = [] if form else ["flag" if "flag" in marks else view]
+    warn_of_marks(hint, [mark for mark in marks if mark not in (*used, "indexed")])
     if form is None:
-        codec = codec_of(hint)
+        codec = codec_of(UInt if "unsigned" in marks else base)
         form = ValueForm("flag" if "flag" in marks else f"{view}<{codec.name}>" if view else codec.name, codec)
     if "indexed" in marks:
+        if form.name == "vector":
+            warn(f"{hint!r}: the index finds equal tuples, but does not order them as Python does; index a str")
         form.name = f"indexed<{form.name}>"
     return form
 
 
-def _merging_form(hint: Any, structs: dict[str, _native.Type]) -> Form | None:
+def _merging_form(hint: Any, structs: dict[str, type[Object]]) -> Form | None:
     """None for a value."""
     origin, arguments = typing.get_origin(hint), typing.get_args(hint)
     if hint is _native.Counter:
@@ -148,23 +202,40 @@ def _merging_form(hint: Any, structs: dict[str, _native.Type]) -> Form | None:
     if hint is Text:
         return TextForm()
     if hint is Expiry:
-        return Form("expiry", Expiry, "use after(), keep() or never()")
-    if hint in (Set, Map, List):
-        raise TypeError(f"say what the {hint.__name__} holds, as in Set[str] or Map[str, int]")
+        return ExpiryForm()
+    if (origin or hint) in (Set, Map, List):
+        needed = 2 if origin is Map else 1
+        if len(arguments) < needed:
+            raise TypeError(f"say what the {hint.__name__} holds, as in Set[str] or Map[str, int]")
+        if len(arguments) > needed:
+            warn(f"{hint!r} ignores {arguments[needed]!r}; its elements have one type")
     if origin is Set:
-        codec = codec_of(arguments[0])
-        return Form(f"set<{codec.name}>", lambda field: Set(field, codec), "use add(), discard() or clear()")
+        return SetForm(codec_of(arguments[0]))
     if origin is Map:
-        key, child = codec_of(arguments[0]), _form_of(arguments[1], structs)
-        return Form(f"map<{key.name}, {child.name}>", lambda field: Map(field, key, child), "use update() or clear()")
+        return MapForm(codec_of(arguments[0]), _form_of(arguments[1], structs))
     if origin is List:
-        child = _form_of(arguments[0], structs)
-        element = child.watched if isinstance(child, ValueForm) and child.name == child.watched.name else child
-        return Form(f"list<{child.name}>", lambda field: List(field, element), "use extend() or clear()")
+        return ListForm(_form_of(arguments[0], structs))
     if isinstance(hint, type) and issubclass(hint, Object):
-        structs[hint._name] = type_of(hint)
-        return Form(hint._name, hint._of, "assign to its fields")
+        return _element_form(hint, structs)
     return None
+
+
+def _element_form(cls: type[Object], structs: dict[str, type[Object]]) -> Form:
+    type_of(cls)
+    other = structs.get(cls._name, cls)
+    declared, before = ({name: form.name for name, form in one._forms.items()} for one in (cls, other))
+    if declared != before:
+        warn(
+            f"{other.__qualname__} is stored with the fields of {cls.__qualname__}, because both are named "
+            f"'{cls._name}'; give one another name, as in class {cls.__name__}(dunlin.Object, name=...)"
+        )
+    for name, kind in declared.items():
+        if kind.startswith("indexed<"):
+            warn(
+                f"'{cls.__name__}.{name}' is not indexed in the elements of a Map or a List; queries find only objects"
+            )
+    structs[cls._name] = cls
+    return ObjectForm(cls._name, cls._of, cls._forms)
 
 
 def key(of: Object) -> str:

@@ -1,14 +1,19 @@
 """Values: the Python types that a field can hold, and their bytes. crdt/bytes/value.hpp describes the format."""
 
+import contextlib
 import dataclasses
 import enum
+import math
+import numbers
 import types
 import typing
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from datetime import UTC, datetime, timedelta
 from typing import Annotated, Any, TypeAlias
 
 from . import _native
+from ._caller import is_adding, warn
+from ._plain import Marked
 
 UInt: TypeAlias = Annotated[int, "unsigned"]
 """An unsigned number of C++."""
@@ -29,15 +34,43 @@ def require(value: object, kind: type) -> None:
         raise TypeError(f"a {kind.__name__} is needed here, not {type(value).__name__}")
 
 
+SURELY_FITS = 2**17  # characters; a value has at most 1 MiB
+_NATIVE_TYPES: dict[str, type] = {"i": int, "u": int, "d": float, "b": bool, "s": str}
+
+
 class Codec:
     """A type of values. The C++ half takes numbers and strings as they are, and all else as bytes."""
 
     def __init__(self, name: str, kind: str) -> None:
         self.name = name
         self.kind = kind
+        self.native_type = _NATIVE_TYPES.get(kind, bytes)
+        self.structs: list[type] = []  # the dataclasses in it
 
     def to_native(self, value: Any) -> Any:
-        return value
+        """Raises for a value of another type, and for one that would read back as another."""
+        return value if type(value) is self.native_type else _native.decode(self.kind, _native.encode(self.kind, value))
+
+    def is_usual(self, value: Any) -> bool:
+        """A quick test for the common values that need no conversion, and that no field refuses."""
+        if self.native_type is str:
+            return type(value) is str and value.isascii() and len(value) <= SURELY_FITS
+        return self.native_type is int and type(value) is int and 0 <= value < 2**63
+
+    def sought(self, value: Any) -> Any:
+        """The native of the value that equals this one, as 1 equals 1.0. Raises if there is none."""
+        if self.is_usual(value):
+            return value
+        if self.kind in "iubd" and (isinstance(value, numbers.Number) or hasattr(value, "__float__")):
+            number = self.native_type(getattr(value, "real", value))
+            if number == value or math.isnan(number):
+                value = number or self.native_type()  # keys have no -0.0
+        elif isinstance(value, bytearray | memoryview):
+            value = bytes(value)
+        return _native.decode(self.kind, _native.encode(self.kind, value))
+
+    def layout(self, name: str) -> _native.Layout:
+        return _native.Layout(name, self.kind, [])
 
     def from_native(self, native: Any) -> Any:
         return native
@@ -51,6 +84,25 @@ class Codec:
 
     def framed(self, value: object) -> bytes:
         return _native.frame(self.kind, self.encode(value))
+
+    def framed_sought(self, value: object) -> bytes:
+        return _native.frame(self.kind, _native.encode(self.kind, self.sought(value)))
+
+
+_Framing: TypeAlias = Callable[[Codec, object], bytes]
+
+
+class _Compound(Codec):
+    """A value that consists of others."""
+
+    def joined(self, value: Any, framed: _Framing) -> bytes:
+        raise NotImplementedError
+
+    def to_native(self, value: object) -> bytes:
+        return self.joined(value, Codec.framed)
+
+    def sought(self, value: object) -> bytes:
+        return self.joined(value, Codec.framed_sought)
 
 
 _EPOCH = datetime.fromtimestamp(0, UTC)
@@ -94,10 +146,14 @@ class _Time(Codec):
         require(value, datetime)
         if value.utcoffset() is None:
             raise ValueError(f"{value} has no time zone; give it one, as in datetime.now(UTC)")
+        if (value - _EPOCH) % _MICROSECOND:
+            raise ValueError(f"{value} has nanoseconds, and would read back without them; round it to microseconds")
         nanoseconds = (value - _EPOCH) // _MICROSECOND * 1000
         if abs(nanoseconds) >= 2**63:
             raise ValueError(f"{value} is out of range; times go from the year 1678 to 2261")
         return nanoseconds
+
+    sought = to_native
 
     def from_native(self, native: int) -> datetime:
         return _EPOCH + native // 1000 * _MICROSECOND
@@ -113,6 +169,11 @@ class _Enum(Codec):
     def to_native(self, value: object) -> object:
         return self.of(value).value
 
+    def sought(self, value: object) -> object:
+        with contextlib.suppress(ValueError):
+            value = self.to_native(value)
+        return super().sought(value)
+
     def from_native(self, native: object) -> object:
         try:
             return self.of(native)
@@ -120,13 +181,17 @@ class _Enum(Codec):
             return native or next(iter(self.of))
 
 
-class _Optional(Codec):
+class _Optional(_Compound):
     def __init__(self, of: Codec) -> None:
         super().__init__("variant", "a")
         self.of = of
+        self.structs = of.structs
 
-    def to_native(self, value: object) -> bytes:
-        return _COUNT.framed(0) if value is None else _COUNT.framed(1) + self.of.kind.encode() + self.of.framed(value)
+    def layout(self, name: str) -> _native.Layout:
+        return _native.Layout(name, self.kind, [self.of.layout("")])
+
+    def joined(self, value: object, framed: _Framing) -> bytes:
+        return _COUNT.framed(0) if value is None else _COUNT.framed(1) + self.of.kind.encode() + framed(self.of, value)
 
     def from_native(self, native: bytes) -> object:
         reader = Reader(native)
@@ -134,15 +199,19 @@ class _Optional(Codec):
         return reader.read(self.of) if is_held else None
 
 
-class _Tuple(Codec):
+class _Tuple(_Compound):
     def __init__(self, of: Codec) -> None:
         super().__init__("vector", "y")
         self.of = of
         self.head = b"\xff[\xff]" + of.kind.encode()
+        self.structs = of.structs
 
-    def to_native(self, value: tuple[object, ...]) -> bytes:
+    def layout(self, name: str) -> _native.Layout:
+        return _native.Layout(name, self.kind, [self.of.layout("")])
+
+    def joined(self, value: tuple[object, ...], framed: _Framing) -> bytes:
         require(value, tuple)
-        return self.head + b"".join(map(self.of.framed, value))
+        return self.head + b"".join(framed(self.of, element) for element in value)
 
     def from_native(self, native: bytes) -> tuple[object, ...]:
         reader = Reader(native, len(self.head))
@@ -152,7 +221,7 @@ class _Tuple(Codec):
         return tuple(found)
 
 
-class _Struct(Codec):
+class _Struct(_Compound):
     """Members are found by name, so a program may add some."""
 
     def __init__(self, of: Any, outer: tuple[object, ...]) -> None:
@@ -164,13 +233,42 @@ class _Struct(Codec):
         self.of = of
         self.members = {f.name: codec_of(hints[f.name], (*outer, of)) for f in fields}
         self.needed = [f.name for f in fields if f.default is f.default_factory is dataclasses.MISSING]
+        self.structs = [of, *(inner for codec in self.members.values() for inner in codec.structs)]
+        self._heads = {name: _STRING.framed(name) + _STRING.framed(codec.kind) for name, codec in self.members.items()}
+        self._compared = [f.name for f in dataclasses.fields(of) if f.compare]
+        is_generated = getattr(getattr(of.__init__, "__code__", None), "co_filename", "") == "<string>"
+        self._is_simple = is_generated and len(fields) == len(hints) and not hasattr(of, "__post_init__")
 
-    def to_native(self, value: object) -> bytes:
+    def layout(self, name: str) -> _native.Layout:
+        return _native.Layout(name, self.kind, [codec.layout(member) for member, codec in self.members.items()])
+
+    def joined(self, value: object, framed: _Framing) -> bytes:
         require(value, self.of)
         return _COUNT.framed(len(self.members)) + b"".join(
-            _STRING.framed(name) + _STRING.framed(codec.kind) + codec.framed(getattr(value, name))
-            for name, codec in self.members.items()
+            self._heads[name] + framed(codec, getattr(value, name)) for name, codec in self.members.items()
         )
+
+    def to_native(self, value: object) -> bytes:
+        native = super().to_native(value)
+        if self._is_simple and type(value) is self.of:
+            return native
+        read = self.from_native(native)
+        if read != value and (type(value) is not self.of or self._differs(read, value)):
+            raise ValueError(f"{value!r} would read back as {read!r}; only the arguments of __init__ are stored")
+        return native
+
+    def sought(self, value: object) -> bytes:
+        if type(value) is not self.of:
+            self.to_native(value)  # raises for a subclass that is not equal
+        return super().sought(value)
+
+    def _differs(self, read: object, value: object) -> bool:
+        """Unlike !=, it works for NaN, and for a class without __eq__."""
+        for name in self._compared:
+            one, other, codec = getattr(read, name, None), getattr(value, name, None), self.members.get(name)
+            if one != other and not (codec and codec.encode(one) == codec.encode(other)):
+                return True
+        return False
 
     def from_native(self, native: bytes) -> object:
         reader = Reader(native)
@@ -183,43 +281,56 @@ class _Struct(Codec):
         return self.of(**found)
 
 
-def _number_class(plain: type, summed: Callable[[object], object]) -> type:
-    members = {
-        "__slots__": (),
-        "__iadd__": lambda self, other: summed(self + other),
-        "__isub__": lambda self, other: summed(self - other),
-        "__reduce__": lambda self: (plain, (plain(self),)),
-    }
-    return type(plain.__name__, (plain,), members)
+class _Int(Marked, int):
+    """Its class shows whether += or -= has made it, so that its field can refuse it."""
+
+    __slots__ = ()
+    _sum: type
+
+    def __iadd__(self, other: int, /) -> Any:
+        return self._marked(self + other)
+
+    def __isub__(self, other: int, /) -> Any:
+        return self._marked(self - other)
+
+    def _marked(self, result: object) -> object:
+        return self._sum(result) if type(result) is int else result
 
 
 class Watched(Codec):
-    """Gives numbers whose class shows whether += or -= has made them, so that their field can refuse them."""
+    """The values of one field. It refuses += and -= on numbers."""
 
     def __init__(self, of: Codec) -> None:
         super().__init__(of.name, of.kind)
         self._of = of
-        kinds: tuple[type, ...] = (int, float) if of.kind in "iuda" else ()
-        self._read = {plain: _number_class(plain, self._summed) for plain in kinds}
-        self._sums = {plain: _number_class(plain, self._summed) for plain in kinds}
-
-    def _summed(self, result: object) -> object:
-        marked = self._sums.get(type(result))
-        return marked(result) if marked else result
+        self._read: Any = type("int", (_Int,), {"__slots__": ()})
+        self._read._sum = type("int", (self._read,), {"__slots__": ()})  # type: ignore[attr-defined]
 
     def to_native(self, value: object) -> Any:
         return self._of.to_native(value)
 
     def from_native(self, native: object) -> Any:
-        value = self._of.from_native(native)
-        marked = self._read.get(type(value))
-        return marked(value) if marked else value
+        """None is the state of a value that was never written."""
+        value = self._of.decode(b"", "") if native is None else self._of.from_native(native)
+        return self._read(value) if type(value) is int else value
 
     def assigned(self, value: object) -> Any:
         """`to_native` for a value that replaces another."""
-        if type(value) in self._sums.values():
+        if type(value) is self._read._sum or (isinstance(value, float) and is_adding()):
             raise TypeError("+= and -= on a plain number would lose the additions of others; use a dunlin.Counter")
         return self._of.to_native(value)
+
+
+FIELD_MARKS = ("flag", "maximum", "minimum", "indexed")
+
+
+def warn_of_marks(annotation: Any, marks: Iterable[object]) -> None:
+    """For the metadata of an Annotated that have no effect. Other strings are comments."""
+    for mark in marks:
+        if not isinstance(mark, str):
+            warn(f"{annotation!r}: dunlin ignores {mark!r}; check values before you store them")
+        elif mark in FIELD_MARKS:
+            warn(f"{annotation!r}: {mark.title()} has no effect here; it must enclose a whole field, without | None")
 
 
 def codec_of(annotation: Any, outer: tuple[object, ...] = ()) -> Codec:
@@ -227,6 +338,7 @@ def codec_of(annotation: Any, outer: tuple[object, ...] = ()) -> Codec:
     if annotation in outer:
         raise TypeError(f"a {annotation.__name__} cannot contain itself")
     if origin is Annotated:
+        warn_of_marks(annotation, arguments[1:])
         return _COUNT if "unsigned" in arguments[1:] else codec_of(arguments[0], outer)
     if origin in (types.UnionType, typing.Union) and len(arguments) == 2 and type(None) in arguments:
         return _Optional(codec_of(arguments[arguments[0] is type(None)], outer))

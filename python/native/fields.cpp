@@ -1,14 +1,15 @@
-// Fields: types, and the fields of objects.
+// Fields: types, and the fields of objects. Each call takes the lock once, so it is one step at its node.
 #include "bindings.hpp"
-#include "values.hpp"
+#include "states.hpp"
+#include <deque>
 #include <dunlin/dunlin.hpp>
+#include <numeric>
 
 namespace dunlin::python {
 
 namespace {
-using any_field = held<dynamic_field>;
-
 dynamic_value value_for(any_field const& f, nb::handle value) { return to_value(f.get().form().value_kind, value); }
+auto values_for(any_field const& f, nb::handle all) { return to_values(f.get().form().value_kind, all); }
 
 nb::object read_count(any_field const& f, field_form::member const* inside) {
     auto const [value, name] =
@@ -19,7 +20,10 @@ nb::object read_count(any_field const& f, field_form::member const* inside) {
 void store_count(any_field const& f, field_form::member const* inside, nb::handle count) {
     f.change([&](dynamic_field const& d) {
         auto const difference = take_difference(count, d.identity(inside));
-        d.as<counter>(inside) += difference;
+        auto& stored = d.as<counter>(inside);
+        auto const sum = wide_int(stored.value()) + difference;
+        if (saturated(sum) != sum) throw_out_of_bound("a Counter has 64 bits");
+        stored += difference;
     });
 }
 
@@ -39,18 +43,28 @@ template <class T> T const& unwrapped(nb::handle h) {
     return *found;
 }
 
+/// An object in a copy has a Snapshot (python/dunlin/_snapshot.py) instead of a Field. Then this is null.
+any_field const* as_field(nb::handle object) {
+    any_field const* found = nullptr;
+    return nb::try_cast(object, found, false) ? found : nullptr;
+}
+
 PyObject* get_counter(PyObject* self, PyObject* instance, PyObject*) {
     if (!instance || instance == Py_None) return Py_NewRef(self);
     try {
         auto const object = field_of(instance);
-        return read_count(unwrapped<any_field>(object), unwrapped<counter_member>(self).member).release().ptr();
+        auto const* const member = unwrapped<counter_member>(self).member;
+        if (auto const* const f = as_field(object)) return read_count(*f, member).release().ptr();
+        return object.attr("member")(member->name).attr("count")().release().ptr();
     } catch (...) { return raise_in_python(), nullptr; }
 }
 
 int set_counter(PyObject* self, PyObject* instance, PyObject* value) {
     try {
         auto const object = field_of(instance);
-        auto const& f = unwrapped<any_field>(object);
+        auto const* const own = as_field(object);
+        auto const live = own ? nb::object() : object.attr("follow")();
+        auto const& f = own ? *own : unwrapped<any_field>(live);
         auto const* const member = unwrapped<counter_member>(self).member;
         value ? store_count(f, member, value) : f.change([&](dynamic_field const& d) { d[*member].erase(); });
         return 0;
@@ -97,17 +111,120 @@ auto with_value(bool (dynamic_field::*call)(dynamic_value const&) const) {
     };
 }
 
+// ---- sets and maps
+
+using value_span = std::span<dynamic_value const>;
+
+template <class R> auto with_values(R (*call)(dynamic_field const&, value_span)) {
+    return [call](any_field const& f, nb::list const& values) {
+        auto const all = values_for(f, values);
+        return f.change([&](dynamic_field const& d) { return call(d, all); });
+    };
+}
+
+void insert_values(dynamic_field const& set, value_span all) {
+    for (auto const& v : all) set.insert(v);
+}
+
+bool remove_values(dynamic_field const& from, value_span all) {
+    bool has_removed = false;
+    for (auto const& v : all) {
+        if (!from.contains(v)) continue;
+        from.remove(v);
+        has_removed = true;
+    }
+    return has_removed;
+}
+
+void keep_values(dynamic_field const& set, value_span all) {
+    std::set<std::string_view> kept;
+    for (auto const& v : all) kept.insert(v.bytes());
+    for (auto const& v : set.values())
+        if (!kept.contains(v.bytes())) set.remove(v);
+}
+
+void toggle_values(dynamic_field const& set, value_span all) {
+    for (auto const& v : all) set.contains(v) ? set.remove(v) : set.insert(v);
+}
+
+std::vector<bool> holds_each(any_field const& f, nb::list const& values) {
+    auto const all = values_for(f, values);
+    std::vector<bool> found;
+    f.read([&](dynamic_field const& d) {
+        for (auto const& v : all) found.push_back(d.contains(v));
+    });
+    return found;
+}
+
+/// The elements or keys that a program with other members in a struct has written.
+nb::list stray_values(any_field const& f, value_layout const& layout) {
+    auto all = f.read(std::mem_fn(&dynamic_field::values));
+    std::erase_if(all, [&](dynamic_value const& v) { return layout.describes(v.bytes()); });
+    return from_values(all);
+}
+
+field_form const& element_form(any_field const& f) {
+    if (!f.get().form().child) throw_bad_call("this field holds no other fields");
+    return *f.get().form().child;
+}
+
+/// A list with the state of the first of these keys that the map has, or an empty list.
+nb::list first_element(any_field const& map, value_span keys, bool removes) {
+    std::optional<field_state> state;
+    map.change([&](dynamic_field const& d) {
+        auto const key = std::ranges::find_if(keys, [&](dynamic_value const& k) { return d.contains(k); });
+        if (key != keys.end()) state = read_state(map, d.at(*key));
+        if (removes) remove_values(d, keys);
+    });
+    nb::list found;
+    if (state) found.append(from_state(element_form(map), *state));
+    return found;
+}
+
+nb::list find_element(any_field const& map, nb::list const& keys) {
+    return first_element(map, values_for(map, keys), false);
+}
+nb::list take_element(any_field const& map, nb::list const& keys) {
+    return first_element(map, values_for(map, keys), true);
+}
+
+/// It takes pairs of a key and a state.
+void put_elements(any_field const& map, nb::list const& pairs) {
+    std::vector<std::pair<dynamic_value, field_state>> all;
+    for (auto const pair : pairs)
+        all.emplace_back(storable_value(map.get().form().value_kind, nb::object(pair[0])),
+                         to_state(element_form(map), nb::object(pair[1])));
+    map.change([&](dynamic_field const& d) {
+        for (auto const& [key, state] : all) write_state(d.at(key), state);
+    });
+}
+
+/// Returns the state that the element has afterwards.
+nb::object put_missing_element(any_field const& map, nb::handle key, nb::handle state) {
+    auto const k = value_for(map, key);
+    auto const wanted = to_state(element_form(map), state);
+    auto const now = map.change([&](dynamic_field const& d) {
+        if (!d.contains(k)) write_state(d.at(k), wanted);
+        return read_state(map, d.at(k));
+    });
+    return from_state(element_form(map), now);
+}
+
 void bind_collections(nb::class_<any_field>& c) {
     c.def("size", reading(&dynamic_field::size))
         .def("contains", with_value(&dynamic_field::contains), nb::arg().none())
         .def("insert", with_value(&dynamic_field::insert), nb::arg().none())
-        .def("remove", with_value(&dynamic_field::remove), nb::arg().none())
-        .def("values",
-             [](any_field const& f) {
-                 nb::list all;
-                 for (auto const& v : f.read(std::mem_fn(&dynamic_field::values))) all.append(from_value(v));
-                 return all;
-             })
+        .def("values", [](any_field const& f) { return from_values(f.read(std::mem_fn(&dynamic_field::values))); })
+        .def("holds", holds_each)
+        .def("strays", stray_values)
+        .def("insert_all", with_values(insert_values))
+        .def("remove_all", with_values(remove_values))
+        .def("keep_only", with_values(keep_values))
+        .def("toggle", with_values(toggle_values))
+        .def("find", find_element)
+        .def("take", take_element)
+        .def("put", put_elements)
+        .def("put_if_missing", put_missing_element)
         .def(
             "at",
             [](any_field const& f, nb::handle key) {
@@ -117,16 +234,117 @@ void bind_collections(nb::class_<any_field>& c) {
             nb::arg().none());
 }
 
+// ---- lists
+
 /// Negative positions count from the end. That must happen under the lock, because the list may change at any time.
-std::size_t position_in(dynamic_field const& list, std::int64_t index) {
+std::size_t position_in(dynamic_field const& list, std::int64_t index,
+                        char const* problem = "list index out of range") {
     auto const size = std::int64_t(list.size());
-    if (index < -size || index >= size) throw std::out_of_range("list index out of range");
+    if (index < -size || index >= size) throw std::out_of_range(problem);
     return std::size_t(index < 0 ? index + size : index);
 }
 
 std::size_t place_in(std::size_t size, std::int64_t index) {
     auto const end = std::int64_t(size);
     return std::size_t(index < 0 ? std::max(index, -end) + end : std::min(index, end));
+}
+
+/// Assigns to a slice with a step, or erases it if there is no tuple.
+void change_slice(any_field const& list, nb::slice const& part, std::optional<nb::tuple> const& values) {
+    Py_ssize_t start = 0, stop = 0, step = 0;
+    if (PySlice_Unpack(part.ptr(), &start, &stop, &step) < 0) throw nb::python_error();
+    auto const all = values ? values_for(list, *values) : std::vector<dynamic_value>();
+    list.change([&](dynamic_field const& d) {
+        auto const count = PySlice_AdjustIndices(Py_ssize_t(d.size()), &start, &stop, step);
+        if (values && std::ssize(all) != count)
+            throw std::invalid_argument("attempt to assign sequence of size " + std::to_string(all.size()) +
+                                        " to extended slice of size " + std::to_string(count));
+        for (Py_ssize_t k = 0; k < count; ++k) {
+            if (values)
+                d.set_at(std::size_t(start + k * step), all[std::size_t(k)]);
+            else
+                d.erase_at(std::size_t(start + k * (step > 0 ? step - 1 : step)));
+        }
+    });
+}
+
+void append_copies(any_field const& list, std::size_t copies) {
+    constexpr std::size_t added_bytes_max = 64 << 20;
+    list.change([&](dynamic_field const& d) {
+        auto const all = d.values();
+        if (all.empty()) return;
+        std::size_t bytes = 0;
+        for (auto const& v : all) bytes += sizeof v + v.bytes().size();
+        if (copies > 1 && copies > added_bytes_max / bytes) throw_out_of_bound("*= adds at most 64 MiB to a list");
+        for (std::size_t k = 0; k < copies; ++k) d.insert_at(d.size(), all);
+    });
+}
+
+/// Python compares elements without the lock, while positions may change. So it names an element by its value, or in a
+/// list of fields by its identity.
+dynamic_value element_name(dynamic_field const& list, std::size_t at) {
+    return list.form().child ? dynamic_value(list.field_at(at).identity()) : list.value_at(at);
+}
+
+char kind_of_names(any_field const& list) { return list.get().form().child ? 'u' : list.get().form().value_kind; }
+
+/// Returns false if no element has this name, or if it has not the `state` that Python has compared.
+bool remove_named(any_field const& list, nb::handle name, nb::handle state) {
+    auto const wanted = to_value(kind_of_names(list), name);
+    auto const compared = state.is_none() ? std::nullopt : std::optional(to_state(element_form(list), state));
+    return list.change([&](dynamic_field const& d) {
+        for (std::size_t at = 0; at < d.size(); ++at) {
+            if (element_name(d, at) != wanted) continue;
+            if (compared && read_state(list, d.field_at(at)) != *compared) return false;
+            d.erase_at(at);
+            return true;
+        }
+        return false;
+    });
+}
+
+/// `sources` has, for each position, the position of the element that moves there.
+void permute_list(dynamic_field const& list, std::vector<std::size_t> const& sources) {
+    std::deque<std::size_t> unplaced(sources.size());
+    std::iota(unplaced.begin(), unplaced.end(), std::size_t(0));
+    for (std::size_t to = 0; to < sources.size(); ++to) {
+        auto const next = std::ranges::lower_bound(unplaced, sources[to]);
+        if (next != unplaced.begin()) list.move(to + std::size_t(next - unplaced.begin()), to);
+        unplaced.erase(next);
+    }
+}
+
+/// Brings the named elements into this order. All others keep their positions. With `before`, it does so only if the
+/// list still has exactly those elements.
+bool arrange_list(any_field const& list, nb::list const& names, std::optional<nb::list> const& before) {
+    auto const order = to_values(kind_of_names(list), names);
+    auto const expected = before ? to_values(kind_of_names(list), *before) : std::vector<dynamic_value>();
+    return list.change([&](dynamic_field const& d) {
+        std::vector<dynamic_value> present;
+        for (std::size_t at = 0; at < d.size(); ++at) present.push_back(element_name(d, at));
+        if (before && present != expected) return false;
+        std::multimap<std::string_view, std::size_t> unnamed;
+        for (std::size_t at = 0; at < present.size(); ++at) unnamed.emplace(present[at].bytes(), at);
+        std::vector<std::size_t> named;
+        for (auto const& name : order) {
+            auto const first = unnamed.lower_bound(name.bytes());
+            if (first != unnamed.end() && first->first == name.bytes())
+                named.push_back(unnamed.extract(first).mapped());
+        }
+        auto places = named;
+        std::ranges::sort(places);
+        std::vector<std::size_t> sources(present.size());
+        std::iota(sources.begin(), sources.end(), std::size_t(0));
+        for (std::size_t k = 0; k < named.size(); ++k) sources[places[k]] = named[k];
+        permute_list(d, sources);
+        return true;
+    });
+}
+
+void reverse_list(any_field const& list) {
+    list.change([](dynamic_field const& d) {
+        for (std::size_t at = 1; at < d.size(); ++at) d.move(at, 0);
+    });
 }
 
 void bind_lists(nb::class_<any_field>& c) {
@@ -145,12 +363,13 @@ void bind_lists(nb::class_<any_field>& c) {
         .def("set_at",
              [](any_field const& f, std::int64_t index, nb::handle value) {
                  auto const v = value_for(f, value);
-                 f.change([&](dynamic_field const& d) { d.set_at(position_in(d, index), v); });
+                 f.change([&](dynamic_field const& d) {
+                     d.set_at(position_in(d, index, "list assignment index out of range"), v);
+                 });
              })
         .def("splice",
              [](any_field const& f, std::int64_t from, std::int64_t to, nb::tuple const& values) {
-                 std::vector<dynamic_value> all;
-                 for (auto const one : values) all.push_back(value_for(f, one));
+                 auto const all = values_for(f, values);
                  f.change([&](dynamic_field const& d) {
                      auto const first = place_in(d.size(), from),
                                 count = std::max(first, place_in(d.size(), to)) - first;
@@ -179,10 +398,25 @@ void bind_lists(nb::class_<any_field>& c) {
                  return f.change(
                      [&](dynamic_field const& d) { return f.with(d.insert_field(place_in(d.size(), index))); });
              })
+        .def("state_at",
+             [](any_field const& f, std::int64_t index) {
+                 auto [element, state] = f.read([&](dynamic_field const& d) {
+                     auto const found = d.field_at(position_in(d, index));
+                     return std::pair(f.with(found), read_state(f, found));
+                 });
+                 return nb::make_tuple(std::move(element), from_state(element_form(f), state));
+             })
+        .def("change_slice", change_slice, nb::arg(), nb::arg().none())
+        .def("append_copies", append_copies)
+        .def("remove_named", remove_named, nb::arg(), nb::arg().none())
+        .def("arrange", arrange_list, nb::arg(), nb::arg().none())
+        .def("reverse", reverse_list)
         .def("move", [](any_field const& f, std::int64_t from, std::int64_t to) {
             f.change([&](dynamic_field const& d) { d.move(position_in(d, from), position_in(d, to)); });
         });
 }
+
+// ---- other fields
 
 void bind_texts_and_expiries(nb::class_<any_field>& c) {
     auto const in_ms = [](double seconds) {
@@ -216,6 +450,10 @@ void bind_texts_and_expiries(nb::class_<any_field>& c) {
 
 void bind_counters(nb::class_<any_field>& c) {
     c.def("count", [](any_field const& f) { return read_count(f, nullptr); })
+        .def("count_of",
+             [](any_field const& f, std::int64_t value) {
+                 return make_count(value, f.read([](dynamic_field const& d) { return d.identity(); }));
+             })
         .def(
             "store_count", [](any_field const& f, nb::handle count) { store_count(f, nullptr, count); },
             nb::arg().none())
@@ -249,6 +487,10 @@ void bind_fields(nb::module_& m) {
         .def("member",
              [](any_field const& f, std::string const& name) {
                  return f.read([&](dynamic_field const& d) { return f.with(d[name]); });
+             })
+        .def("state",
+             [](any_field const& f) {
+                 return from_state(f.get().form(), f.read([&](dynamic_field const& d) { return read_state(f, d); }));
              })
         .def("get", [](any_field const& f) { return from_value(f.read(std::mem_fn(&dynamic_field::get))); })
         .def("set", with_value(&dynamic_field::set), nb::arg().none());

@@ -1,6 +1,7 @@
 #include "values.hpp"
 #include "mailbox.hpp"
 #include <boost/unordered/unordered_flat_map.hpp>
+#include <cmath>
 #include <dunlin/crdt/counter.hpp>
 
 namespace dunlin::python {
@@ -29,6 +30,9 @@ struct count_note {
 // An int has no documented room for more data, so the notes are kept beside the objects. The GIL guards them.
 auto& count_notes = *new boost::unordered_flat_map<PyObject*, count_note>;
 PyTypeObject* count_type = nullptr;
+
+// math.nan. Python finds a NaN in a collection only by its identity, so every read gives this one.
+nb::handle the_nan;
 
 template <class Slot> Slot slot_of_int(int number) {
     return reinterpret_cast<Slot>(PyType_GetSlot(&PyLong_Type, number));
@@ -91,7 +95,24 @@ void bind_count(nb::module_& m) {
 std::string utf8_of(nb::handle text) {
     if (!PyUnicode_Check(text.ptr())) throw_other_type("a str", text);
     auto const bytes = checked_object(PyUnicode_AsEncodedString(text.ptr(), "utf-8", "surrogateescape"));
-    return string_of(nb::borrow<nb::bytes>(bytes));
+    auto utf8 = string_of(nb::borrow<nb::bytes>(bytes));
+    auto const length = PyUnicode_GetLength(text.ptr());
+    if (!PyUnicode_IS_ASCII(text.ptr()) && PyUnicode_GetLength(from_value({'s', utf8}).ptr()) != length)
+        throw nb::value_error("the surrogates in this str would read back as other characters; store it as bytes");
+    return utf8;
+}
+
+double exact_double(nb::handle integer) {
+    auto const exact = checked_object(PyNumber_Index(integer.ptr()));
+    auto const nearest = checked_number(PyLong_AsDouble(exact.ptr()));
+    if (nb::float_(nearest).equal(exact)) return nearest;
+    auto const text = std::string("no float equals ") + nb::repr(exact).c_str() + "; round it with float()";
+    throw nb::value_error(text.c_str());
+}
+
+nb::object from_double(double number) {
+    if (std::isnan(number)) return nb::borrow(the_nan);
+    return nb::float_(number);
 }
 } // namespace
 
@@ -106,7 +127,7 @@ dynamic_value to_value(char kind, nb::handle from) {
         return checked_number(PyLong_AsLongLong(o));
     case 'd':
         if (!is_int && !PyFloat_Check(o)) throw_other_type("a float", from);
-        return checked_number(is_int ? PyLong_AsDouble(o) : PyFloat_AsDouble(o));
+        return is_int ? exact_double(from) : checked_number(PyFloat_AsDouble(o));
     case 'b':
         if (!PyBool_Check(o)) throw_other_type("a bool", from);
         return o == Py_True;
@@ -126,7 +147,7 @@ nb::object from_value(dynamic_value const& v) {
     case 'u':
         return nb::int_(decoder(bytes).u());
     case 'd':
-        return nb::float_(bits_double(decoder(bytes).u64()));
+        return from_double(bits_double(decoder(bytes).u64()));
     case 'b':
         return nb::bool_(decoder(bytes).u8() != 0);
     case 's':
@@ -134,6 +155,24 @@ nb::object from_value(dynamic_value const& v) {
     default:
         return nb::bytes(bytes.data(), bytes.size());
     }
+}
+
+bool value_layout::describes(bytes_view value) const {
+    decoder in(value);
+    auto const reads = [&](value_layout const& part) { return part.describes(cut_value(in, part.kind)) && in.ok(); };
+    if (kind == 'v') {
+        return in.u() == parts.size() && std::ranges::all_of(parts, [&](value_layout const& member) {
+                   return cut_value(in, 's') == member.name && cut_value(in, 's') == bytes_view(&member.kind, 1) &&
+                          reads(member);
+               });
+    }
+    if (parts.empty()) return true;
+    if (kind == 'a') return in.u() == 0 || (char(in.u8()) == parts[0].kind && reads(parts[0]));
+    for (char const expected : std::string("\xff[\xff]") + parts[0].kind)
+        if (char(in.u8()) != expected) return false;
+    while (in.left())
+        if (!reads(parts[0])) return false;
+    return true;
 }
 
 nb::object make_count(std::int64_t value, std::uint64_t field) { return checked_object(new_count(value, {field})); }
@@ -148,6 +187,8 @@ std::int64_t take_difference(nb::handle count, std::uint64_t field) {
 
 void bind_values(nb::module_& m) {
     bind_count(m);
+    the_nan = nb::object(nb::module_::import_("math").attr("nan")).release();
+    nb::class_<value_layout>(m, "Layout", nb::is_final()).def(nb::init<std::string, char, std::vector<value_layout>>());
     m.def(
         "encode", [](char kind, nb::handle value) { return later_bytes(to_value(kind, value).bytes())(); }, nb::arg(),
         nb::arg().none());

@@ -5,9 +5,18 @@
 
 namespace dunlin::python {
 
-/// Throws TypeError or OverflowError.
+/// Throws TypeError, OverflowError, or ValueError for a value that would read back as another.
 dynamic_value to_value(char kind, nb::handle from);
 nb::object from_value(dynamic_value const& v);
+
+/// The names and kinds of the members of a struct, as this program writes them, at every level of a value.
+struct value_layout {
+    std::string name; // of a member
+    char kind;
+    std::vector<value_layout> parts; // the members, or what an optional or a tuple holds
+
+    bool describes(bytes_view value) const;
+};
 
 /// Python runs `page.visits += 1` as a read, an addition and an assignment. So a read gives a Counter: an int that
 /// remembers its field. Adding to it gives one that also remembers the difference, and only that is assigned.

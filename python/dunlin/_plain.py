@@ -1,0 +1,107 @@
+"""Plain copies of fields, and what pydantic and PyYAML need to make them."""
+
+import enum
+import functools
+import importlib
+from typing import Any
+
+from . import _native
+
+
+def plain(value: Any) -> Any:
+    """A copy of an object or a field that consists of Python's own types. It is read in one step."""
+    kind = type(value)
+    if issubclass(kind, View):
+        return value._plain_copy()
+    if kind is dict or kind is _PoppedDict:
+        return {key: plain(element) for key, element in value.items()}
+    if kind is list or kind is _PoppedList:
+        return [plain(element) for element in value]
+    if issubclass(kind, bool | enum.Enum):
+        return value
+    return next((base(value) for base in (int, float, str, set) if issubclass(kind, base)), value)
+
+
+@functools.cache
+def _pydantic_serializer() -> object:
+    core = importlib.import_module("pydantic_core")
+    as_plain = core.core_schema.wrap_serializer_function_ser_schema(lambda value, dump: dump(plain(value)))
+    return core.SchemaSerializer(core.core_schema.any_schema(serialization=as_plain))
+
+
+class View:
+    """Something that follows its field: an object, a collection or an expiry."""
+
+    __slots__ = ()
+
+    def _plain_copy(self) -> Any:
+        raise NotImplementedError
+
+    @property
+    def __pydantic_serializer__(self) -> object:
+        """pydantic asks for this where the declared type is Any."""
+        try:
+            return _pydantic_serializer()
+        except ImportError:
+            raise AttributeError("pydantic is not installed") from None
+
+
+class Marked:
+    """A subclass of one of Python's types that remembers where its value comes from. Its copies do not."""
+
+    __slots__ = ()
+
+    def __reduce_ex__(self, _: object) -> tuple[type, tuple[object]]:
+        value = plain(self)
+        return type(value), (value,)
+
+
+class Popped(Marked):
+    """The plain copy of an element that pop() has removed. A map takes it back, under any key."""
+
+    origin: tuple[object, _native.Field]  # its form, and a snapshot
+
+
+class _PoppedDict(Popped, dict[Any, Any]):
+    pass
+
+
+class _PoppedList(Popped, list[Any]):
+    pass
+
+
+class _PoppedSet(Popped, set[Any]):
+    def __repr__(self) -> str:
+        return repr(set(self))
+
+
+class _PoppedInt(Popped, int):
+    pass
+
+
+_POPPED: dict[type, type] = {dict: _PoppedDict, list: _PoppedList, set: _PoppedSet, int: _PoppedInt}
+
+
+def popped(value: object, form: object, field: _native.Field) -> Any:
+    if type(value) not in _POPPED:
+        return value
+    marked = _POPPED[type(value)](value)
+    marked.origin = form, field
+    return marked
+
+
+def _teach_yaml(representer: Any) -> None:
+    """PyYAML knows only the classes that are registered. Its subclasses may have tables of their own."""
+    if "yaml_multi_representers" in vars(representer):
+        for kind in (View, Marked, _native.Counter):
+            representer.add_multi_representer(kind, lambda dumper, value: dumper.represent_data(plain(value)))
+    for subclass in representer.__subclasses__():
+        _teach_yaml(subclass)
+
+
+try:
+    _yaml = importlib.import_module("yaml.representer")
+except ImportError:
+    pass
+else:
+    _teach_yaml(_yaml.BaseRepresenter)

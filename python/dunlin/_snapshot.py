@@ -1,0 +1,149 @@
+"""Snapshots: what a field held at one moment. python/native/states.hpp describes the states."""
+
+from collections.abc import Callable
+from typing import Any, cast
+
+from . import _native
+from ._errors import error
+
+
+class _Moment:
+    """The snapshots of one element and of all its parts share this."""
+
+    __slots__ = ("is_over", "is_stored")
+
+    def __init__(self, is_stored: Callable[[], bool]) -> None:
+        self.is_stored = is_stored
+        self.is_over = False
+
+
+def _reads(from_state: Callable[..., Any]) -> Callable[..., Any]:
+    def read(self: "Snapshot", *arguments: object) -> Any:
+        if self._moment.is_over:
+            return getattr(self._field, from_state.__name__)(*arguments)
+        return from_state(self, *arguments)
+
+    return read
+
+
+class Snapshot:
+    """Stands in for a Field, and answers each read from a state, which is None for a missing element.
+
+    As in Python's shallow copies, a change goes to the stored element. From then on, reads do too.
+    """
+
+    __slots__ = ("_field", "_moment", "_state")
+
+    def __init__(self, field: _native.Field, state: Any, moment: _Moment) -> None:
+        self._field = field
+        self._state = state
+        self._moment = moment
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("_"):
+            raise AttributeError(name)
+        return getattr(self._field if name in ("identity", "key", "count_of") else self.follow(), name)
+
+    def follow(self) -> _native.Field:
+        if not (self._moment.is_over or self._moment.is_stored()):
+            raise error("bad_call", "this copy is not part of a stored object; change dunlin.plain() of it")
+        self._moment.is_over = True
+        field: Any = self._field
+        return field.follow() if isinstance(field, Snapshot) else self._field
+
+    def is_current(self) -> bool:
+        return self._moment.is_over or bool(_content(self._state) == _content(self._field.state()))
+
+    @_reads
+    def state(self) -> Any:
+        return self._state
+
+    @_reads
+    def get(self) -> Any:
+        return self._state
+
+    @_reads
+    def exists(self) -> bool:
+        return self._field.exists()
+
+    @_reads
+    def text(self) -> str:
+        return self._state or ""
+
+    @_reads
+    def deadline(self) -> Any:
+        return self._state
+
+    @_reads
+    def count(self) -> int:
+        return self._field.count_of(self._state or 0)
+
+    @_reads
+    def member(self, name: str) -> "Snapshot":
+        return Snapshot(self._field.member(name), (self._state or {}).get(name), self._moment)
+
+    @_reads
+    def at(self, key: object) -> "Snapshot":
+        return Snapshot(self._field.at(key), (self._state or {}).get(key), self._moment)
+
+    @_reads
+    def size(self) -> int:
+        return len(self._state or ())
+
+    @_reads
+    def values(self) -> list[Any]:
+        return list(self._state or ())
+
+    @_reads
+    def strays(self, _: _native.Layout) -> list[Any]:
+        return list(self._state or ())
+
+    @_reads
+    def contains(self, key: object) -> bool:
+        return key in (self._state or ())
+
+    @_reads
+    def holds(self, keys: list[object]) -> list[bool]:
+        return [self.contains(key) for key in keys]
+
+    @_reads
+    def find(self, keys: list[object]) -> list[Any]:
+        return [self._state[key] for key in keys if self.contains(key)][:1]
+
+    @_reads
+    def value_at(self, index: int) -> Any:
+        return (self._state or [])[index]
+
+    @_reads
+    def state_at(self, index: int) -> Any:
+        return self.value_at(index)
+
+    @_reads
+    def field_at(self, index: int) -> "Snapshot":
+        field, state = self.value_at(index)
+        return Snapshot(field, state, self._moment)
+
+    @_reads
+    def fields(self) -> list["Snapshot"]:
+        return [Snapshot(field, state, self._moment) for field, state in self._state or ()]
+
+
+def _content(state: object) -> object:
+    """Without the Fields in its lists."""
+    if isinstance(state, dict):
+        return {key: _content(part) for key, part in state.items()}
+    if isinstance(state, list):
+        return [_content(part[1]) if isinstance(part, tuple) else part for part in state]
+    return state
+
+
+def snapshot(field: _native.Field, state: object, is_stored: Callable[[], bool] = lambda: True) -> _native.Field:
+    return cast(_native.Field, Snapshot(field, state, _Moment(is_stored)))
+
+
+def is_of(field: _native.Field, value: object) -> bool:
+    """True if the value shows this very field."""
+    own = getattr(value, "_field", None)
+    if not isinstance(own, _native.Field | Snapshot) or own.identity() != field.identity():
+        return False
+    return isinstance(own, _native.Field) or isinstance(value, str) or own.is_current()
