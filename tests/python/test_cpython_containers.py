@@ -101,6 +101,8 @@ def _node():
         yield
 
 
+# An iterator does not keep its collection alive, so a __del__ in these tests runs earlier than it expects.
+@pytest.mark.filterwarnings("ignore:.*check_free_after_iterating")
 @pytest.mark.parametrize("name", NAMES)
 def test_of_cpython(name):
     kind, test = name.split(".")
