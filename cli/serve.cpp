@@ -41,21 +41,11 @@ std::string content_of(std::string const& path) {
     return text.substr(0, std::size_t(in.gcount()));
 }
 
-/// An empty file must not open the gateway to everybody.
-std::vector<std::string> secrets_in(std::string const& path) {
-    std::istringstream in(content_of(path));
-    std::vector<std::string> all{std::istream_iterator<std::string>(in), {}};
-    if (all.empty()) throw std::runtime_error("'" + path + "' has no token; `openssl rand -hex 16` makes one");
-    return all;
-}
-
 dunlin::gateway_options gateway_options_in(call const& c) {
     dunlin::gateway_options o;
     o.listen(c.option("--http", o.listen()));
-    for (auto const& path : all_values(c, "--token-file"))
-        for (auto const& secret : secrets_in(path)) o.token(secret);
-    for (auto const& path : all_values(c, "--read-token-file"))
-        for (auto const& secret : secrets_in(path)) o.read_token(secret);
+    for (auto const& path : all_values(c, "--token-file")) o.token_file(path);
+    for (auto const& path : all_values(c, "--read-token-file")) o.read_token_file(path);
     if (c.has("--tls-certificate") != c.has("--tls-key"))
         throw wrong_arguments{"TLS needs --tls-certificate and --tls-key"};
     if (c.has("--tls-key")) o.tls(c.option("--tls-certificate"), c.option("--tls-key"));
@@ -121,12 +111,16 @@ void declare_types(dunlin::node const& node, dunlin::gateway const& web, call co
 }
 
 dunlin::awaitable<void> serve_until_signal(dunlin::node& node, dunlin::gateway const& web,
-                                           boost::asio::signal_set& stop, char const* scheme) {
+                                           boost::asio::signal_set& signals, char const* scheme) {
     co_await node.start();
     web.start();
     std::cout << scheme << web.address() << "/inspector" << std::endl;
-    co_await stop.async_wait(boost::asio::deferred);
-    stop.clear(); // so a second signal ends the process at once
+    for (;;) {
+        int const number = co_await signals.async_wait(boost::asio::deferred);
+        if (number != SIGHUP) break;
+        web.reload();
+    }
+    for (int const number : {SIGINT, SIGTERM}) signals.remove(number); // so a second one ends the process at once
     co_await web.stop();
     co_await node.stop();
 }
@@ -134,14 +128,14 @@ dunlin::awaitable<void> serve_until_signal(dunlin::node& node, dunlin::gateway c
 
 int serve(call const& c) {
     boost::asio::io_context io{1};
-    boost::asio::signal_set stop(io, SIGINT, SIGTERM);
+    boost::asio::signal_set signals(io, SIGINT, SIGTERM, SIGHUP);
     auto options = dunlin::options::from_env().all_spaces(true);
     if (c.has("--key-file")) options.key_file(c.key.file);
     dunlin::node node(io.get_executor(), options);
     node.on_log(dunlin::log_to_standard_error);
     auto const web = make_gateway(node, c);
     declare_types(node, web, c);
-    boost::asio::co_spawn(io, serve_until_signal(node, web, stop, c.has("--tls-key") ? "https://" : "http://"),
+    boost::asio::co_spawn(io, serve_until_signal(node, web, signals, c.has("--tls-key") ? "https://" : "http://"),
                           [](std::exception_ptr const& e) {
                               if (e) std::rethrow_exception(e);
                           });

@@ -13,7 +13,7 @@ constexpr std::size_t arriving_max = 256 << 20; // limit for bytes of incomplete
 constexpr std::size_t output_max = 64 << 10;    // more output than this is sent before the next request is read
 constexpr std::uint64_t drain_max = 5;          // seconds in which a client may read the last answer
 constexpr std::uint64_t brief = 1; // seconds for the request of a spare connection, and for closing a WebSocket
-constexpr std::uint64_t beat = 15;              // seconds between heartbeats to a client that watches
+constexpr std::uint64_t beat = 15; // seconds between heartbeats to a client that watches
 } // namespace
 
 connection::connection(std::shared_ptr<server> s, stream::socket from, certificate const* with, bool is_local,
@@ -53,6 +53,7 @@ void connection::look(std::uint64_t second) {
         send_now();
         return close();
     }
+    if (is_revoked_ && sends_parts_) return close();
     switch (phase_) {
     case phase::closing:
         if (passed > brief) close();
@@ -90,6 +91,13 @@ void connection::finish() {
     }
 }
 
+std::string connection::secret_in_use() const { return is_serving_ ? secret_in(reader_.found()) : std::string(); }
+
+void connection::revoke() {
+    is_revoked_ = last_ = true;
+    if (!is_write(reader_.found()) || sends_parts_) close();
+}
+
 /// Catches exceptions and closes the socket. So a failure of one connection, such as a lack of memory, does not affect
 /// the program or its other clients.
 awaitable<void> connection::run() {
@@ -101,6 +109,7 @@ awaitable<void> connection::run() {
 awaitable<void> connection::answer_all() {
     for (;;) {
         auto next = answer_arrived();
+        is_serving_ = next == step::wait || next == step::watch || next == step::upgrade;
         if (!send_now()) {
             bool sent = co_await send();
             if (!sent) co_return;
@@ -216,6 +225,7 @@ void connection::write_answer() {
         limit_answer();
         server_->writer().write(response_, q, !last_, server_->now(), output_);
     }
+    is_serving_ = false;
     input_.drop(reader_.size());
     reader_.reset();
     phase_ = phase::idle;

@@ -45,6 +45,10 @@ public:
     void look(std::uint64_t second);
     /// Closes the socket as soon as the request that runs now is answered.
     void finish();
+    /// The token of the request, watch or WebSocket that runs now. Empty if there is none.
+    std::string secret_in_use() const;
+    /// That token was removed. Closes the socket, unless a change waits for its answer.
+    void revoke();
 
 private:
     enum class phase { idle, receiving, answering, sending, watching, upgraded, closing, leaving };
@@ -62,6 +66,8 @@ private:
     std::uint64_t since_ = 0;        // the second in which the phase began, or the client last took bytes
     memory_share arriving_, unsent_; // the memory used by input_ and by output_
     bool last_ = false;              // the current request is the last one on this connection
+    bool is_serving_ = false;        // the request of reader_ was admitted, and its answer is not complete
+    bool is_revoked_ = false;        // its token was removed since
     bool is_spare_ = false, sends_parts_ = false;
     std::function<void()> say_goodbye_; // of a WebSocket: sends its close frame
 

@@ -33,12 +33,14 @@ bool parse(gateway::request const& q, web::request& out) {
 
 gateway::gateway(node const& n, gateway_options o) : server_(std::make_shared<web::server>(n.body(), std::move(o))) {
     server_->router().serve_shards(server_);
+    server_->follow_token_files();
 }
 gateway::~gateway() {
     if (server_) server_->drop();
 }
 
 void gateway::start() const { server_->listen(); }
+void gateway::reload() const { server_->reload(); }
 std::string gateway::address() const { return server_->address(); }
 
 call_start<nothing> gateway::stopping() const {

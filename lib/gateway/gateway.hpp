@@ -50,6 +50,8 @@ public:
     void start() const;
     /// The address on which the gateway listens, with the real port. Empty if it does not listen.
     std::string address() const;
+    /// Reads the token files and the TLS files now, for example on SIGHUP. Problems with them become alarms.
+    void reload() const;
     /// Closes the port, finishes the running requests, and closes all connections.
     template <class Token = default_token> auto stop(Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code)>(std::forward<Token>(token), stopping());

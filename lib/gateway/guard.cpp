@@ -11,8 +11,6 @@
 namespace dunlin::web {
 
 namespace {
-constexpr std::size_t token_min = 16;
-
 [[noreturn]] void refuse(node_errc e, std::string const& text) {
     throw boost::system::system_error(reworded(make_error_code(e), text));
 }
@@ -56,13 +54,10 @@ std::string secret_in(request const& q) {
 
 guard::guard(gateway_options const& o) : options_(o) {
     for (auto all : {&o.tokens(), &o.read_tokens()})
-        for (auto& one : *all) {
-            bool is_plain = std::all_of(one.begin(), one.end(), [](char c) { return c > 0x20 && c < 0x7f; });
-            if (one.size() < token_min || !is_plain)
-                refuse(node_errc::bad_option,
-                       "gateway_options.token: a token has at least " + std::to_string(token_min) +
-                           " visible ASCII characters and no spaces; " + "`openssl rand -hex 16` makes one");
-        }
+        if (!std::ranges::all_of(*all, is_valid_token))
+            refuse(node_errc::bad_option, std::string("gateway_options.token: ") + token_advice);
+    for (auto const& path : o.token_files()) files_.emplace_back(path, true);
+    for (auto const& path : o.read_token_files()) files_.emplace_back(path, false);
     bool has_token = has_tokens() || o.is_anonymous();
     if (o.is_behind_tls_proxy() && !has_token)
         refuse(node_errc::refused_listen,
@@ -109,6 +104,13 @@ refusal guard::check_page(request const& q) const {
                  "with CORS."};
 }
 
+bool guard::is_among(bool those_that_write, std::string_view secret) const {
+    bool found = any_is_same(those_that_write ? options_.tokens() : options_.read_tokens(), secret);
+    for (auto const& file : files_)
+        if (file.may_write() == those_that_write) found |= any_is_same(file.tokens(), secret);
+    return found;
+}
+
 refusal guard::check_token(request const& q, bool is_local) const {
     if (!has_tokens()) {
         if (is_local && !q.is_forwarded && !options_.is_behind_tls_proxy()) return {};
@@ -119,7 +121,7 @@ refusal guard::check_token(request const& q, bool is_local) const {
     }
     auto secret = secret_in(q);
     if (secret.empty()) return {401, "Send a token: Authorization: Bearer TOKEN."};
-    bool may_write = any_is_same(options_.tokens(), secret), may_read = any_is_same(options_.read_tokens(), secret);
+    bool may_write = is_among(true, secret), may_read = is_among(false, secret);
     if (may_write || (may_read && (!is_write(q) || is_reading_call(q)))) return {};
     if (may_read) return {403, "This token can only read."};
     return {401, "The token is not known."};

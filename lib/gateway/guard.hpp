@@ -10,6 +10,8 @@
 #pragma once
 #include "options.hpp"
 #include "request.hpp"
+#include "token_file.hpp"
+#include <span>
 
 namespace dunlin::web {
 
@@ -18,6 +20,7 @@ std::string secret_in(request const& q);
 
 class guard {
     gateway_options const& options_;
+    std::vector<token_file> files_;
 
 public:
     /// Throws refused_listen or bad_option if the settings are not safe.
@@ -28,11 +31,15 @@ public:
     refusal check(request const& q, bool is_local, bool is_open = false) const;
     /// True if the client has sent one of the tokens of the options, and that token allows the request.
     bool has_token(request const& q) const { return has_tokens() && !check_token(q, false); }
-    bool has_tokens() const { return !options_.tokens().empty() || !options_.read_tokens().empty(); }
+    /// Also true if the files have become empty, which must not open the gateway to everybody.
+    bool has_tokens() const { return !options_.tokens().empty() || !options_.read_tokens().empty() || !files_.empty(); }
+    bool knows(std::string_view secret) const { return is_among(true, secret) || is_among(false, secret); }
+    std::span<token_file> files() { return files_; }
     /// True if the options allow the request's Origin. The answer then needs Access-Control-Allow-Origin.
     bool is_known_page(request const& q) const;
 
 private:
+    bool is_among(bool those_that_write, std::string_view secret) const;
     refusal check_host(std::string_view host) const;
     refusal check_page(request const& q) const;
     refusal check_token(request const& q, bool is_local) const;

@@ -35,6 +35,18 @@ public:
         return *this;
     }
     ///@}
+    ///@{
+    /// A file with such secrets, one on each line. The gateway reads it again each second, until it is stopped. A token
+    /// that you remove stops working within three seconds, and its watches end.
+    gateway_options& token_file(std::string path) {
+        token_files_.push_back(std::move(path));
+        return *this;
+    }
+    gateway_options& read_token_file(std::string path) {
+        read_token_files_.push_back(std::move(path));
+        return *this;
+    }
+    ///@}
     /// Lets clients without a token use the objects, as far as gateway::authorize() allows. An address that other
     /// machines can reach then needs no token. start() throws if authorize() was not called.
     gateway_options& anonymous(bool yes = true) {
@@ -120,6 +132,8 @@ public:
     std::string const& listen() const { return listen_; }
     std::vector<std::string> const& tokens() const { return tokens_; }
     std::vector<std::string> const& read_tokens() const { return read_tokens_; }
+    std::vector<std::string> const& token_files() const { return token_files_; }
+    std::vector<std::string> const& read_token_files() const { return read_token_files_; }
     bool is_anonymous() const { return anonymous_; }
     bool serves_decisions() const { return decisions_; }
     bool serves_jobs() const { return jobs_; }
@@ -139,7 +153,7 @@ public:
 
 private:
     std::string listen_ = "127.0.0.1:8080";
-    std::vector<std::string> tokens_, read_tokens_, hosts_, origins_;
+    std::vector<std::string> tokens_, read_tokens_, token_files_, read_token_files_, hosts_, origins_;
     std::string tls_certificate_, tls_key_;
     bool has_tls_ = false, behind_tls_proxy_ = false, anonymous_ = false, decisions_ = false, jobs_ = false;
     std::size_t body_max_ = std::size_t(1) << 20, connections_max_ = 4096, requests_max_ = 100'000;

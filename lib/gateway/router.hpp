@@ -36,6 +36,7 @@ public:
     /// True for a request of a monitoring system, which is served even if there are too many connections.
     static bool is_probe(request const& q);
 
+    web::guard& guard() { return guard_; }
     void authorize(decltype(authority::decides) decides);
     bool authorizes() const { return bool(authority_); }
 
@@ -49,7 +50,7 @@ public:
 private:
     std::shared_ptr<node_body> node_;
     gateway_options const& options_;
-    guard guard_;
+    web::guard guard_;
     objects objects_;
     std::shared_ptr<sharding::offers const> offers_;
     std::deque<page> pages_;                     // a deque, so that pages do not move when the program adds one

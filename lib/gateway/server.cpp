@@ -32,8 +32,8 @@ bool is_lack_of_room(error_code const& ec) {
 server::server(std::shared_ptr<node_body> node, gateway_options o)
     : options_(std::move(o)), node_(std::move(node)), clock_(node_->seams().clock), router_(node_, options_),
       executor_(node_->executor()), acceptor_(executor_), ticks_(clock_.make_timer(executor_)),
-      limit_(clock_.make_timer(executor_)), rest_(clock_.make_timer(executor_)), work_(executor_),
-      spare_work_(executor_) {
+      limit_(clock_.make_timer(executor_)), rest_(clock_.make_timer(executor_)),
+      token_looks_(clock_.make_timer(executor_)), work_(executor_), spare_work_(executor_) {
     if (options_.has_tls()) certificate_.emplace(options_.tls_certificate(), options_.tls_key());
 }
 
@@ -105,6 +105,39 @@ certificate const* server::present_certificate() {
     if (!problem.empty())
         node_->alarm({alarm_kind::setting, problem + "; the gateway goes on with the old files", severity::error});
     return &*certificate_;
+}
+
+void server::follow_token_files() {
+    if (router_.guard().files().empty() || stopping_) return;
+    token_looks_->expires_after(std::chrono::seconds(1), [weak = weak_from_this()] {
+        auto const alive = weak.lock();
+        if (!alive) return;
+        alive->follow_token_files();
+        for (auto& file : alive->router_.guard().files()) alive->read_again(file);
+    });
+}
+
+void server::reload() {
+    for (auto& file : router_.guard().files()) {
+        read_again(file);
+        read_again(file); // only the second read drops tokens
+    }
+    present_certificate();
+}
+
+void server::read_again(token_file& file) {
+    auto const before = file;
+    file.read_again();
+    if (file.problem() != before.problem()) {
+        if (!before.problem().empty()) node_->alarm(end_of_alarm(alarm_kind::setting, before.problem()));
+        if (!file.problem().empty()) node_->alarm({alarm_kind::setting, file.problem(), severity::error});
+    }
+    if (file.tokens() == before.tokens()) return;
+    node_->alarm({alarm_kind::event, "the gateway uses the changed tokens of '" + file.path() + "'", severity::note});
+    for (auto& one : open_) {
+        auto const secret = one.secret_in_use();
+        if (std::ranges::binary_search(before.tokens(), secret) && !router_.guard().knows(secret)) one.revoke();
+    }
 }
 
 /// Waits for a second.
@@ -225,6 +258,7 @@ void server::drop() {
     acceptor_.close(ignored);
     rest_->cancel();
     ticks_->cancel();
+    token_looks_->cancel();
     limit_->cancel();
     work_.cancel();
     spare_work_.cancel();

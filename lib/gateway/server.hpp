@@ -29,6 +29,10 @@ public:
     awaitable<void> stop();
     /// Closes everything at once.
     void drop();
+    /// From now on, reads the token files each second.
+    void follow_token_files();
+    /// Reads the token files and the certificate now.
+    void reload();
 
     gateway_options const& options() const { return options_; }
     web::router& router() { return router_; }
@@ -60,7 +64,7 @@ private:
     std::optional<certificate> certificate_; // none: the port does not speak TLS
     tcp::acceptor acceptor_;
     std::string address_;
-    std::unique_ptr<timer> ticks_, limit_, rest_;
+    std::unique_ptr<timer> ticks_, limit_, rest_, token_looks_;
     bool ticking_ = false, stopping_ = false;
     std::uint64_t second_ = 1;
     std::map<std::string, std::shared_ptr<request_counter>> counters_; // by address, shared by its connections
@@ -75,6 +79,7 @@ private:
     certificate const* present_certificate();
     awaitable<void> pause();
     void tick();
+    void read_again(token_file& file);
     std::shared_ptr<request_counter> counter_of(boost::asio::ip::address const& from);
     void count_anew(request_counter& c) const;
     void fit_into_open_files();

@@ -6,6 +6,7 @@ import subprocess
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
+from urllib.error import HTTPError
 
 import dunlin
 import pytest
@@ -118,6 +119,24 @@ def test_the_server_takes_changes_and_saves_them_on_sigterm(start):
         assert "home" in json.dumps(ask("GET", f"{url}/v1/main/page?order=visits"))
         process.send_signal(signal.SIGTERM)
         assert process.wait() == 0
+
+
+def test_the_server_reads_its_tokens_again_on_sighup_and_goes_on(start):
+    def is_accepted(token):
+        try:
+            return bool(ask("GET", f"{url}/v1", Authorization=f"Bearer {token}"))
+        except HTTPError as refusal:
+            refusal.close()
+            return False
+
+    old, new = "a" * 16, "b" * 16
+    Path("tokens").write_text(old)
+    process, url = serve(start, "--token-file", "tokens")
+    Path("tokens").write_text(new)
+    process.send_signal(signal.SIGHUP)
+    eventually(lambda: is_accepted(new) and not is_accepted(old))
+    process.terminate()
+    assert process.wait() == 0
 
 
 def test_the_server_without_types_holds_all_spaces_and_shows_their_objects(start):

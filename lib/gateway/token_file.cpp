@@ -1,0 +1,63 @@
+#include "token_file.hpp"
+#include "../../net/explain.hpp"
+#include "../error.hpp"
+#include <algorithm>
+#include <array>
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <sstream>
+
+namespace dunlin::web {
+
+bool is_valid_token(std::string_view secret) {
+    return secret.size() >= 16 && std::ranges::all_of(secret, [](char c) { return c > 0x20 && c < 0x7f; });
+}
+
+token_file::token_file(std::string const& path, bool may_write) : may_write_(may_write) {
+    std::error_code ignored; // read() reports it
+    path_ = std::filesystem::absolute(path, ignored).string();
+    is_regular_ = std::filesystem::is_regular_file(path_, ignored);
+    last_ = read();
+    if (!last_.problem.empty()) throw boost::system::system_error(reworded(node_errc::bad_option, last_.problem));
+    tokens_ = last_.tokens;
+}
+
+token_file::content token_file::unusable(std::string const& why) const {
+    auto const* const effect =
+        last_.tokens.empty() ? "" : "; its tokens stay valid until an empty or new file is there";
+    return {last_.tokens, "the token file '" + path_ + "' " + why + effect};
+}
+
+token_file::content token_file::read() const {
+    constexpr std::size_t bytes_max = 16 << 20;
+    std::ifstream in(path_, std::ios::binary);
+    std::string text;
+    for (std::array<char, 4096> part{}; in && text.size() <= bytes_max;) {
+        in.read(part.data(), std::ssize(part));
+        text.append(part.data(), std::size_t(in.gcount()));
+    }
+    if (!in.is_open() || in.bad()) return unusable("cannot be read" + path_problem(path_, file_use::read));
+    if (text.size() > bytes_max) return unusable("has more than 16 MiB");
+    std::istringstream words(text);
+    content found;
+    found.tokens.assign(std::istream_iterator<std::string>(words), {});
+    bool const has_wrong = std::erase_if(found.tokens, [](auto const& one) { return !is_valid_token(one); }) > 0;
+    if (has_wrong || found.tokens.empty())
+        found.problem =
+            "the token file '" + path_ + (has_wrong ? "' has a wrong token: " : "' has no token: ") + token_advice;
+    std::ranges::sort(found.tokens);
+    return found;
+}
+
+void token_file::read_again() {
+    if (!is_regular_) return;
+    std::error_code ignored;
+    auto now = std::filesystem::is_fifo(path_, ignored) ? unusable("has become a pipe") : read();
+    tokens_.clear();
+    std::ranges::set_union(last_.tokens, now.tokens, std::back_inserter(tokens_));
+    if (now.problem == last_.problem) problem_ = now.problem;
+    last_ = std::move(now);
+}
+
+} // namespace dunlin::web
