@@ -69,6 +69,22 @@ export class Gateway {
     }
 
     /**
+     * Yields each page of a listing, up to the last one. A page may be short or empty although more follow.
+     * @param {Target} path
+     * @param {RequestOptions} [options]
+     * @returns {AsyncGenerator<any, void, void>}
+     */
+    async *pages(path, options) {
+        for (let next = this.#pathTo(path); next; ) {
+            const page = await this.get(next, options)
+            if (!Array.isArray(page?.keys ?? page?.rows ?? page?.failed) || !isListing(next))
+                throw new TypeError(`pages() needs a listing such as "/v1/main/page", not ${next}.`)
+            next = page.next
+            yield page
+        }
+    }
+
+    /**
      * Sends any request. Returns the JSON of the answer, or null.
      * @param {string} method
      * @param {Target} path
@@ -194,6 +210,12 @@ export class Gateway {
         return /^(\/|https?:)/.test(given) ? given : `/${given}`
     }
 }
+
+/**
+ * An object may have fields called `keys` and `next` too, and its author must not choose where the token is sent.
+ * @param {string} path
+ */
+const isListing = (path) => /^\/v1\/([^/?]+\/[^/?]+|dunlin\.queues\/[^/?]+\/failed)(\?|$)/.test(path)
 
 /** @param {unknown} value */
 const isPlainObject = (value) => Object.prototype.toString.call(value) === "[object Object]"

@@ -105,3 +105,18 @@ test("useToken() works without a browser's storage", (t) => {
     gateway.get(home)
     assert.equal(requests[0].headers.get("Authorization"), "Bearer secret")
 })
+
+test("pages() follows a listing to its end, also past an empty page, and refuses an object", async (t) => {
+    const {gateway, requests} = fakeNetwork(t)
+    const pages = gateway.pages("/v1/main/page")
+    for (const page of [{keys: [], next: "/v1/main/page?resume=x"}, {keys: ["a"], next: null}]) {
+        const step = pages.next()
+        await requests.at(-1).answer(200, page)
+        assert.deepEqual((await step).value, page)
+    }
+    assert.equal(requests[1].url, "https://node.test/api/v1/main/page?resume=x")
+    assert.ok((await pages.next()).done)
+    const refused = errorOf(gateway.pages(home).next())
+    await requests[2].answer(200, {keys: [], next: "/elsewhere"})
+    assert.ok((await refused) instanceof TypeError)
+})
