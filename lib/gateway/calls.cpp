@@ -31,6 +31,7 @@ struct checked_call {
     json::object body = {};
     std::size_t copies = 0, limit = 100;
     bool is_authorized = false;
+    std::string after = {}; // the id of a job
 
     std::string text(char const* member) const { return std::string(body.at(member).as_string()); }
     std::int64_t number(char const* member) const { return body.contains(member) ? body.at(member).as_int64() : 0; }
@@ -169,14 +170,22 @@ awaitable<void> call_push(checked_call& c) {
 }
 
 awaitable<void> call_failed(checked_call& c) {
-    auto const jobs = co_await c.queue().failed(c.limit, asio::use_awaitable);
+    auto jobs = co_await c.queue().failed(SIZE_MAX, asio::use_awaitable); // it reads all anyway, ordered by id
+    if (!c.after.empty()) std::erase_if(jobs, [&](auto const& job) { return job.id <= c.after; });
+    bool const has_more = jobs.size() > c.limit;
+    if (has_more) jobs.resize(c.limit);
     json::array all;
     for (auto const& job : jobs)
         all.push_back(json::object{{"id", json_name(job.id)},
                                    {"payload", json_name(job.payload)},
                                    {"failures", job.attempt},
                                    {"error", json_name(job.error)}});
-    c.show("failed", std::move(all));
+    json::object page;
+    page["failed"] = std::move(all);
+    if (has_more)
+        page["next"] = "/v1/dunlin.queues/" + percent_encoded(c.name) + "/failed?limit=" + std::to_string(c.limit) +
+                       "&after=" + percent_encoded(jobs.back().id);
+    c.a.body = json_text(std::move(page)) + "\n";
 }
 
 /// `missing` is the problem if the change has found no job.
@@ -283,7 +292,8 @@ refusal check_call_header(call_route const& route, request const& q) {
 refusal read_call_query(call_route const& route, target& t, checked_call& c) {
     if (route.answer == call_failed) {
         c.limit = t.take_number("limit", 1, 1000).value_or(c.limit);
-        t.finish("limit, deadline, reach");
+        c.after = t.take("after").value_or("");
+        t.finish("limit, after, deadline, reach");
     } else if (route.family == queues_family) {
         c.copies = t.take_number("copies", 1, 1000).value_or(0);
         t.finish("copies, deadline, reach");

@@ -6,8 +6,8 @@
 #include "response.hpp"
 #include "run_on.hpp"
 #include <boost/asio/use_awaitable.hpp>
-#include <boost/unordered/unordered_flat_set.hpp>
 #include <deque>
+#include <map>
 
 namespace dunlin::web {
 
@@ -21,20 +21,6 @@ awaitable<std::optional<change_record>> next_of(object_watch& changes) {
 }
 
 constexpr std::size_t keys_at_once = 100;
-
-/// The objects of one type, as a feed needs them.
-class watched_type {
-public:
-    virtual ~watched_type() = default;
-    /// The next keys. After the last ones, is_listed() is true until list_again().
-    virtual awaitable<std::vector<std::string>> list_more() = 0;
-    virtual bool is_listed() const = 0;
-    virtual void list_again() = 0;
-    virtual awaitable<void> begin_watch() = 0;
-    virtual awaitable<std::optional<changed_object>> next_change() = 0;
-    /// Appends the object, or `null`.
-    virtual awaitable<void> append(std::string key, std::string& out) = 0;
-};
 
 class type_in_space final : public watched_type {
     any_objects const in_;
@@ -104,23 +90,29 @@ class type_feed final : public feed {
     std::deque<std::string> keys_; // keys of the objects that are still to be reported
     bool tells_listed_;
     std::shared_ptr<permit> const only_;
-    boost::unordered_flat_set<std::uint64_t> shown_; // with `only_`: hashes of the keys that the client has
-    bool is_hidden_ = false; // the first of keys_ is reported as erased, because the client may not see it any more
+    std::map<std::string, std::uint64_t> shown_; // with `only_`: the objects that the client has, and their hashes
+    std::string allowed_;                        // with `only_`: the report for the first of keys_
 
-    /// Drops keys until the first one may be reported. The program may be unable to allow an object that was erased,
-    /// so a client learns that each object that it has seen is gone.
+    /// Drops keys until the first one has news for the client, for which a hidden object is an absent one. So it learns
+    /// that an object is gone only if it has seen it, whatever the program says about erased objects. The object is
+    /// read right after the question, because it may be hidden by the time that a slow client takes it.
     awaitable<void> drop_forbidden() {
         for (; !keys_.empty(); keys_.pop_front()) {
-            bool is_allowed = co_await only_->allows_key(keys_.front());
-            is_hidden_ = !is_allowed;
-            if (is_allowed || shown_.contains(hash64(keys_.front()))) break;
+            auto const& key = keys_.front();
+            bool const is_allowed = co_await only_->allows_key(key);
+            allowed_ = is_allowed ? "" : "null";
+            if (is_allowed) co_await from_->append(key, allowed_);
+            auto const hash = hash64(allowed_);
+            if (allowed_ == "null" ? shown_.erase(key) > 0 : std::exchange(shown_[key], hash) != hash) break;
         }
     }
 
     /// Called when more objects have changed than the watch can remember. Lists all objects again. A listing cannot
-    /// report erased objects, so this throws if any object was erased.
+    /// report erased objects, so this throws if any was erased and the client's objects are not known.
     void list_again(changed_object const& change) {
         if (change.erased)
+            for (auto const& [key, hash] : shown_) keys_.push_back(key);
+        if (change.erased && !only_)
             throw boost::system::system_error(reworded(make_error_code(node_errc::overloaded),
                                                        "more objects were erased than this watch can name, or a shard "
                                                        "has moved: forget what it has told, and watch again"));
@@ -166,11 +158,10 @@ public:
         out += "{\"key\":";
         append_json(key, out);
         out += ",\"value\":";
-        if (is_hidden_)
-            out += "null";
+        if (only_)
+            out += std::exchange(allowed_, {});
         else
             co_await from_->append(key, out);
-        if (only_) out.ends_with("null") ? void(shown_.erase(hash64(key))) : void(shown_.insert(hash64(key)));
         out += '}';
     }
 };
@@ -246,14 +237,14 @@ awaitable<std::string> read_object(query_scope in, std::string type, std::string
     co_return found.exists() ? found.json() : "null";
 }
 
+std::unique_ptr<watched_type> type_to_watch(query_scope const& in, std::string type) {
+    if (in.shards()) return std::make_unique<type_in_shards>(in, std::move(type));
+    return std::make_unique<type_in_space>(in.in(), std::move(type));
+}
+
 std::unique_ptr<feed> feed_of(query_scope const& in, std::string type, bool tells_listed,
                               std::shared_ptr<permit> only) {
-    std::unique_ptr<watched_type> from;
-    if (in.shards())
-        from = std::make_unique<type_in_shards>(in, std::move(type));
-    else
-        from = std::make_unique<type_in_space>(in.in(), std::move(type));
-    return std::make_unique<type_feed>(std::move(from), tells_listed, std::move(only));
+    return std::make_unique<type_feed>(type_to_watch(in, std::move(type)), tells_listed, std::move(only));
 }
 std::unique_ptr<feed> feed_when_admitted(std::unique_ptr<feed> from, std::shared_ptr<permit> asks, query_scope in,
                                          earlier_changes earlier) {

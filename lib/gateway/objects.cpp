@@ -15,17 +15,18 @@ namespace dunlin::web {
 namespace asio = boost::asio;
 
 namespace {
-constexpr std::size_t page_usual = 100, page_max = 1000;
-
 std::string in_quotes(std::string_view text) { return "'" + printable(text) + "'"; }
 
-void append_names(char const* what, std::vector<std::string> const& names, std::string& out) {
+awaitable<void> show_names(char const* what, std::vector<std::string> names, permit const* only, std::string& out) {
     out.append("{\"").append(what).append("\":[");
-    for (auto& name : names) {
-        if (&name != &names.front()) out += ',';
+    for (auto const& name : names) {
+        bool is_allowed = true;
+        if (only) is_allowed = co_await only->allows_name(name);
+        if (!is_allowed) continue;
+        if (out.back() != '[') out += ',';
         append_json(name, out);
     }
-    out += ']';
+    out += "]}\n";
 }
 
 void show_object(std::string json, response& a) {
@@ -194,7 +195,7 @@ awaitable<void> objects::answer_about_many(query_scope in, target& t, std::share
     if (t.why()) co_return a.problem(t.why());
     if (asks) co_await asks->require();
     if (!earlier.empty()) co_await earlier.wait(in);
-    auto work = t.size() == 3 ? list(in, t, asks, a) : name_types(in, t, a);
+    auto work = t.size() == 3 ? list(in, t, asks, a) : name_types(in, t, asks, a);
     co_await std::move(work);
 }
 
@@ -206,17 +207,15 @@ awaitable<void> objects::name_spaces(target& t, std::shared_ptr<permit> asks, re
     for (auto& [name, s] : node_->spaces())
         if (!node_->is_shard(name)) names.push_back(name);
     for (auto& one : node_->shard_figures()) names.push_back(std::move(one.name));
-    append_names("spaces", names, a.body);
-    a.body += "}\n";
+    co_await show_names("spaces", std::move(names), asks.get(), a.body);
 }
 
-awaitable<void> objects::name_types(query_scope in, target& t, response& a) {
+awaitable<void> objects::name_types(query_scope in, target& t, std::shared_ptr<permit> asks, response& a) {
     t.finish("reach, deadline");
     if (t.why()) co_return a.problem(t.why());
     auto naming = in.shards() ? sharding::type_names(*in.shards()) : any_objects(in.in()).types(asio::use_awaitable);
     auto names = co_await std::move(naming);
-    append_names("types", names, a.body);
-    a.body += "}\n";
+    co_await show_names("types", std::move(names), asks.get(), a.body);
 }
 
 /// The read of a text is the first report of its feed.
@@ -249,28 +248,7 @@ awaitable<void> objects::list(query_scope in, target& t, std::shared_ptr<permit>
         if (t.why()) co_return a.problem(t.why());
         co_return co_await rows.read(a);
     }
-    if (is_type_request(t) || in.shards()) co_return co_await answer_type_request(in, t, asks, a);
-    page_cursor cursor;
-    if (auto after = t.take_number("cursor", 0, std::uint64_t(INT64_MAX))) cursor.after = std::int64_t(*after);
-    auto limit = t.take_number("limit", 1, page_max).value_or(page_usual);
-    t.finish("cursor, limit, prefix, after, objects, count, fields, usage, order, where.FIELD, watch, reach, deadline");
-    if (t.why()) co_return a.problem(t.why());
-    std::string type(t[2]);
-    any_objects const all(in.in());
-    auto [keys, next] = co_await all.list(type, cursor, limit, asio::use_awaitable);
-    std::vector<std::string> shown;
-    for (auto& key : keys) {
-        bool is_allowed = true;
-        if (asks) is_allowed = co_await asks->allows_key(key);
-        if (is_allowed) shown.push_back(std::move(key));
-    }
-    append_names("keys", shown, a.body);
-    if (next.end) {
-        a.body += ",\"next\":null}\n";
-    } else {
-        a.body += ",\"next\":\"/v1/" + percent_encoded(t[1]) + "/" + percent_encoded(type) +
-                  "?limit=" + std::to_string(limit) + "&cursor=" + std::to_string(next.after) + "\"}\n";
-    }
+    co_await answer_type_request(in, t, asks, a);
 }
 
 std::unique_ptr<feed> objects::feed_of_object(any_objects const& in, target& t, earlier_changes const& earlier) {

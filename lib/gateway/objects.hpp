@@ -87,7 +87,7 @@ private:
     /// For all requests but those for one object.
     awaitable<void> answer_about_many(query_scope in, target& t, std::shared_ptr<permit> asks,
                                       earlier_changes const& earlier, response& a) const;
-    static awaitable<void> name_types(query_scope in, target& t, response& a);
+    static awaitable<void> name_types(query_scope in, target& t, std::shared_ptr<permit> asks, response& a);
     awaitable<void> list(query_scope in, target& t, std::shared_ptr<permit> asks, response& a) const;
     static awaitable<void> read(call& c);
     awaitable<void> change(call& c) const;

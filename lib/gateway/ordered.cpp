@@ -12,8 +12,6 @@ namespace asio = boost::asio;
 
 namespace {
 constexpr std::size_t rows_usual = 100, rows_max = 1000;
-constexpr std::size_t rows_looked_max = 10'000; // for one page, the program is asked about so many rows at most
-
 constexpr std::size_t cursor_row_max = 2048; // the URL of a larger row would be too long for proxies
 
 std::optional<index_row> row_of_cursor(std::string_view text, std::string_view field) {
@@ -33,31 +31,17 @@ std::string cursor_of_row(index_row const& row, std::string_view field) {
     return checked_text(out.take(), field);
 }
 
-class ordered_feed final : public feed {
-    ordered_list const list_;
-    query_body const what_;
-    std::shared_ptr<reported_page> reported_ = std::make_shared<reported_page>();
-    std::string json_;
-
-public:
-    ordered_feed(ordered_list list, query_body what) : list_(std::move(list)), what_(std::move(what)) {}
-
-    /// Runs the query once and discards the rows. This throws if the index cannot be built, so the client gets an error
-    /// before the watch begins.
-    awaitable<void> begin() override {
-        co_await wait_for<void(boost::system::error_code, index_page)>(asio::use_awaitable, what_.reading());
-    }
-    awaitable<bool> changed() override {
-        using answer = void(boost::system::error_code, std::optional<index_page>);
-        auto found = co_await wait_for<answer>(asio::use_awaitable, what_.next(reported_));
-        if (found) json_ = co_await list_.report(std::move(*found));
-        co_return found.has_value();
-    }
-    awaitable<void> read(std::string& out) override {
-        out += json_;
-        co_return;
-    }
-};
+awaitable<row_batch> read_by_value(query_body what, std::optional<index_row> after, std::size_t count) {
+    what.range().after = std::move(after);
+    what.range().skip = 0;
+    what.range().limit = count;
+    auto page = co_await wait_for<void(boost::system::error_code, index_page)>(asio::use_awaitable, what.reading());
+    row_batch batch;
+    batch.has_more = page.first + page.rows.size() < page.total;
+    batch.is_exact = page.exact;
+    batch.rows = std::move(page.rows);
+    co_return batch;
+}
 } // namespace
 
 bool asks_for_index(target const& t) {
@@ -115,24 +99,30 @@ ordered_list::ordered_list(query_scope const& in, served_index const& index, tar
     auto after = t.take("after");
     if (after) range.after = row_of_cursor(*after, index.name());
     if (after && !range.after) t.refuse("'after' is not from a page in this order. Use `next` as it is.");
+    wanted_ = {range.after, range.skip, range.limit, after ? link_ + "&after=" + percent_encoded(*after) : link_,
+               t.take("resume").value_or("")};
     t.finish("order, where.FIELD, descending, from, to, objects, limit, after, cursor, watch, reach, deadline");
 }
 
-/// The link to the page that begins `skipped` rows behind `row`. If there is no row to name, it begins at `position`.
-std::string ordered_list::link_behind(index_row const* row, std::size_t skipped, std::size_t position) const {
-    if (!row || row->key.size() + row->value.size() > cursor_row_max)
-        return link_ + "&cursor=" + std::to_string(position);
-    return link_ + "&after=" + cursor_of_row(*row, index_.name()) +
-           (skipped ? "&cursor=" + std::to_string(skipped) : "");
+/// The link to what follows the first `rows` of the page. If there is no row to name, it counts from this page's start.
+std::string ordered_list::link_behind(allowed_page const& page, std::size_t rows) const {
+    if (rows == 0) return wanted_.listing + link_position(wanted_.skip, page.resume);
+    auto const& last = page.rows[rows - 1];
+    if (last.key.size() + last.value.size() > cursor_row_max)
+        return wanted_.listing + link_position(wanted_.skip + rows, wanted_.resume);
+    return link_ + "&after=" + cursor_of_row(last, index_.name());
 }
 
 /// An object is null if the client may not read it, or if it was erased meanwhile. A large page ends early.
-awaitable<std::string> ordered_list::json_of(std::vector<index_row> rows, std::size_t total, std::string next) const {
+awaitable<std::string> ordered_list::json_of(allowed_page page, std::size_t total) const {
     constexpr std::size_t bytes_max = 4 << 20;
+    if (!page.is_exact) throw boost::system::system_error(node_errc::object_unknown);
+    auto const& rows = page.rows;
+    auto next = page.has_more ? link_behind(page, rows.size()) : "";
     std::string out = "{\"rows\":[";
     for (auto& row : rows) {
         if (out.size() > bytes_max && with_objects_) {
-            next = link_behind(&row - 1, 0, what_.range().skip + std::size_t(&row - rows.data()));
+            next = link_behind(page, std::size_t(&row - rows.data()));
             break;
         }
         if (&row != &rows.front()) out += ',';
@@ -150,69 +140,28 @@ awaitable<std::string> ordered_list::json_of(std::vector<index_row> rows, std::s
         }
         out += '}';
     }
-    co_return out + "],\"total\":" + std::to_string(total) + ",\"next\":" + (next.empty() ? "null" : '"' + next + '"') +
-        "}";
+    out += "],\"total\":" + std::to_string(total) + ",\"next\":" + (next.empty() ? "null" : '"' + next + '"');
+    co_return out + '}';
 }
 
-awaitable<void> ordered_list::drop_forbidden(std::vector<index_row>& rows) const {
-    auto all = std::exchange(rows, {});
-    for (auto& row : all) {
-        bool is_allowed = co_await only_->allows_key(row.key);
-        if (is_allowed) rows.push_back(std::move(row));
-    }
+awaitable<std::string> ordered_list::json_of(index_page page) const {
+    bool const has_more = page.first + page.rows.size() < page.total;
+    return json_of({{std::move(page.rows), {}, has_more, page.exact}, 0, {}}, page.total);
 }
 
-awaitable<std::string> ordered_list::report(index_page page) const {
-    auto const end = page.first + page.rows.size();
-    auto const next = !only_ && end < page.total ? link_behind(&page.rows.back(), 0, end) : "";
-    if (only_) co_await drop_forbidden(page.rows);
-    auto const total = only_ ? page.rows.size() : page.total;
-    auto json = json_of(std::move(page.rows), total, next);
-    co_return co_await std::move(json);
-}
-
-/// Reads on until the page is full and one more row is allowed, so that neither the page nor its link shows that rows
-/// are hidden. A link never names a hidden row.
-awaitable<ordered_list::page_of> ordered_list::read_allowed() const {
-    auto rest = what_;
-    auto const limit = rest.range().limit++;
-    std::vector<index_row> shown;
-    std::size_t behind_shown = 0; // the position behind the last of them
-    for (std::size_t looked = 0;;) {
-        auto page = co_await wait_for<void(boost::system::error_code, index_page)>(asio::use_awaitable, rest.reading());
-        for (auto position = page.first; auto& row : page.rows) {
-            bool is_allowed = co_await only_->allows_key(row.key);
-            ++position;
-            if (!is_allowed) continue;
-            if (shown.size() == limit) co_return page_of{shown, link_behind(&shown.back(), 0, behind_shown)};
-            shown.push_back(row);
-            behind_shown = position;
-        }
-        auto const end = page.first + page.rows.size();
-        if (end >= page.total) co_return page_of{shown, ""};
-        looked += page.rows.size();
-        if (looked >= rows_looked_max) {
-            auto last = shown.empty() ? nullptr : &shown.back();
-            co_return page_of{shown, link_behind(last, end - std::min(end, behind_shown), end)};
-        }
-        rest.range().after = page.rows.back();
-        rest.range().skip = 0;
-        rest.range().limit = rows_max;
-    }
-}
+row_source ordered_list::source() const { return std::bind_front(read_by_value, what_); }
 
 awaitable<void> ordered_list::read(response& a) const {
     if (only_) {
-        auto const allowed = co_await read_allowed();
-        a.body = co_await json_of(allowed.first, allowed.first.size(), allowed.second);
+        auto const rows = source();
+        auto const page = co_await allowed_rows(rows, wanted_, *only_);
+        a.body = co_await json_of(page, page.rows.size());
     } else {
         auto page =
             co_await wait_for<void(boost::system::error_code, index_page)>(asio::use_awaitable, what_.reading());
-        a.body = co_await report(std::move(page));
+        a.body = co_await json_of(std::move(page));
     }
     a.body += '\n';
 }
-
-std::unique_ptr<feed> ordered_list::watch() const { return std::make_unique<ordered_feed>(*this, what_); }
 
 } // namespace dunlin::web

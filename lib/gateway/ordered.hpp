@@ -2,6 +2,7 @@
 // needs an index in memory. So clients can order only by the fields that the program allows.
 #pragma once
 #include "../query.hpp"
+#include "allowed_rows.hpp"
 #include "feed.hpp"
 #include "response.hpp"
 #include "target.hpp"
@@ -31,23 +32,25 @@ class ordered_list {
     query_scope in_;
     query_body what_;
     bool with_objects_ = false;
-    std::string link_; // the URL of the next page, without the cursor
+    std::string link_;             // the URL of the next page, without the cursor
     std::shared_ptr<permit> only_; // if set, the client sees only the rows that it allows
+    wanted_rows wanted_;
 
-    std::string link_behind(index_row const* row, std::size_t skipped, std::size_t position) const;
+    std::string link_behind(allowed_page const& page, std::size_t rows) const;
     std::optional<std::string> take_value(target& t, std::string const& parameter, char kind);
-    awaitable<std::string> json_of(std::vector<index_row> rows, std::size_t total, std::string next) const;
-    awaitable<void> drop_forbidden(std::vector<index_row>& rows) const;
-    using page_of = std::pair<std::vector<index_row>, std::string>; // the rows, and the link to the next page
-    awaitable<page_of> read_allowed() const;
+    awaitable<std::string> json_of(allowed_page page, std::size_t total) const;
+    awaitable<std::string> json_of(index_page page) const;
+    row_source source() const;
+
+    // ordered_watch.cpp
+    class whole_feed;
+    class allowed_feed;
 
 public:
     ordered_list(query_scope const& in, served_index const& index, target& t, std::shared_ptr<permit> only);
 
     awaitable<void> read(response& a) const;
     std::unique_ptr<feed> watch() const;
-    /// What a client gets of this page.
-    awaitable<std::string> report(index_page page) const;
 };
 
 } // namespace dunlin::web

@@ -27,6 +27,8 @@ awaitable<void> wait_a_while(timer& alarm, any_io_executor const& executor, std:
     return asio::async_initiate<asio::use_awaitable_t<> const, void(boost::system::error_code)>(begin,
                                                                                                 asio::use_awaitable);
 }
+
+awaitable<listing_secrets> secrets_of(authority const& judge) { co_return judge.draw_secrets(); }
 } // namespace
 
 permit::permit(std::shared_ptr<applicant const> who, access a) : who_(std::move(who)), what(std::move(a)) {
@@ -70,6 +72,14 @@ awaitable<bool> permit::allows_key(std::string key) const {
 awaitable<bool> permit::allows_reading(std::string key) const {
     return ask({what.space, what.type, std::move(key), access::read, {}, what.has_token});
 }
+
+awaitable<bool> permit::allows_name(std::string const& name) const {
+    auto below = what;
+    (below.space.empty() ? below.space : below.type) = name;
+    return ask(std::move(below));
+}
+
+awaitable<listing_secrets> permit::secrets() const { return run_on(who_->judge->executor, secrets_of(*who_->judge)); }
 
 bool permit::is_old() const { return who_->judge->time.steady_now() - granted_ >= permit_lasts; }
 

@@ -3,6 +3,7 @@
 // Errors   require() fails with `forbidden`. If the program's function throws, that counts as a refusal.
 // Threads  Any executor may use it, one at a time. The program's function runs on the node's executor.
 #pragma once
+#include "../../net/system/crypto.hpp"
 #include "../../net/system/seams.hpp"
 #include "access.hpp"
 #include "own_page.hpp"
@@ -10,12 +11,21 @@
 
 namespace dunlin::web {
 
+/// What one page needs to end among hidden rows, or to go on there (allowed_rows.hpp).
+struct listing_secrets {
+    std::vector<secret32> keys;     // of bookmarks; the first one encrypts
+    bool peers_have_others = false; // the cluster has no key from which all nodes could derive the same
+    octets<12> nonce{};
+    double fraction = 0; // random, from 0 to 1, and hardly ever near either
+};
+
 /// The function of the program, and what it needs to run.
 struct authority {
     std::function<awaitable<bool>(gateway_request const&, access)> decides;
     any_io_executor executor;
     clock& time;
     bool serves_decisions = false, serves_jobs = false; // as in the options
+    std::function<listing_secrets()> draw_secrets{};
 };
 
 /// Who asks. All watches of a WebSocket share it.
@@ -42,6 +52,9 @@ public:
     awaitable<bool> allows(access::action_type action) const;
     awaitable<bool> allows_key(std::string key) const;
     awaitable<bool> allows_reading(std::string key) const;
+    /// For the list of the spaces, or of the types of a space: asks for the list that is behind one of its names.
+    awaitable<bool> allows_name(std::string const& name) const;
+    awaitable<listing_secrets> secrets() const;
 
     /// For a watch: asks again twice a minute, and returns when the program refuses.
     awaitable<void> until_refused();

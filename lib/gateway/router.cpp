@@ -18,6 +18,18 @@ request with_path_as_target(request q) {
     q.target = path < q.target.size() ? q.target.substr(path) : "/";
     return q;
 }
+
+listing_secrets draw_listing_secrets(node_body& node, secret32 const& own_key) {
+    constexpr std::uint64_t dice = 4, sides = 1 << 20;
+    listing_secrets drawn;
+    for (auto const& key : node.keys()) drawn.keys.push_back(derive(key.psk(), "bookmark", 1));
+    drawn.peers_have_others = drawn.keys.empty() && !node.is_unlinked();
+    drawn.keys.push_back(own_key);
+    auto& source = node.seams().chance;
+    source.fill(drawn.nonce);
+    for (std::uint64_t k = 0; k < dice; ++k) drawn.fraction += double(source.below(sides)) / double(dice * sides);
+    return drawn;
+}
 } // namespace
 
 bool is_this_machine(boost::asio::ip::address const& client) {
@@ -35,8 +47,11 @@ void router::declare(struct_ops const& type) { node_->space_named("main", node_-
 
 void router::authorize(decltype(authority::decides) decides) {
     if (!decides) throw_bad_call("authorize() got an empty function; pass one that decides");
+    auto const draw = [node = node_, own_key = make_secret(node_->seams().chance)] {
+        return draw_listing_secrets(*node, own_key);
+    };
     authority_ = std::make_shared<authority>(authority{std::move(decides), node_->executor(), node_->seams().clock,
-                                                       options_.serves_decisions(), options_.serves_jobs()});
+                                                       options_.serves_decisions(), options_.serves_jobs(), draw});
 }
 
 std::shared_ptr<applicant const> router::applicant_of(request const& q) const {

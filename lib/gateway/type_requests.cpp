@@ -4,86 +4,123 @@
 #include "../shards/shard_queries.hpp"
 #include "../space/listing.hpp"
 #include "../space/usage.hpp"
+#include "allowed_rows.hpp"
 #include <boost/asio/use_awaitable.hpp>
 
 namespace dunlin::web {
 
 namespace {
 constexpr std::size_t keys_usual = 100, keys_max = 1000;
-constexpr std::size_t keys_looked_max = 10'000; // for one request, the program is asked about so many keys at most
 
-struct shown_keys {
-    key_page page;
-    std::size_t hidden = 0; // keys behind the last shown one, which the next page skips
-};
+awaitable<row_batch> read_by_key(key_query query) {
+    key_page page = co_await query.read(boost::asio::use_awaitable);
+    row_batch batch;
+    for (auto& key : page.keys) batch.rows.push_back({std::move(key), {}});
+    batch.objects = std::move(page.objects);
+    batch.has_more = page.has_more;
+    co_return batch;
+}
 
-/// Reads on until the page is full and one more key is allowed, so that the page does not show that keys are hidden.
-awaitable<shown_keys> allowed_keys(key_query query, std::size_t limit, std::size_t skip, permit const& only) {
-    shown_keys shown;
-    for (std::size_t looked = 0, bytes = 0;;) {
-        auto page = co_await query.read(boost::asio::use_awaitable);
-        for (std::size_t k = 0; k < page.keys.size(); ++k) {
-            bool is_allowed = false;
-            if (skip) {
-                --skip;
-            } else {
-                ++looked;
-                is_allowed = co_await only.allows_key(page.keys[k]);
-            }
-            shown.page.has_more = is_allowed && (shown.page.keys.size() == limit || bytes > (4 << 20));
-            if (shown.page.has_more) shown.hidden = 0;
-            if (shown.page.has_more) co_return shown;
-            shown.hidden = is_allowed ? 0 : shown.hidden + 1;
-            if (!is_allowed) continue;
-            shown.page.keys.push_back(page.keys[k]);
-            if (page.objects.empty()) continue;
-            bool const may_read = co_await only.allows_reading(page.keys[k]);
-            bytes += shown.page.objects.emplace_back(may_read ? std::move(page.objects[k]) : "null").size();
-        }
-        shown.page.has_more = page.has_more;
-        if (!page.has_more || looked >= keys_looked_max) co_return shown;
-        query = query.after(page.keys.back()).limit(keys_max);
+row_source rows_by_key(key_query const& query) {
+    return [query](std::optional<index_row> const& after, std::size_t count) {
+        return read_by_key((after ? query.after(after->key) : query).limit(count));
+    };
+}
+
+/// In the order of the hashes, the value of a row is its hash.
+index_row row_at_hash(std::uint64_t hash, std::string key = {}) {
+    encoder value;
+    value.u64(hash);
+    return {std::move(key), value.take()};
+}
+
+std::int64_t hash_of_row(index_row row) {
+    row.value.resize(sizeof(std::uint64_t)); // a bookmark has only the first bytes
+    return std::int64_t(decoder(row.value).u64());
+}
+
+awaitable<row_batch> read_by_hash(space in, std::string type, std::optional<index_row> after, std::size_t count) {
+    any_objects const all(in);
+    listed_keys page;
+    if (after) page.second.after = hash_of_row(*after);
+    while (page.first.empty() && !page.second.end) // erased objects take room in a page
+        page = co_await all.list(type, page.second, count, boost::asio::use_awaitable);
+    row_batch batch;
+    for (auto const& key : page.first) batch.rows.push_back(row_at_hash(object_hash(type, key), key));
+    batch.has_more = !page.second.end;
+    co_return batch;
+}
+
+awaitable<allowed_page> page_of_keys(row_source const& read, wanted_rows const& wanted, permit const* only) {
+    if (only) co_return co_await allowed_rows(read, wanted, *only);
+    allowed_page page;
+    row_batch& all = page;
+    all = co_await read(wanted.after, wanted.limit);
+    co_return page;
+}
+
+void show_keys(row_batch const& page, bool with_objects, std::string const& next, response& a) {
+    a.body += R"({"keys":[)";
+    for (auto const& row : page.rows) {
+        if (&row != &page.rows.front()) a.body += ',';
+        append_json(row.key, a.body);
     }
+    if (with_objects) a.body += R"(],"objects":[)";
+    for (auto const& o : page.objects) a.body.append(&o == &page.objects.front() ? "" : ",").append(o);
+    a.body += R"(],"next":)" + (page.has_more ? '"' + next + '"' : "null") + "}\n";
+}
+
+std::string path_of_type(target const& t) { return "/v1/" + percent_encoded(t[1]) + "/" + percent_encoded(t[2]); }
+
+awaitable<void> list_in_hash_order(query_scope const& in, target& t, permit const* only, response& a) {
+    wanted_rows wanted;
+    wanted.keeps_ties = true;
+    if (auto const hash = t.take_number("cursor", 0, std::uint64_t(INT64_MAX))) wanted.after = row_at_hash(*hash);
+    wanted.limit = t.take_number("limit", 1, keys_max).value_or(keys_usual);
+    wanted.resume = t.take("resume").value_or("");
+    t.finish("cursor, limit, prefix, after, objects, count, fields, usage, order, where.FIELD, watch, reach, deadline");
+    if (t.why()) co_return a.problem(t.why());
+    auto const link = path_of_type(t) + "?limit=" + std::to_string(wanted.limit);
+    auto const behind = [&](index_row const& row) { return link + "&cursor=" + std::to_string(hash_of_row(row)); };
+    wanted.listing = wanted.after ? behind(*wanted.after) : link;
+    row_source const read = std::bind_front(read_by_hash, in.in(), std::string(t[2]));
+    auto const page = co_await page_of_keys(read, wanted, only);
+    auto const next = page.rows.empty() ? wanted.listing + link_position(0, page.resume) : behind(page.rows.back());
+    show_keys(page, false, next, a);
 }
 
 awaitable<void> list_in_key_order(query_scope const& in, target& t, permit const* only, response& a) {
-    auto const prefix = t.take("prefix").value_or("");
-    auto after = t.take("after").value_or("");
+    auto const prefix = t.take("prefix").value_or(""), after = t.take("after").value_or("");
     bool const with_objects = t.take_switch("objects");
-    auto const limit = t.take_number("limit", 1, keys_max).value_or(keys_usual);
-    auto const skip = only ? t.take_number("cursor", 0, std::uint64_t(INT64_MAX)).value_or(0) : 0;
+    wanted_rows wanted;
+    wanted.limit = t.take_number("limit", 1, keys_max).value_or(keys_usual);
+    if (only) wanted.skip = t.take_number("cursor", 0, std::uint64_t(INT64_MAX)).value_or(0);
+    wanted.resume = t.take("resume").value_or("");
     t.finish("prefix, after, objects, limit, count, reach, deadline");
     if (t.why()) co_return a.problem(t.why());
-    auto query = key_query(in, std::string(t[2])).prefix(prefix).after(after).limit(limit + (only ? 1 : 0));
-    if (with_objects) query = query.with_objects();
-    shown_keys shown;
-    if (only)
-        shown = co_await allowed_keys(query, limit, skip, *only);
-    else
-        shown.page = co_await query.read(boost::asio::use_awaitable);
-    a.body += R"({"keys":[)";
-    for (auto const& key : shown.page.keys) {
-        if (&key != &shown.page.keys.front()) a.body += ',';
-        append_json(after = key, a.body);
-    }
-    if (with_objects) a.body += R"(],"objects":[)";
-    for (auto const& o : shown.page.objects) a.body.append(&o == &shown.page.objects.front() ? "" : ",").append(o);
-    auto const next = "\"/v1/" + percent_encoded(t[1]) + "/" + percent_encoded(t[2]) +
-                      "?prefix=" + percent_encoded(prefix) + (with_objects ? "&objects" : "") +
-                      "&limit=" + std::to_string(limit) + "&after=" + percent_encoded(after) +
-                      (shown.hidden ? "&cursor=" + std::to_string(shown.hidden) : "") + '"';
-    a.body += R"(],"next":)" + (shown.page.has_more ? next : "null") + "}\n";
+    auto const link = path_of_type(t) + "?prefix=" + percent_encoded(prefix) + (with_objects ? "&objects" : "") +
+                      "&limit=" + std::to_string(wanted.limit) + "&after=";
+    wanted.listing = link + percent_encoded(after);
+    auto const query = key_query(in, std::string(t[2])).prefix(prefix).after(after);
+    auto const read = rows_by_key(with_objects ? query.with_objects() : query);
+    auto const page = co_await page_of_keys(read, wanted, only);
+    auto const next = page.rows.empty() ? wanted.listing + link_position(wanted.skip, page.resume)
+                                        : link + percent_encoded(page.rows.back().key);
+    show_keys(page, with_objects, next, a);
 }
 
 awaitable<void> count_keys(query_scope const& in, target& t, permit const* only, response& a) {
-    auto const query = key_query(in, std::string(t[2])).prefix(t.take("prefix").value_or("")).limit(keys_max);
+    auto const query = key_query(in, std::string(t[2])).prefix(t.take("prefix").value_or(""));
     t.finish("prefix, count, reach, deadline");
     if (t.why()) co_return a.problem(t.why());
     std::size_t count = 0;
     if (only) {
-        auto const shown = co_await allowed_keys(query, SIZE_MAX, 0, *only);
-        if (shown.page.has_more) co_return a.problem(400, "There are too many keys to check. Give a longer prefix.");
-        count = shown.page.keys.size();
+        wanted_rows none;
+        none.skip = SIZE_MAX;
+        auto const read = rows_by_key(query);
+        auto const page = co_await allowed_rows(read, none, *only);
+        if (page.has_more) co_return a.problem(400, "There are too many keys to check. Give a longer prefix.");
+        count = page.skipped;
     } else {
         count = co_await query.count(boost::asio::use_awaitable);
     }
@@ -128,15 +165,12 @@ awaitable<void> describe_type(query_scope const& in, target& t, permit const* on
 }
 } // namespace
 
-bool is_type_request(target const& t) {
-    return std::ranges::any_of(std::array{"prefix", "after", "objects", "count", "fields", "usage"},
-                               [&](char const* name) { return t.has(name); });
-}
-
 awaitable<void> answer_type_request(query_scope in, target& t, std::shared_ptr<permit> only, response& a) {
+    bool const is_by_key = in.shards() || t.has("prefix") || t.has("after") || t.has("objects") || t.has("count");
     auto const answer = t.has("fields") || t.has("usage") ? describe_type
                         : t.take_switch("count")          ? count_keys
-                                                          : list_in_key_order;
+                        : is_by_key                       ? list_in_key_order
+                                                          : list_in_hash_order;
     co_await answer(in, t, only.get(), a);
 }
 

@@ -1,5 +1,6 @@
 // Type requests: answers the requests at /v1/SPACE/TYPE that need no indexed field:
 //
+//   ?cursor=HASH                       a page of keys in the order of their hashes
 //   ?prefix=ada/&after=KEY&objects     a page of keys in their order, and perhaps their objects
 //   ?count, ?prefix=ada/&count         how many there are
 //   ?fields                            the fields of the type (lib/schema/shapes.hpp)
@@ -14,7 +15,6 @@
 
 namespace dunlin::web {
 
-bool is_type_request(target const& t);
 /// If `only` is set, the client learns nothing of the keys that it does not allow.
 awaitable<void> answer_type_request(query_scope in, target& t, std::shared_ptr<permit> only, response& a);
 

@@ -3,6 +3,7 @@
 //   input := step u8 | bytes of a connection
 #include "driver.hpp"
 #include <dunlin/crdt/bytes/value.hpp>
+#include <dunlin/lib/gateway/bookmark.hpp>
 #include <dunlin/lib/gateway/guard.hpp>
 #include <dunlin/lib/gateway/request.hpp>
 #include <dunlin/lib/gateway/target.hpp>
@@ -38,6 +39,8 @@ std::vector<std::string> requests_in(std::string_view bytes, std::size_t step) {
 int fuzz_one(std::uint8_t const* data, std::size_t size) {
     if (size < 2) return -1;
     std::string_view bytes(reinterpret_cast<char const*>(data) + 1, size - 1);
+    auto const mark = dunlin::web::bookmark::read(bytes, {}, "listing");
+    must(!mark || mark->text({}, {}, "listing") == bytes, "a changed bookmark is accepted");
     auto whole = requests_in(bytes, bytes.size());
     must(whole == requests_in(bytes, 1 + data[0] % 64), "in pieces it is another request");
     for (auto& one : whole) {
@@ -54,5 +57,6 @@ std::vector<std::string> fuzz_samples() {
                 "\r\n",
             "\x05PATCH /x" + host +
                 "Transfer-Encoding: chunked\r\n\r\n3;a=b\r\nabc\r\n2\r\nde\r\n0\r\nX: y\r\n\r\nGET /" + host + "\r\n",
+            "\x01" + dunlin::web::bookmark{{"key", "value"}, 3}.text({}, {}, "listing"),
             "\x10GET http://example.org/x HTTP/1.0\r\nConnection: keep-alive\r\n\r\n"};
 }

@@ -74,6 +74,28 @@ TEST(gateway_authorize, lists_and_watches_of_a_type_show_only_allowed_objects) {
     EXPECT_EQ(next(), (boost::json::value{{"key", "bob"}, {"value", nullptr}}));
 }
 
+TEST(gateway_authorize, hidden_changes_cause_no_event_in_a_stream_or_a_websocket) {
+    auto const events = [](std::string const& target, bool with_hidden) {
+        running g;
+        g.run(install(g.web(), [](auto& user, auto& a) { return a.key.empty() || a.key == user; }));
+        g.patch("/v1/main/cart/bob", add, bob);
+        client stream(g.address());
+        stream.send("GET " + target + " HTTP/1.1\r\nHost: localhost\r\n" + bob + "\r\n");
+        watcher socket(g, {}, "user=bob");
+        socket.send(R"({"watch":")" + target + "\"}");
+        std::string all;
+        for (int k = 0; k < 4; ++k) {
+            stream.read("data: ");
+            all += stream.read("\n\n") + socket.read();
+            if (with_hidden) g.ask(k % 2 ? "DELETE" : "PATCH", "/v1/main/cart/ada", k % 2 ? "" : add, ada);
+            g.patch("/v1/main/cart/bob", add, bob);
+        }
+        return all;
+    };
+    for (std::string const rest : {"/bob?watch", "?watch", "?watch&order=items&limit=1"})
+        EXPECT_EQ(events("/v1/main/cart" + rest, true), events("/v1/main/cart" + rest, false));
+}
+
 TEST(gateway_authorize, sees_the_operations_and_refuses_by_throwing) {
     running g;
     g.run(install(g.web(), [](auto&, dunlin::access const& a) { return a.operations.at(0).argument == 1; }));

@@ -65,6 +65,28 @@ TEST(gateway_finding, selects_by_one_field_and_orders_by_another) {
     EXPECT_EQ(g.get("/v1/main/sale?where.user=ada&where.total=many").status(), 400);
 }
 
+dunlin::awaitable<void> fail_job(dunlin::queued_job) {
+    throw std::runtime_error("no mail");
+    co_return;
+}
+dunlin::awaitable<void> fail_jobs(running& g) {
+    g.node().on_alarm([](std::string const&) {});
+    g.node().queue("mails").work(fail_job, dunlin::job_options().attempts(1));
+    co_return;
+}
+
+TEST(gateway_finding, a_list_of_failed_jobs_says_that_there_are_more) {
+    running g(dunlin::gateway_options().jobs());
+    std::string const queue = "/v1/dunlin.queues/mails/";
+    for (int k = 0; k < 3; ++k) g.ask("POST", queue + "push", R"({"payload":""})");
+    g.run(fail_jobs(g));
+    boost::json::array all;
+    while (all.size() < 3) all = g.get(queue + "failed").json().at("failed").as_array();
+    auto const first = g.get(queue + "failed?limit=2").json();
+    EXPECT_EQ(first.at("failed").as_array().size(), 2u);
+    EXPECT_EQ(g.get(std::string(first.at("next").as_string())).body(), R"({"failed":[)" + serialize(all[2]) + "]}\n");
+}
+
 TEST(gateway_finding, describes_fields_and_sizes) {
     running g;
     g.run(sell(g));

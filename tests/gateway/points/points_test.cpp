@@ -38,6 +38,10 @@ std::map<std::string, std::string> const left_out{
     {"co_await from->read(c.a.body);", "the feed of a text reads without waiting"},
     {"co_await from->read(report);", "the feed of an object reads without waiting"},
     {"co_await ask_program();", "no list element moves during an edit"},
+    {"if (++hidden_ == hidden_least) secrets_ = co_await only_.secrets();", "too few objects are hidden"},
+    {"if (found) json_ = co_await list_.json_of(std::move(*found));", "a watched order has no objects to read"},
+    {"std::string const json = co_await list_.json_of(page, page.rows.size());", "the same"},
+    {"co_await type_->begin_watch();", "it waits only for shards, where this test hides nothing"},
     {"co_await spare_work_.join();", "there are never too many connections"},
 };
 

@@ -123,6 +123,7 @@ void scene::begin_visits() {
     start("opens a WebSocket", &scene::opens_websocket);
     start("passes a request on", &scene::passes_on);
     if (authorizes_) start("is refused later", &scene::is_refused_later);
+    if (hides_many()) start("watches behind hidden rows", &scene::watches_first);
     // Decisions begin a timer that makes the scene slower, so only the scenes that need calls make them.
     auto const& line = points.target_line;
     if (line.empty() || line.starts_with("lib/gateway/calls.cpp") || line.starts_with("lib/gateway/router.cpp"))

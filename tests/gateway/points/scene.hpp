@@ -120,6 +120,12 @@ private:
     awaitable<bool> watches_object(tcp::socket& s) { return watches(s, "/v1/main/thing/small?watch"); }
     awaitable<bool> watches_type(tcp::socket& s) { return watches(s, "/v1/main/thing?watch", 2); }
     awaitable<bool> watches_order(tcp::socket& s) { return watches(s, "/v1/main/thing?order=n&watch"); }
+    awaitable<bool> watches_first(tcp::socket& s) { return watches(s, "/v1/main/thing?order=n&limit=1&watch"); }
+    /// Hidden objects make a scene slower, so only those that need them have them.
+    bool hides_many() const {
+        auto const& line = points.target_line;
+        return authorizes_ && (line.empty() || line.starts_with("lib/gateway/ordered_watch.cpp"));
+    }
     awaitable<bool> watches_elsewhere(tcp::socket& s) { return watches(s, "/v1/side/thing/small?watch"); }
     awaitable<bool> asks_shard(tcp::socket& s);
     awaitable<bool> watches_at_holder(tcp::socket& s) { return watches(s, "/v1/far/thing/small?watch"); }

@@ -22,6 +22,7 @@ std::string request(std::string const& method, std::string const& target, std::s
 
 awaitable<void> scene::fill() {
     auto here = node_->space("main"), elsewhere = node_->space("side", asio::make_strand(io_));
+    for (int k = 0; k < 110 && hides_many(); ++k) co_await make(here, "hidden " + std::to_string(k));
     co_await make(here, "small");
     co_await make(here, "large");
     auto making = asio::co_spawn(elsewhere.executor(), make(elsewhere, "small"), asio::use_awaitable);
@@ -112,9 +113,10 @@ awaitable<bool> scene::asks(tcp::socket& s) {
         request("PATCH", small + "?copies=2&deadline=20", add) + request("PATCH", small, add, key) +
         request("PATCH", small, add, key) + request("GET", "/v1/main/thing/none") + request("GET", "/v1/main/thing") +
         request("GET", "/v1/main") + request("GET", "/v1/main/thing?order=n") + request("GET", "/rest") +
-        request("GET", "/v1/main/thing?order=n&objects&limit=1") + request("GET", "/v1/main/thing?prefix=s&objects") +
-        request("GET", "/v1/main/thing?count") + request("GET", "/v1/main/thing?usage") +
-        request("GET", "/v1/side/thing/small") + request("GET", "/v1", {}, "Connection: close\r\n");
+        request("GET", "/v1/main/thing?order=n&objects&limit=1") +
+        request("GET", "/v1/main/thing?prefix=s&objects&resume=x") + request("GET", "/v1/main/thing?count") +
+        request("GET", "/v1/main/thing?usage") + request("GET", "/v1/side/thing/small") +
+        request("GET", "/v1", {}, "Connection: close\r\n");
     co_await send(s, all);
     bool answered = co_await read(s, "HTTP/1.1 ", 20);
     char byte[1];
@@ -230,6 +232,7 @@ awaitable<bool> scene::opens_websocket(tcp::socket& s) {
 /// Allows everything, but the object `brief` only once.
 awaitable<bool> scene::allow(std::string key) {
     co_await asio::post(io_, asio::use_awaitable);
+    if (key.starts_with("hidden")) co_return false;
     co_return key != "brief" || ++asked_for_brief_ == 1;
 }
 
