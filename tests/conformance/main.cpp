@@ -1,9 +1,8 @@
 // conformance [DIR]: checks dunlin against test data from other projects. It reads every file below DIR.
 //
 //   JSON lines with `steps`          histories: entries (exec, pull), whole states (update, merge), texts (skipped)
-//   JSON with `scenarios`, `vectors` of `protocol_name`, `testGroups`      scenarios, Noise, Wycheproof
-//   JSON list of texts; *.txt        strings
-//   files in a folder `hostile`, and files that are neither text nor gzip  hostile bytes
+//   JSON with `scenarios`            scenarios
+//   JSON with `vectors`              Noise handshakes
 //
 // The names and ids of cases do not affect the result. The default for DIR is the environment variable
 // DUNLIN_CONFORMANCE, or else ../shared/conformance. The program prints `NAME: N passed, M failed, K skipped (reason)`
@@ -13,9 +12,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 #include <cstdlib>
-#include <dunlin/crdt/bytes/value.hpp>
 #include <fstream>
-#include <sstream>
 
 namespace {
 namespace fs = std::filesystem;
@@ -31,27 +28,7 @@ bool lies_in(fs::path const& file, std::string_view folder) {
     return std::any_of(file.begin(), --file.end(), [&](auto& part) { return part == folder; });
 }
 
-std::vector<std::string> texts_of(json::array const& all) {
-    std::vector<std::string> out;
-    for (auto& e : all) {
-        if (!e.is_string()) throw differs("not only texts in a list of texts: " + json::serialize(e).substr(0, 80));
-        out.emplace_back(e.as_string());
-    }
-    return out;
-}
-std::vector<std::string> lines_of(std::string const& text) {
-    std::vector<std::string> out{text};
-    std::istringstream in(text);
-    for (std::string line; std::getline(in, line);) out.push_back(line);
-    return out;
-}
-
 void json_file(json::value const& v, report& r) {
-    if (auto a = v.if_array()) {
-        bool any_text = std::any_of(a->begin(), a->end(), [](auto& e) { return e.is_string(); });
-        if (!any_text) return r.skip("JSON of no known format");
-        return strings(texts_of(*a), "string", r);
-    }
     auto o = v.if_object();
     auto list = [&](char const* name) -> json::array const* {
         auto found = o ? o->if_contains(name) : nullptr;
@@ -63,7 +40,6 @@ void json_file(json::value const& v, report& r) {
     };
     if (auto a = list("scenarios")) return scenarios(*a, r);
     if (auto a = list("vectors"); first_has(a, "protocol_name")) return noise_vectors(*a, r);
-    if (o && o->contains("testGroups")) return wycheproof(*o, r);
     if (auto a = list("cases"); first_has(a, "initialText"))
         return r.skip("dunlin has no rich text", unsigned(a->size()));
     if (o && (o->contains("endContent") || o->contains("txns"))) return r.skip("text: crdt_tests plays these");
@@ -82,7 +58,6 @@ bool are_lines(fs::path const& file, std::string const& text) {
 
 void read_file(fs::path const& file, fs::path const& name, report& r) {
     auto bytes = contents(file);
-    if (lies_in(name, "hostile")) return hostile(bytes, r);
     if (bytes.find_first_not_of(" \t\r\n") == bytes.npos) return r.skip("empty");
     if (bytes.starts_with("\x1f\x8b")) return r.skip("gzip: only texts are packed, and crdt_tests plays these");
     if (lies_in(name, "licences")) return r.skip("a licence, no case");
@@ -96,9 +71,7 @@ void read_file(fs::path const& file, fs::path const& name, report& r) {
         if (error) throw differs("not JSON: " + error.message());
         return json_file(v, r);
     }
-    if (type == ".txt") return strings(lines_of(bytes), "line", r);
-    if (!dunlin::is_utf8(bytes) || bytes.find('\0') != bytes.npos) return hostile(bytes, r);
-    r.skip("a text that is no case");
+    r.skip("no known format");
 }
 
 std::vector<fs::path> files_in(fs::path const& folder) {

@@ -56,7 +56,6 @@ public:
     void join(replica& other) { join(other.give()); }
 
     whole_state save() { return {space_.heads(), space_.digest(), space_.state(object())}; }
-    std::string json() { return dunlin::object_json(object()); }
     /// Returns the encoded state of one member, or an empty string if the object's state does not contain it.
     std::string member(std::string_view name, std::string_view kind) {
         auto bytes = space_.state(object());

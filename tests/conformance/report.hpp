@@ -60,8 +60,5 @@ public:
 void histories(std::string const& lines, report& r);
 void scenarios(boost::json::array const& all, report& r);
 void noise_vectors(boost::json::array const& all, report& r);
-void wycheproof(boost::json::object const& file, report& r);
-void strings(std::vector<std::string> const& all, std::string const& what, report& r);
-void hostile(std::string const& bytes, report& r);
 
 } // namespace conformance

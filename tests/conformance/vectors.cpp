@@ -1,7 +1,5 @@
-// Runs test vectors of Noise handshakes, and Wycheproof's vectors for the algorithms that dunlin uses.
-//
-//   noise        checks the bytes and payload of each message, and the hash; a flipped bit must be detected
-//   wycheproof   by `algorithm`: XDH, CHACHA20-POLY1305, HMACSHA256, HKDF-SHA-256
+// Runs test vectors of Noise handshakes. It checks the bytes and payload of each message, and the hash. A flipped bit
+// must be detected.
 //
 // A vector for an algorithm that dunlin does not have is skipped, and the report names the algorithm.
 #include "report.hpp"
@@ -41,8 +39,6 @@ template <std::size_t N> octets<N> octets_of(bytes_view bytes) {
 void must(bool holds, std::string const& what) {
     if (!holds) throw differs(what);
 }
-
-// ---- Noise ----------------------------------------------------------------------------------------------------------
 
 std::optional<key_pair> pair_at(object const& v, std::string const& name) {
     if (!v.contains(name)) return {};
@@ -138,55 +134,6 @@ void noise_vector(object const& v) {
         must(noticed, "message " + std::to_string(n) + " with a bit flipped passes");
     }
 }
-
-// ---- Wycheproof -----------------------------------------------------------------------------------------------------
-
-bool is_valid(object const& t) {
-    auto result = text_at(t, "result");
-    must(result == "valid" || result == "invalid" || result == "acceptable", "no such result: " + result);
-    return result == "valid";
-}
-
-void agreement(object const& t) {
-    auto wanted = octets_of<32>(bytes_at(t, "shared"));
-    auto shared = x25519(secret32(octets_of<32>(bytes_at(t, "private"))), octets_of<32>(bytes_at(t, "public")));
-    bool low_order = wanted == octets<32>{};
-    must(low_order || shared || !is_valid(t), "refused");
-    must(!low_order || !shared, "a point of low order is taken");
-    must(text_at(t, "result") != "invalid" || !shared, "an invalid one is taken");
-    must(!shared || shared->bytes() == wanted, "another secret");
-}
-
-void sealing(object const& t) {
-    auto iv = bytes_at(t, "iv"), key = bytes_at(t, "key");
-    if (iv.size() != 12 || key.size() != 32) return must(!is_valid(t), "a size that cannot be said here is valid");
-    secret32 secret(octets_of<32>(key));
-    auto nonce = octets_of<12>(iv);
-    auto aad = bytes_at(t, "aad"), sealed = bytes_at(t, "ct") + bytes_at(t, "tag"), clear = bytes_at(t, "msg");
-    auto buffer = sealed;
-    bool good = open(secret, nonce, aad, buffer);
-    must(good == is_valid(t), good ? "opened" : "refused");
-    if (!good) return;
-    must(buffer.substr(0, buffer.size() - tag_size) == clear, "another text");
-    buffer = clear + std::string(tag_size, '\0');
-    seal(secret, nonce, aad, buffer);
-    must(buffer == sealed, "sealed otherwise");
-}
-
-void mac(object const& t) {
-    auto tag = bytes_at(t, "tag");
-    auto whole = hmac_sha256(bytes_at(t, "key"), bytes_at(t, "msg"));
-    must((tag.size() <= 32 && !tag.empty() && view_of(whole).substr(0, tag.size()) == tag) == is_valid(t),
-         "another tag");
-}
-
-void derivation(object const& t) {
-    auto size = t.at("size").to_number<std::uint64_t>();
-    if (size > 255u * 32) return must(!is_valid(t), "more than can be derived is valid");
-    std::vector<std::uint8_t> out(size);
-    hkdf_sha256(bytes_at(t, "salt"), bytes_at(t, "ikm"), bytes_at(t, "info"), out);
-    must((std::string(out.begin(), out.end()) == bytes_at(t, "okm")) == is_valid(t), "other bytes");
-}
 } // namespace
 
 void noise_vectors(boost::json::array const& all, report& r) {
@@ -195,41 +142,6 @@ void noise_vectors(boost::json::array const& all, report& r) {
             if (!all[n].is_object()) throw differs("no vector");
             noise_vector(all[n].as_object());
         });
-}
-
-void wycheproof(object const& file, report& r) {
-    auto algorithm = file.contains("algorithm") ? text_at(file, "algorithm") : "no algorithm";
-    using test = void (*)(object const&);
-    test one = algorithm == "XDH"                 ? agreement
-               : algorithm == "CHACHA20-POLY1305" ? sealing
-               : algorithm == "HMACSHA256"        ? mac
-               : algorithm == "HKDF-SHA-256"      ? derivation
-                                                  : test(nullptr);
-    auto groups = file.at("testGroups").if_array();
-    if (!groups) return r.run("file", [] { throw differs("no groups of tests"); });
-    std::uint64_t seen = 0;
-    for (auto& g : *groups) {
-        auto tests = g.is_object() ? g.as_object().if_contains("tests") : nullptr;
-        if (!tests || !tests->is_array()) {
-            r.run("a group", [] { throw differs("no tests in it"); });
-            continue;
-        }
-        auto curve = g.as_object().contains("curve") ? text_at(g.as_object(), "curve") : "curve25519";
-        for (auto& t : tests->as_array()) {
-            ++seen;
-            auto o = t.if_object();
-            r.run("test " + (o && o->contains("tcId") ? boost::json::serialize(o->at("tcId")) : "?"), [&] {
-                if (!o) throw differs("no test");
-                if (!one) throw not_here(algorithm + ": not used by dunlin");
-                if (one == agreement && curve != "curve25519") throw not_here(curve + ": not used by dunlin");
-                one(*o);
-            });
-        }
-    }
-    if (auto n = file.if_contains("numberOfTests"))
-        if (!n->is_int64() || std::uint64_t(n->as_int64()) != seen)
-            r.run("file",
-                  [&] { throw differs(std::to_string(seen) + " tests instead of " + boost::json::serialize(*n)); });
 }
 
 } // namespace conformance

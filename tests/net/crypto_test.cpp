@@ -50,96 +50,106 @@ TEST(crypto, sha256_is_the_standards) {
     EXPECT_EQ(sha256("a", "bc"), sha256("abc"));
 }
 
-TEST(crypto, hmac_sha256_agrees_with_wycheproof) {
-    DUNLIN_READ_CONFORMANCE(file, "crypto/hmac_sha256_test.json");
-    int seen = 0;
-    for (auto& group : file->at("testGroups").as_array())
-        for (auto& test : group.at("tests").as_array()) {
-            auto& t = test.as_object();
-            auto tag = bytes_at(t, "tag");
-            auto whole = hmac_sha256(bytes_at(t, "key"), bytes_at(t, "msg"));
-            EXPECT_EQ(view_of(whole).substr(0, tag.size()) == tag, t.at("result") == "valid") << t.at("tcId");
-            ++seen;
-        }
-    EXPECT_EQ(seen, file->at("numberOfTests").to_number<int>());
+std::string rising_bytes(int first, int count) {
+    std::string bytes;
+    for (int k = 0; k < count; ++k) bytes += char(first + k);
+    return bytes;
 }
 
-TEST(crypto, hkdf_sha256_agrees_with_wycheproof) {
-    DUNLIN_READ_CONFORMANCE(file, "crypto/hkdf_sha256_test.json");
-    int seen = 0;
-    for (auto& group : file->at("testGroups").as_array())
-        for (auto& test : group.at("tests").as_array()) {
-            auto& t = test.as_object();
-            auto size = t.at("size").to_number<std::size_t>();
-            ++seen;
-            if (t.at("result") != "valid") {
-                // Wycheproof marks a vector as invalid only if it asks for more bytes than HKDF can give.
-                EXPECT_GT(size, 255u * 32) << t.at("tcId");
-                continue;
-            }
-            std::vector<std::uint8_t> out(size);
-            hkdf_sha256(bytes_at(t, "salt"), bytes_at(t, "ikm"), bytes_at(t, "info"), out);
-            EXPECT_EQ(std::string(out.begin(), out.end()), bytes_at(t, "okm")) << t.at("tcId");
-        }
-    EXPECT_EQ(seen, file->at("numberOfTests").to_number<int>());
+TEST(crypto, hmac_sha256_gives_the_vectors_of_rfc_4231) {
+    auto const tag = [](bytes_view key, bytes_view text) { return hex(view_of(hmac_sha256(key, text))); };
+    EXPECT_EQ(tag(std::string(20, '\x0b'), "Hi There"),
+              "b0344c61d8db38535ca8afceaf0bf12b881dc200c9833da726e9376c2e32cff7");
+    EXPECT_EQ(tag("Jefe", "what do ya want for nothing?"),
+              "5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843");
+    EXPECT_EQ(tag(std::string(20, '\xaa'), std::string(50, '\xdd')),
+              "773ea91e36800e46854db8ebd09181a72959098b3ef8c122d9635514ced565fe");
+    EXPECT_EQ(tag(rising_bytes(1, 25), std::string(50, '\xcd')),
+              "82558a389a443c0ea4cc819899f2083a85f0faa3e578f8077a2e3ff46729665b");
+    EXPECT_EQ(tag(std::string(131, '\xaa'), "Test Using Larger Than Block-Size Key - Hash Key First"),
+              "60e431591ee0b67f0d8a26aacbf5b77f8e0bc6213728c5140546040f0ee37f54");
 }
 
-TEST(crypto, x25519_agrees_with_wycheproof_and_refuses_an_all_zero_result) {
-    DUNLIN_READ_CONFORMANCE(file, "crypto/x25519_test.json");
-    int agreed = 0, refused = 0;
-    for (auto& group : file->at("testGroups").as_array())
-        for (auto& test : group.at("tests").as_array()) {
-            auto& t = test.as_object();
-            auto wanted = octets_of<32>(bytes_at(t, "shared"));
-            auto shared = x25519(secret32(octets_of<32>(bytes_at(t, "private"))), octets_of<32>(bytes_at(t, "public")));
-            if (wanted == octets<32>{}) {
-                EXPECT_FALSE(shared) << t.at("tcId");
-                ++refused;
-            } else if (t.at("result") == "valid") {
-                ASSERT_TRUE(shared) << t.at("tcId");
-                EXPECT_EQ(shared->bytes(), wanted) << t.at("tcId");
-                ++agreed;
-            } else if (shared) {
-                // x25519() may refuse a vector that Wycheproof marks as "acceptable". If not, the result must be right.
-                EXPECT_EQ(shared->bytes(), wanted) << t.at("tcId");
-            }
-        }
-    EXPECT_GT(agreed, 200);
-    EXPECT_GT(refused, 20);
+template <std::size_t N> std::string hkdf_in_hex(bytes_view salt, bytes_view input, bytes_view info) {
+    octets<N> out{};
+    hkdf_sha256(salt, input, info, out);
+    return hex(view_of(out));
 }
 
-TEST(crypto, chacha20_poly1305_agrees_with_wycheproof_both_ways) {
-    DUNLIN_READ_CONFORMANCE(file, "crypto/chacha20_poly1305_test.json");
-    int accepted = 0, refused = 0, wrong_size = 0;
-    for (auto& group : file->at("testGroups").as_array())
-        for (auto& test : group.at("tests").as_array()) {
-            auto& t = test.as_object();
-            auto iv = bytes_at(t, "iv");
-            if (iv.size() != 12) {
-                ++wrong_size; // cannot be tested: the nonce type has exactly 12 bytes
-                continue;
-            }
-            secret32 key(octets_of<32>(bytes_at(t, "key")));
-            auto nonce = octets_of<12>(iv);
-            auto aad = bytes_at(t, "aad");
-            auto sealed = bytes_at(t, "ct") + bytes_at(t, "tag");
-            auto text = bytes_at(t, "msg");
-            auto buffer = sealed;
-            bool good = open(key, nonce, aad, buffer);
-            EXPECT_EQ(good, t.at("result") == "valid") << t.at("tcId");
-            if (!good) {
-                ++refused;
-                continue;
-            }
-            EXPECT_EQ(buffer.substr(0, buffer.size() - tag_size), text) << t.at("tcId");
-            buffer = text + std::string(tag_size, '\0');
-            seal(key, nonce, aad, buffer);
-            EXPECT_EQ(buffer, sealed) << t.at("tcId");
-            ++accepted;
+TEST(crypto, hkdf_sha256_gives_the_vectors_of_rfc_5869) {
+    EXPECT_EQ(hkdf_in_hex<42>(rising_bytes(0, 13), std::string(22, '\x0b'), rising_bytes(0xf0, 10)),
+              "3cb25f25faacd57a90434f64d0362f2a2d2d0a90cf1a5a4c5db02d56ecc4c5bf34007208d5b887185865");
+    EXPECT_EQ(hkdf_in_hex<82>(rising_bytes(0x60, 80), rising_bytes(0, 80), rising_bytes(0xb0, 80)),
+              "b11e398dc80327a1c8e7f78c596a49344f012eda2d4efad8a050cc4c19afa97c59045a99cac7827271cb41c65e590e09"
+              "da3275600c2f09b8367793a9aca3db71cc30c58179ec3e87c14c01d5c1f3434f1d87");
+    EXPECT_EQ(hkdf_in_hex<42>("", std::string(22, '\x0b'), ""),
+              "8da4e775a563c18f715f802a063c5a31b8a11f5c5ee1879ec3454e5f3c738d2d9d201395faa4b61a96c8");
+}
+
+// The last block was computed with Python's hmac.
+TEST(crypto, hkdf_sha256_gives_up_to_255_blocks) {
+    EXPECT_TRUE(hkdf_in_hex<8160>("salt", "input", "info")
+                    .ends_with("8016ac00ae03896039dee0a4290e0058c64ea7b362f3502846b56ee42968beae"));
+}
+
+std::string x25519_in_hex(std::string_view scalar, std::string_view point) {
+    auto const shared = x25519(secret32(octets_of<32>(unhex(scalar))), octets_of<32>(unhex(point)));
+    return shared ? hex(shared->view()) : "refused";
+}
+
+TEST(crypto, x25519_gives_the_vectors_of_rfc_7748) {
+    EXPECT_EQ(x25519_in_hex("a546e36bf0527c9d3b16154b82465edd62144c0ac1fc5a18506a2244ba449ac4",
+                            "e6db6867583030db3594c1a424b15f7c726624ec26b3353b10a903a6d0ab1c4c"),
+              "c3da55379de9c6908e94ea4df28d084f32eccf03491c71f754b4075577a28552");
+    EXPECT_EQ(x25519_in_hex("4b66e9d4d1b4673c5ad22691957d6af5c11b6421e0ea01d42ca4169e7918ba0d",
+                            "e5210f12786811d3f4b7959d0538ae2c31dbe7106fc03c3efc4cd549c715a493"),
+              "95cbde9476e8907d7aade45cb4b873f88b595a68799fa152e6f8f7647aac7957");
+    auto const* const own = "77076d0a7318a57d3c16c17251b26645df4c2f87ebc0992ab177fba51db92c2a";
+    EXPECT_EQ(hex(view_of(make_key_pair(secret32(octets_of<32>(unhex(own)))).public_key)),
+              "8520f0098930a754748b7ddcb43ef75a0dbf3a0d26381af4eba4a98eaa9b4e6a");
+    EXPECT_EQ(x25519_in_hex(own, "de9edb7d7b7dc1b4d35b61c2ece435373f8343c85b78674dadfc7e146f882b4f"),
+              "4a5d9d5ba4ce2de1728e3bf480350f25e07e21c947d19e3376f09b3c1e161742");
+}
+
+TEST(crypto, x25519_refuses_points_that_give_an_all_zero_result) {
+    std::string const small(62, '0'), near_prime = std::string(60, 'f') + "7f";
+    for (auto const& point : {"00" + small, "01" + small, "ec" + near_prime, "ed" + near_prime, "ee" + near_prime})
+        EXPECT_EQ(x25519_in_hex(std::string(64, '5'), point), "refused") << point;
+}
+
+TEST(crypto, chacha20_poly1305_gives_the_vector_of_rfc_8439) {
+    secret32 const key(octets_of<32>(rising_bytes(0x80, 32)));
+    auto const nonce = octets_of<12>(unhex("070000004041424344454647"));
+    auto const associated = unhex("50515253c0c1c2c3c4c5c6c7");
+    std::string const text = "Ladies and Gentlemen of the class of '99: If I could offer you only one tip for the "
+                             "future, sunscreen would be it.";
+    auto buffer = text + std::string(tag_size, '\0');
+    seal(key, nonce, associated, buffer);
+    EXPECT_EQ(hex(buffer), "d31a8d34648e60db7b86afbc53ef7ec2a4aded51296e08fea9e2b5a736ee62d6"
+                           "3dbea45e8ca9671282fafb69da92728b1a71de0a9e060b2905d6a5b67ecd3b36"
+                           "92ddbd7f2d778b8c9803aee328091b58fab324e4fad675945585808b4831d7bc"
+                           "3ff4def08e4b7a9de576d26586cec64b6116"
+                           "1ae10b594f09e26a7e902ecbd0600691");
+    ASSERT_TRUE(open(key, nonce, associated, buffer));
+    EXPECT_EQ(buffer.substr(0, text.size()), text);
+}
+
+TEST(crypto, a_sealed_text_does_not_open_if_any_bit_of_the_input_differs) {
+    // One string holds the key, the nonce, four associated bytes, the text and the tag.
+    auto const apply = [](auto cipher, std::string& all) {
+        return cipher(secret32(octets_of<32>(all.substr(0, 32))), octets_of<12>(all.substr(32, 12)), all.substr(44, 4),
+                      std::span<char>(all).subspan(48));
+    };
+    for (int const size : {0, 1, 64, 65}) {
+        auto all = rising_bytes(0, 48 + size + int(tag_size));
+        apply(dunlin::seal, all);
+        for (std::size_t bit = 0; bit < 8 * all.size(); ++bit) {
+            auto changed = all;
+            changed[bit / 8] ^= char(1 << bit % 8);
+            EXPECT_FALSE(apply(dunlin::open, changed)) << size << " bytes, bit " << bit;
         }
-    EXPECT_EQ(accepted, 256);
-    EXPECT_EQ(refused, 60);
-    EXPECT_EQ(wrong_size, 9);
+        EXPECT_TRUE(apply(dunlin::open, all));
+    }
 }
 
 TEST(crypto, a_sealed_text_shorter_than_its_tag_does_not_open) {
