@@ -6,16 +6,33 @@
 dunlin_files(programs tests/released/*/*.cpp)
 dunlin_test_program(released_tests tests/released/released_test.cpp)
 dunlin_gtest_program(upgrade_tests tests/released/upgrade_test.cpp)
-dunlin_test(long upgrades upgrade_tests) # a single test, so that each old node is built only once
-set_tests_properties(upgrades PROPERTIES SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\]" COST 1000) # slow, so it starts first
+
+# The upgrades of a release are divided into parts that run side by side, also while the next release is compiled.
+function(dunlin_upgrades release)
+  string(MAKE_C_IDENTIFIER release_${release} name)
+  foreach(part RANGE 3)
+    dunlin_test(long upgrades_${release}_${part} upgrade_tests --gtest_filter=formats.*:*/${name})
+    set_tests_properties(upgrades_${release}_${part} PROPERTIES SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\]"
+      ENVIRONMENT "GTEST_TOTAL_SHARDS=4;GTEST_SHARD_INDEX=${part}")
+  endforeach()
+endfunction()
+
 foreach(file ${programs})
   get_filename_component(name ${file} NAME_WE)
   get_filename_component(release ${file} DIRECTORY)
   get_filename_component(release ${release} NAME)
   set(program released_${release}_${name})
-  # This does not use dunlin_program, because users have neither our warning flags nor our precompiled headers.
-  add_executable(${program} EXCLUDE_FROM_ALL ${file} $<$<TARGET_EXISTS:dunlin_ahead>:$<TARGET_OBJECTS:dunlin_ahead>>)
-  target_link_libraries(${program} PRIVATE ${simulator})
+  if(DUNLIN_TEST_OBJECTS)
+    dunlin_relinked_program(${program})
+  else()
+    # This does not use dunlin_program, because users have neither our warning flags nor our precompiled headers.
+    add_executable(${program} EXCLUDE_FROM_ALL ${file} $<$<TARGET_EXISTS:dunlin_ahead>:$<TARGET_OBJECTS:dunlin_ahead>>)
+    target_link_libraries(${program} PRIVATE ${simulator})
+    file(GENERATE OUTPUT ${program}.objects CONTENT "$<TARGET_OBJECTS:${program}>")
+  endif()
+  if(NOT CMAKE_CXX_FLAGS_DEBUG MATCHES sanitize) # compiling them takes much longer than running them
+    target_compile_options(${program} PRIVATE -O0)
+  endif()
   file(STRINGS ${file} uses_gateway REGEX "^#include <dunlin/lib/gateway/")
   if(uses_gateway)
     target_link_libraries(${program} PRIVATE dunlin_gateway)
@@ -24,6 +41,7 @@ foreach(file ${programs})
   add_dependencies(released_tests ${program})
   if(name STREQUAL node)
     add_dependencies(upgrade_tests ${program})
+    dunlin_upgrades(${release})
   endif()
 endforeach()
 add_dependencies(released_tests dunlin)

@@ -31,7 +31,8 @@ lint_cpp() {
     if command -v apt-get >/dev/null; then install_missing absent clang-format-14 clang-tidy-19 libhiredis-dev libnghttp2-dev; fi
     check clang-format clang-format-14 --dry-run --Werror $files
     # These do not compile by themselves: they are templates for the manual's blocks, wrong on purpose, or instrumented.
-    whole=$(grep -vE '^tests/(snippets|crdt/compile_errors|points|gateway/points)/' <<<"$files") || return 0
+    # The programs of a release can never be edited, so a finding in them could not be mended.
+    whole=$(grep -vE '^tests/(released/[^/]+|snippets|crdt/compile_errors|points|gateway/points)/' <<<"$files") || return 0
     configure quick # this creates the include folder with dunlin/ in it
     install_python_linters
     CPLUS_INCLUDE_PATH=$(build/lint/bin/python -c \

@@ -18,6 +18,7 @@ tested() {
     if [ "$1" = tsan ] && setarch -R true 2>/dev/null; then launcher=(setarch -R); fi
     # Many quick tests wait for the system, and none depends on timing.
     if [[ $tests = quick || $tests = asan_layers ]]; then at_once=$((jobs + jobs / 2)); fi
+    if [ "$tests" = upgrades ]; then at_once=12; fi # see cmake/released.cmake
     ${launcher[@]+"${launcher[@]}"} ctest --preset "$tests" -j "$at_once" 2>&1 </dev/null | tee "$log" | without_passed || true
     count "$log" "build/$1/Testing/Temporary/LastTest.log"
 }

@@ -3,6 +3,8 @@ cmake_minimum_required(VERSION 3.25)
 project(released LANGUAGES CXX)
 add_compile_definitions(BOOST_ASIO_SEPARATE_COMPILATION) # compile Asio once, and not in every unit
 file(CONFIGURE OUTPUT asio.cpp CONTENT "#include <boost/asio/impl/src.hpp>\n")
+add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1500000>) # g++ collects its garbage less often
+set(CMAKE_DISABLE_FIND_PACKAGE_OpenSSL ON) # so the program `dunlin` is built without the gateway
 add_subdirectory(${SOURCE} dunlin EXCLUDE_FROM_ALL)
 
 # A release with a gateway (0.2 and later) compiles in larger batches, and the node does not need its simulator.
@@ -13,5 +15,15 @@ if(TARGET dunlin_gateway)
   set_target_properties(dunlin_crdt dunlin_net dunlin_lib PROPERTIES UNITY_BUILD_BATCH_SIZE 64)
 endif()
 
-add_executable(node ${PROGRAM} ${PROJECT_BINARY_DIR}/asio.cpp)
-target_link_libraries(node PRIVATE dunlin::dunlin)
+add_library(asio OBJECT ${PROJECT_BINARY_DIR}/asio.cpp)
+target_link_libraries(asio PRIVATE dunlin::crdt)
+add_executable(node ${PROGRAM})
+target_link_libraries(node PRIVATE dunlin::dunlin asio)
+
+# From 0.3 on, the tests also use the program `dunlin` of the release.
+if(TARGET dunlin_table)
+  set_target_properties(dunlin_lib PROPERTIES UNITY_BUILD_BATCH_SIZE 100) # one unit for each of two jobs
+  target_link_libraries(dunlin PRIVATE asio)
+  set_target_properties(dunlin PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/..)
+  add_dependencies(node dunlin)
+endif()

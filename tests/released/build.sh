@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds the node of an earlier release from the history of this repository, once: build.sh COMMIT PROGRAM.cpp FOLDER
-# FOLDER/node is the program. Exit status 77: the history does not have the commit, as in a shallow clone.
+# FOLDER/node is the program, and from 0.3 on FOLDER/dunlin is the tool.
+# Exit status 77: the history does not have the commit, as in a shallow clone.
 set -euo pipefail
 top=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 commit=$1 program=$2 folder=$3
@@ -12,6 +13,10 @@ if command -v flock >/dev/null; then # tests that run at the same time wait for 
 fi
 [ ! -x "$folder/node" ] || exit 0
 git -C "$top" cat-file -e "$commit^{commit}" || exit 77
+if command -v flock >/dev/null; then # one release after another, so that only DUNLIN_JOBS compilers run
+    exec 8>"$folder/../lock"
+    flock 8
+fi
 
 rm -rf "$folder/source" "$folder/build"
 mkdir "$folder/source"

@@ -16,6 +16,8 @@ namespace {
 struct format {
     std::string number, commit, release;
     bool has_texts() const { return number != "1"; }
+    /// Decisions, jobs, shards and backups.
+    bool has_services() const { return has_texts() && release != "0.2"; }
     friend void PrintTo(format const& f, std::ostream* out) { *out << "format " << f.number << " of " << f.commit; }
 };
 
@@ -29,11 +31,19 @@ std::vector<format> formats() {
     return all;
 }
 
-std::vector<format> formats_with_texts() {
+std::vector<format> formats_where(bool (format::*has)() const, bool wanted = true) {
     auto all = formats();
-    std::erase_if(all, [](format const& f) { return !f.has_texts(); });
+    std::erase_if(all, [&](format const& f) { return (f.*has)() != wanted; });
     return all;
 }
+
+/// cmake/released.cmake selects the tests by this name.
+std::string name_of_release(testing::TestParamInfo<format> const& info) {
+    return "release_" + std::regex_replace(info.param.release, std::regex("\\W"), "_");
+}
+
+/// Between two questions to a process, so that a test that waits leaves the cores to the others.
+void rest() { ::poll(nullptr, 0, 100); }
 
 TEST(formats, are_listed_for_each_release) {
     std::set<std::string> listed, folders;
@@ -60,6 +70,7 @@ class upgrade : public testing::TestWithParam<format> {
 protected:
     dunlin::test::temporary_folder folder_;
     std::string old_, today_;
+    std::vector<std::string> arguments_; // of each node
 
     struct member {
         std::string name;
@@ -77,14 +88,16 @@ protected:
         auto& [number, commit, release] = GetParam();
         auto place = built() / "released" / ("format-" + number + "-" + commit),
              source = sources() / release / "node.cpp";
-        auto log = built() / "released" / ("format-" + number + ".log");
+        auto log = folder_.path / "build.log";
         auto command = "bash '" + (sources() / "build.sh").string() + "' " + commit + " '" + source.string() + "' '" +
                        place.string() + "' >'" + log.string() + "' 2>&1";
         int status = std::system(command.c_str());
         if (WEXITSTATUS(status) == 77) GTEST_SKIP() << "the history of this clone does not have the commit " << commit;
         ASSERT_EQ(status, 0) << text_of(log);
         old_ = place / "node", today_ = built() / "released" / release / "node";
-        std::ofstream(folder_.file("key")) << "dunlin-key-1:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8\n";
+        // Each test has its own key, because a port that one has given up may go to another that runs beside it.
+        std::ofstream(folder_.file("key"))
+            << "dunlin-key-1:" << 10'000'000 + ::getpid() << "BgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8\n";
         fs::permissions(folder_.file("key"), fs::perms::owner_read | fs::perms::owner_write);
     }
 
@@ -99,7 +112,9 @@ protected:
                               {"DUNLIN_KEY_FILE", folder_.file("key")},
                               {"DUNLIN_NAME", m.name},
                               {"DUNLIN_LOG_BUDGET", "65536"}};
-        m.runs.emplace(std::vector<std::string>{file}, set, folder_.file(m.name + ".log"));
+        auto words = arguments_;
+        words.insert(words.begin(), file);
+        m.runs.emplace(words, set, folder_.file(m.name + ".log"));
         ASSERT_EQ(m.runs->line(), "listening " + m.port.address());
     }
     void add(std::string const& name, std::string const& file) { start(members_.emplace_back(name), file); }
@@ -129,7 +144,10 @@ protected:
         auto const until = crash::now() + std::chrono::minutes(5);
         for (int runs = 0; witness.runs->ask("closings") == before && !HasFailure(); ++runs) {
             ASSERT_LT(crash::now(), until) << "no runs were closed";
-            if (runs > 64) continue; // enough runs have ended, and the nodes must stay linked to agree
+            if (runs > 64) { // enough runs have ended, and the nodes must stay linked to agree
+                rest();
+                continue;
+            }
             m.runs->quit(), m.runs.reset();
             start(m, file);
             auto by = m.name + "-" + std::to_string(words_.size());
@@ -149,6 +167,7 @@ protected:
         auto const until = crash::now() + std::chrono::minutes(2);
         std::string differs;
         do {
+            if (!differs.empty()) rest();
             differs.clear();
             auto first = members_[0].runs->report();
             ASSERT_TRUE(first.is_object() && first.as_object().contains("main digest"));
@@ -181,7 +200,9 @@ protected:
     }
 };
 
-TEST_P(upgrade, decisions_and_jobs_wait_for_the_last_old_node) {
+class upgrade_without_services : public upgrade {};
+
+TEST_P(upgrade_without_services, decisions_and_jobs_wait_for_the_last_old_node) {
     using namespace std::chrono_literals;
     for (auto const* name : {"a", "b"}) add(name, old_);
     change_all("0");
@@ -222,6 +243,9 @@ TEST_P(upgrade, decisions_and_jobs_wait_for_the_last_old_node) {
     EXPECT_TRUE(has_run);
     EXPECT_FALSE(wait([&](auto done) { node.stop(done); }));
 }
+
+INSTANTIATE_TEST_SUITE_P(all, upgrade_without_services, testing::ValuesIn(formats_where(&format::has_services, false)),
+                         name_of_release);
 
 TEST_P(upgrade, node_after_node_with_its_file) {
     for (auto name : {"a", "b", "c"}) add(name, old_);
@@ -269,6 +293,7 @@ TEST_P(upgrade, under_load) {
 
 TEST_P(upgrade, a_restored_cluster_and_an_old_node_refuse_each_other) {
     add("a", today_);
+    if (GetParam().has_services()) add("old", old_); // with an empty file, it could join the restored cluster
     change_all("0");
     auto const tool = [&](std::string const& words) {
         auto const command = "DUNLIN_KEY_FILE='" + folder_.file("key") + "' '" + (built() / "dunlin").string() + "' ";
@@ -282,10 +307,10 @@ TEST_P(upgrade, a_restored_cluster_and_an_old_node_refuse_each_other) {
     start(members_[0], today_);
     EXPECT_EQ(members_[0].runs->ask("change staging 1 1"), "changed staging");
     auto const is_refused = [&](char const* log) {
-        return text_of(folder_.file(log)).find("dunlin.net.") != std::string::npos;
+        return text_of(folder_.file(log)).find("other_cluster") != std::string::npos;
     };
-    for (auto const until = crash::now() + std::chrono::minutes(1); !is_refused("new.log") && crash::now() < until;)
-        members_[1].runs->report();
+    for (auto const until = crash::now() + std::chrono::minutes(3); !is_refused("new.log") && crash::now() < until;)
+        rest();
     EXPECT_NE(text_of(folder_.file("new.log")).find("other_cluster"), std::string::npos);
     EXPECT_FALSE(members_[1].runs->report().as_object().contains("main note of staging"));
     EXPECT_TRUE(members_[0].runs->report().as_object().contains("main note of a0"));
@@ -305,7 +330,7 @@ TEST_P(upgrade, nodes_of_both_join_a_cluster_of_the_other) {
     expect_equal();
 }
 
-INSTANTIATE_TEST_SUITE_P(all, upgrade, testing::ValuesIn(formats()));
+INSTANTIATE_TEST_SUITE_P(all, upgrade, testing::ValuesIn(formats()), name_of_release);
 
 class upgrade_with_texts : public upgrade {};
 
@@ -326,7 +351,168 @@ TEST_P(upgrade_with_texts, old_and_new_nodes_close_runs_together) {
     expect_equal();
 }
 
-INSTANTIATE_TEST_SUITE_P(all, upgrade_with_texts, testing::ValuesIn(formats_with_texts()));
+INSTANTIATE_TEST_SUITE_P(all, upgrade_with_texts, testing::ValuesIn(formats_where(&format::has_texts)),
+                         name_of_release);
+
+/// The questions are those of 0.3/node.cpp. Two of the three nodes hold each shard, so each node has to call others.
+class upgrade_with_services : public upgrade {
+protected:
+    static constexpr int meters = 60;
+    int level_ = 0; // of each meter
+
+    upgrade_with_services() { arguments_ = {"services"}; }
+
+    void restart(member& m, std::string const& file) {
+        m.runs->quit();
+        start(m, file);
+    }
+    template <class F> static bool eventually(F is_done) {
+        for (auto const until = crash::now() + std::chrono::minutes(2); crash::now() < until && !HasFailure(); rest())
+            if (is_done()) return true;
+        return false;
+    }
+    static void expect_soon(member& m, std::string const& question, std::string const& wanted) {
+        std::string said;
+        eventually([&] { return (said = m.runs->ask(question)) == wanted; });
+        EXPECT_EQ(said, wanted) << question << " at " << m.name;
+    }
+    /// Adds to all meters. Returns the nodes that have run the calls, and the errors.
+    static std::set<std::string> add_at(member& m, int amount) {
+        std::set<std::string> answers;
+        for (int k = 0; k < meters; ++k)
+            answers.insert(m.runs->ask("add m" + std::to_string(k) + " " + std::to_string(amount)));
+        return answers;
+    }
+    static bool has_travelled(std::set<std::string> const& answers) {
+        return answers.size() > 1 && std::ranges::none_of(answers, [](auto& a) { return a.starts_with("dunlin"); });
+    }
+    std::string all_meters() const { return std::to_string(meters) + " " + std::to_string(meters * level_); }
+    void add_at_all() {
+        for (auto& m : members_) ASSERT_TRUE(eventually([&] { return has_travelled(add_at(m, 0)); })) << m.name;
+        for (auto& m : members_) {
+            EXPECT_PRED1(has_travelled, add_at(m, 1)) << m.name;
+            ++level_;
+        }
+        for (auto& m : members_) expect_soon(m, "meters", all_meters());
+    }
+    /// Returns what the command has printed.
+    std::string run(fs::path const& tool, std::string const& words) {
+        auto const command = "cd '" + folder_.path.string() + "' && DUNLIN_KEY_FILE=key '" + tool.string() + "' " +
+                             words + " >out 2>errors";
+        EXPECT_EQ(std::system(command.c_str()), 0) << command << "\n" << text_of(folder_.file("errors"));
+        return text_of(folder_.file("out"));
+    }
+};
+
+TEST_P(upgrade_with_services, each_decision_has_one_winner) {
+    for (auto const* name : {"a", "b", "c"}) add(name, old_);
+    ASSERT_EQ(members_[0].runs->ask("deliver first 100"), "100");
+    int left = 100;
+    std::set<std::uint64_t> numbers;
+    std::map<std::string, std::string> holders;
+    std::string stored;
+    auto const decide = [&](std::string const& round) {
+        for (auto& m : members_) m.runs->say("claim " + round + " " + m.name);
+        for (auto& m : members_) {
+            auto const holder = m.runs->line();
+            EXPECT_EQ(holders.emplace(round, holder).first->second, holder);
+        }
+        for (auto& m : members_) {
+            for (auto const& [name, holder] : holders) EXPECT_EQ(m.runs->ask("claim " + name + " late"), holder);
+            EXPECT_TRUE(numbers.insert(std::stoull(m.runs->ask("number"))).second);
+            EXPECT_EQ(m.runs->ask("take " + round + m.name + " 1"), std::to_string(--left));
+            EXPECT_EQ(m.runs->ask("own match " + round + m.name), "<" + stored + ">");
+            stored = round + m.name;
+        }
+    };
+    decide("before");
+    for (auto& m : members_) {
+        restart(m, today_);
+        decide("after-" + m.name);
+    }
+}
+
+TEST_P(upgrade_with_services, each_version_runs_the_jobs_of_the_other) {
+    add("a", old_);
+    add("b", today_);
+    add("c", old_);
+    for (auto* worker : {&members_[0], &members_[1]}) {
+        for (auto& m : members_) EXPECT_EQ(m.runs->ask("push " + m.name + worker->name), "pushed");
+        EXPECT_EQ(worker->runs->ask("work"), "working");
+        for (auto& m : members_) expect_soon(m, "ran " + m.name + worker->name, "<" + worker->name + ">");
+        EXPECT_EQ(worker->runs->ask("remind " + worker->name), "set");
+        restart(*worker, today_);
+    }
+    expect_soon(members_[1], "cancel a", "cancelled");
+    expect_soon(members_[2], "cancel b", "cancelled");
+}
+
+/// First one new node calls two old ones, and then one old node calls two new ones.
+TEST_P(upgrade_with_services, calls_to_shards_go_both_ways) {
+    for (auto const* name : {"a", "b", "c"}) add(name, old_);
+    add_at_all();
+    for (auto& upgraded : members_) {
+        restart(upgraded, today_);
+        for (auto& m : members_) expect_soon(m, "watch", "watching");
+        add_at_all();
+        for (auto& m : members_) {
+            EXPECT_EQ(add_at(m, -1), std::set<std::string>{"dunlin.node.call_failed"}) << m.name;
+            EXPECT_EQ(m.runs->ask("changed m7"), "changed");
+            for (int k = 0; k < meters; ++k) {
+                auto const key = "m" + std::to_string(k);
+                if (m.runs->ask("add " + key + " 0") == m.name) continue;
+                EXPECT_EQ(m.runs->ask("echo " + key + " 1000000"), "1000000") << m.name;
+                break;
+            }
+        }
+    }
+}
+
+TEST_P(upgrade_with_services, both_tools_work_with_both_nodes) {
+    add("a", old_);
+    add("b", today_);
+    add("c", old_);
+    add_at_all();
+    EXPECT_EQ(members_[0].runs->ask("claim ada first"), "first");
+    std::array const tools{fs::path(old_).replace_filename("dunlin"), built() / "dunlin"};
+    auto const has = [](std::string const& text, std::string const& part) { return text.find(part) != text.npos; };
+    auto const count = std::to_string(meters);
+    for (std::size_t k = 0; k < 4; ++k) {
+        auto const &tool = tools[k / 2], &other = tools[1 - k / 2];
+        auto const at = " " + members_[k % 2].port.address() + " ", key = "k" + std::to_string(k);
+        SCOPED_TRACE(tool.string() + " at " + members_[k % 2].name);
+        for (auto const* command : {"status", "members", "schema", "decisions", "shards", "du"})
+            run(tool, command + at);
+        EXPECT_PRED2(has, run(tool, "count --space meters" + at + "meter"), count);
+        EXPECT_PRED2(has, run(tool, "get --space meters" + at + "meter m7"), R"("level":3)");
+        std::ofstream(folder_.file("in.csv")) << "key,text\n" << key << ",imported\n";
+        run(tool, "import --type note" + at + "in.csv");
+        EXPECT_PRED2(has, run(tool, "set" + at + "note " + key + " words insert one"), "imported");
+
+        run(tool, "backup" + at + "backup");
+        EXPECT_PRED2(has, run(other, "verify backup"), R"("type":"meter","objects":)" + count);
+        run(other, "export backup " + key + ".jsonl");
+        run(tool, "erase" + at + "note " + key);
+        run(tool, "import" + at + key + ".jsonl");
+        EXPECT_PRED2(has, run(tool, "get" + at + "note " + key), R"("words":["one"])");
+    }
+
+    run(tools[1], "restore backup restored --new-cluster");
+    members_.clear();
+    for (std::string const name : {"restored", "restored.2", "restored.3"}) {
+        if (!fs::exists(folder_.file(name))) break;
+        for (auto const* ending : {"", ".identity"})
+            if (fs::exists(folder_.file(name + ending)))
+                fs::rename(folder_.file(name + ending), folder_.file(name + ".db" + ending));
+        add(name, today_);
+    }
+    ASSERT_FALSE(members_.empty());
+    expect_soon(members_[0], "meters", all_meters());
+    EXPECT_EQ(members_[0].runs->ask("claim ada second"), "first");
+}
+
+INSTANTIATE_TEST_SUITE_P(all, upgrade_with_services, testing::ValuesIn(formats_where(&format::has_services)),
+                         name_of_release);
 
 } // namespace
 } // namespace released
