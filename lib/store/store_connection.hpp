@@ -7,9 +7,11 @@
 // would write an empty value.
 #pragma once
 #include "../../crdt/bytes/codec.hpp"
+#include "../../net/system/parent_only.hpp"
 #include "sqlite.hpp"
 #include "store_format.hpp"
 #include <cstdint>
+#include <optional>
 
 namespace dunlin {
 
@@ -80,6 +82,7 @@ struct store_connection : store_handle {
     int wal_frames = 0; // WAL frames that a checkpoint still has to copy
     /// The number of frames in the WAL after the last commit. It is 0 if that commit wrote nothing.
     int log_frames = 0;
+    std::optional<parent_only> files;
 
     store_statement begin, commit, rollback;
     store_statement log_insert, log_read, log_range, log_oldest, log_delete, log_cut;

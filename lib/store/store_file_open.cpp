@@ -1,6 +1,7 @@
 // Store file open: opens the file of a node, and checks it.
 #include "store_connection.hpp"
 #include "store_file.hpp"
+#include "store_fork.hpp"
 #include "store_format.hpp"
 #include "wal_check.hpp"
 #include <cerrno>
@@ -151,6 +152,7 @@ boost::system::error_code store_file::open(store_options const& options) {
     if (!error) error = read_positions();
     if (!error) {
         note_place();
+        if (options.vfs.empty()) connection_->files.emplace(closer_of_files(*connection_));
         return boost::system::error_code();
     }
     bool read_only = connection_->db && sqlite3_db_readonly(connection_->db, "main") == 1;

@@ -3,6 +3,7 @@
 #include "../system.hpp"
 #include "../system/address.hpp"
 #include "../system/lookup.hpp"
+#include "../system/parent_only.hpp"
 #include <algorithm>
 #include <boost/asio/associated_cancellation_slot.hpp>
 #include <boost/asio/connect.hpp>
@@ -13,6 +14,7 @@
 #include <boost/asio/write.hpp>
 #include <fcntl.h>
 #include <optional>
+#include <unistd.h>
 
 namespace dunlin {
 
@@ -32,8 +34,16 @@ std::string text_of(tcp::endpoint const& e) {
 /// Programs that this process starts must not inherit its sockets. Asio does not set FD_CLOEXEC.
 void keep_from_programs(int socket) { ::fcntl(socket, F_SETFD, FD_CLOEXEC); }
 
+/// Asio's close() would also change the epoll, which the child shares with its parent.
+template <class Socket> parent_only keep_from_children(Socket& socket) {
+    return parent_only([&socket] {
+        if (socket.is_open()) ::close(socket.native_handle());
+    });
+}
+
 class tcp_stream final : public stream {
     tcp::socket socket_;
+    parent_only const mark_ = keep_from_children(socket_);
     std::string remote_;
     unsigned const forks_ = forks(); // differs from forks() in a child process that inherited this stream
 
@@ -74,7 +84,9 @@ public:
 class tcp_acceptor final : public acceptor {
     static constexpr int backlog = 128;
     tcp::acceptor acceptor_;
+    parent_only const mark_ = keep_from_children(acceptor_);
     std::string local_;
+    unsigned const forks_ = forks();
 
 public:
     tcp_acceptor(any_io_executor executor, tcp::endpoint const& at) : acceptor_(std::move(executor), at.protocol()) {
@@ -93,6 +105,9 @@ public:
     }
     void close() override {
         error_code ignored;
+        acceptor_.cancel(ignored);
+        // This frees the port even if a forked child still has the socket.
+        if (acceptor_.is_open() && forks() == forks_) ::shutdown(acceptor_.native_handle(), SHUT_RDWR);
         acceptor_.close(ignored);
     }
     std::string local_address() const override { return local_; }
@@ -151,6 +166,7 @@ awaitable<std::vector<std::string>> tcp_transport::lookup(any_io_executor execut
 awaitable<std::unique_ptr<stream>> tcp_transport::connect(any_io_executor executor, std::string address) {
     auto found = co_await endpoints_of(executor, address);
     tcp::socket socket(executor);
+    auto const mark = keep_from_children(socket);
     error_code error;
     auto token = asio::redirect_error(asio::use_awaitable, error);
     co_await asio::async_connect(socket, found, token);
