@@ -6,12 +6,17 @@ import contextvars
 import functools
 import inspect
 import logging
+import math
 import queue
+import sys
 import threading
+import traceback
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from . import _native
+from ._errors import BadCall
+from ._waiting import steady_time, take_letters
 
 log = logging.getLogger("dunlin")
 _LEVELS = (logging.INFO, logging.WARNING, logging.ERROR)
@@ -67,9 +72,34 @@ async def _without_exit(call: Callable[[], Any]) -> object:
         raise RuntimeError(repr(ending)) from ending
 
 
+def _start_loop() -> asyncio.AbstractEventLoop:
+    """It needs a real thread. In a greenlet, it would count as running in all others, and Django would refuse SQL."""
+    gevent = sys.modules.get("gevent.monkey")
+    made: queue.SimpleQueue[asyncio.AbstractEventLoop | Exception]
+    made = gevent.get_original("queue", "SimpleQueue")() if gevent else queue.SimpleQueue()
+
+    def run() -> None:
+        try:
+            loop = asyncio.SelectorEventLoop()  # gevent binds it to the thread that makes it
+        except Exception as failure:  # noqa: BLE001
+            made.put(failure)
+            return
+        made.put(loop)
+        with asyncio.Runner(loop_factory=lambda: loop):
+            loop.run_forever()
+
+    if gevent:
+        gevent.get_original("_thread", "start_new_thread")(run, ())
+    else:
+        threading.Thread(target=run, name="dunlin loop", daemon=True).start()
+    if isinstance(result := made.get(), Exception):
+        raise result
+    return result
+
+
 class Dispatcher:
     """Serves one run of a node. Plain functions run in a pool of threads. Coroutines run on the loop that has started
-    the node, or else on the loop of this thread."""
+    the node, or else on one that is made for the first of them."""
 
     def __init__(self, program_loop: asyncio.AbstractEventLoop | None) -> None:
         self.mailbox = _native.Mailbox()
@@ -77,9 +107,11 @@ class Dispatcher:
         self._handlers: list[Handler] = []
         self._running: dict[int, concurrent.futures.Future[Any]] = {}
         self._pool = _Pool()
-        self._loop = asyncio.SelectorEventLoop()
-        self._loop.add_reader(self.mailbox.fileno(), self._read)
-        threading.Thread(target=self._run, name="dunlin", daemon=True).start()
+        self._own_loop: asyncio.AbstractEventLoop | None = None
+        self._timers: list[tuple[float, Callable[[], object]]] = []
+        self._is_closed = False
+        self._thread = threading.Thread(target=self._run, name="dunlin", daemon=True)
+        self._thread.start()
 
     def add(self, handler: Handler) -> int:
         """Returns the number by which the node names the handler. 0 is the log."""
@@ -87,34 +119,63 @@ class Dispatcher:
         return len(self._handlers)
 
     def call_later(self, seconds: float, call: Callable[[], object]) -> None:
-        self._loop.call_soon_threadsafe(self._loop.call_later, seconds, call)
+        self._timers.append((steady_time() + seconds, call))
+        self.mailbox.wake()
 
     def close(self) -> None:
-        self._loop.call_soon_threadsafe(self._loop.stop)
+        self._is_closed = True
+        self.mailbox.wake()
+
+    def join(self) -> None:
+        """Waits for the last lines of the log. Python aborts if it ends while a thread writes to stderr."""
+        if self._thread is not threading.current_thread():
+            self._thread.join(1)
 
     def _run(self) -> None:
-        with asyncio.Runner(loop_factory=lambda: self._loop) as runner:
-            runner.get_loop().run_forever()
-            self._read()
+        try:
+            while not self._is_closed:
+                next_due = min((due for due, _ in self._timers), default=math.inf)
+                self._read_all(take_letters(self.mailbox, next_due - steady_time()))
+                self._run_timers()
+            self._read_all(self.mailbox.take())
+        except BadCall:  # unlike a thread, a greenlet lives on in a forked child
+            return
         for future in self._running.copy().values():
             future.cancel()
         self._pool.close()
+        if self._own_loop:
+            self._own_loop.call_soon_threadsafe(self._own_loop.stop)
 
-    def _read(self) -> None:
-        for number, *rest in self.mailbox.take():
-            if not number:
-                _write_log(*rest)
-            elif rest[1] is not None:
-                self._begin(self._handlers[number - 1], *rest)
-            elif future := self._running.get(rest[0]):
-                future.cancel()
+    def _run_timers(self) -> None:
+        for due, call in self._timers.copy():
+            if due <= steady_time():
+                self._timers.remove((due, call))
+                _survive(call)
+
+    def _read_all(self, letters: list[Any]) -> None:
+        for letter in filter(None, letters):
+            _survive(self._read, *letter)
+
+    def _read(self, number: int, *rest: Any) -> None:
+        if not number:
+            _write_log(*rest)
+        elif rest[1] is not None:
+            self._begin(self._handlers[number - 1], *rest)
+        elif future := self._running.get(rest[0]):
+            future.cancel()
+
+    def _loop(self) -> asyncio.AbstractEventLoop:
+        if self._program_loop and self._program_loop.is_running():
+            return self._program_loop
+        self._own_loop = self._own_loop or _start_loop()
+        return self._own_loop
 
     def _begin(self, handler: Handler, serial: int, request: _native.Request, sent: object) -> None:
         future: concurrent.futures.Future[Any]
         try:
             call = functools.partial(handler.function, *handler.arguments(sent))
             if inspect.iscoroutinefunction(handler.function):
-                loop = self._program_loop if self._program_loop and self._program_loop.is_running() else self._loop
+                loop = self._loop()
                 future = asyncio.run_coroutine_threadsafe(_without_exit(call), loop)
             else:
                 future = self._pool.submit(call)
@@ -137,6 +198,13 @@ class Dispatcher:
         except BaseException as failure:
             log.debug("%r has failed", handler.function, exc_info=True)
             request.answer(True, f"{type(failure).__name__}: {failure}".encode(errors="replace"))
+
+
+def _survive(call: Callable[..., object], *arguments: object) -> None:
+    try:
+        call(*arguments)
+    except Exception:  # noqa: BLE001
+        traceback.print_exc()  # not to the log, whose handler may be what has failed
 
 
 def _write_log(level: int, text: bytes, fields: dict[str, bytes]) -> None:

@@ -2,25 +2,30 @@
 
 import asyncio
 import atexit
-import multiprocessing
+import contextlib
 import os
 import threading
-import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Generic, TypeVar
 
 from . import _native
 from ._dispatcher import Dispatcher, log
-from ._errors import Error, error
-from ._waiting import Pause, Steps, wait
+from ._errors import Error, Stopped, error
+from ._gathering import gather
+from ._hosts import Hosts
+from ._waiting import Pause, Steps, only, steady_time, wait
 from ._workers import Folder
 
 N = TypeVar("N")
 _CHECK_SLOTS_AFTER = 30
-_LAST = "dunlin, at the end"
-_running: list["Life"] = []
-_inherited: list[object] = []  # a child must not close what it shares with its parent, such as an epoll
+_CONFIRM_WITHIN = 5
+# By process. A child must neither stop nor drop what it shares with its parent, such as the epoll of a loop.
+_running: dict[int, list["Life"]] = {}
+
+
+def _running_here() -> list["Life"]:
+    return _running.setdefault(os.getpid(), [])
 
 
 def running_loop() -> asyncio.AbstractEventLoop | None:
@@ -33,15 +38,21 @@ def running_loop() -> asyncio.AbstractEventLoop | None:
 class Life:
     def __init__(self, texts: dict[str, str], numbers: dict[str, float], workers: int | None) -> None:
         self.node: _native.Node | None = None
+        self.spaces = {"main"}
         self._texts = texts
         self._numbers = numbers
         data = texts.get("data", ":memory:")
         self._folder = None if data == ":memory:" else Folder(Path(data).absolute(), workers)
         self._dispatcher: Dispatcher | None = None
         self._setups: list[Callable[[_native.Node, Dispatcher], object]] = []
-        self._lock = threading.RLock()
+        self._locks: dict[object, threading.RLock] = {}
         self._was_stopped = False
         self._is_busy = False  # the node is starting or stopping
+
+    @property
+    def _lock(self) -> "threading.RLock":
+        """A lock from before a fork may stay taken. One from before gevent's patches lets all greenlets in."""
+        return self._locks.setdefault((os.getpid(), threading.get_ident), threading.RLock())
 
     def set_up(self, setup: Callable[[_native.Node, Dispatcher], object]) -> None:
         """Calls `setup` before each start, and now if the node runs."""
@@ -54,8 +65,8 @@ class Life:
         self._was_stopped = False
 
     def started(self) -> Steps[_native.Node]:
-        since = time.monotonic()
-        while not (node := self.node or self.try_start(time.monotonic() - since)):
+        since = steady_time()
+        while not (node := self.node or self.try_start(steady_time() - since)):
             yield Pause(0.02)
         return node
 
@@ -88,43 +99,54 @@ class Life:
                 if self.node is node:
                     self._clean_up()
 
-    def leave_to_parent(self) -> None:
-        self._lock = threading.RLock()
-        _inherited.append(self._dispatcher)
+    def stop_at_the_end(self) -> None:
+        dispatcher = self._dispatcher
+        _native.undo_atomic()
+        try:
+            with contextlib.suppress(Stopped):
+                wait(self._confirm())
+        finally:
+            _native.undo_atomic()
+            wait(self.stop())
+            if dispatcher:
+                dispatcher.join()
+
+    def _confirm(self) -> Steps[None]:
+        """A stop succeeds also with a full disk, or if a worker without a file has lost its server."""
+        if self._folder and (node := self.node):
+            for name in self.spaces.copy():
+                yield node.space(name).seal().copies(1, _CONFIRM_WITHIN)
 
     def _start(self, waited: float) -> None:
         texts = self._folder.enter(self._texts, waited) if self._folder else self._texts
         if texts is None:
             return
+        _hosts.hook()
         self._dispatcher = Dispatcher(running_loop())
         node = _native.make_node(texts, self._numbers, self._dispatcher.mailbox)
         for setup in self._setups:
             setup(node, self._dispatcher)
         try:
-            wait(_only(node.start()))
+            wait(only(node.start()))
+            if self._folder:
+                gather(node, self._folder.ended_slots(self._texts, node.address()), self._numbers)
         except BaseException:
             node.stop()  # parts still hold the node, which must let go of its file and port
             raise
         if self._folder:
             self._folder.publish(node.address())
             self._dispatcher.call_later(_CHECK_SLOTS_AFTER, self._folder.warn_of_empty_slots)
-        if multiprocessing.parent_process() and not any(t.name == _LAST for t in threading.enumerate()):
-            threading.Thread(target=_stop_all_at_the_end, name=_LAST, daemon=False).start()
         self.node = node
-        _running.append(self)
+        _running_here().append(self)
 
     def _clean_up(self) -> None:
         if self._folder:
             self._folder.leave()
         if self._dispatcher:
             self._dispatcher.close()
-        if self in _running:
-            _running.remove(self)
+        if self in _running_here():
+            _running_here().remove(self)
         self.node = self._dispatcher = None
-
-
-def _only(operation: _native.Operation) -> Steps[None]:
-    yield operation
 
 
 class Part(Generic[N]):
@@ -144,29 +166,23 @@ class Part(Generic[N]):
         return self.native if self.life.node else wait(self.get())
 
 
-@atexit.register
-def _stop_all() -> None:
-    if _running:
-        _native.undo_atomic()
-    for life in _running.copy():
+def _stop_all() -> Error | None:
+    failed = None
+    for life in _running_here().copy():
         try:
-            wait(life.stop())
+            life.stop_at_the_end()
         except Error as failure:
             log.error("the node could not save everything: %s", failure)
+            failed = failure
+    return failed
 
 
-def _stop_all_at_the_end() -> None:
-    """A child of multiprocessing may end without atexit, but it waits for its threads."""
-    threading.main_thread().join()
-    while others := [t for t in threading.enumerate() if t.is_alive() and not t.daemon and t.name != _LAST]:
-        others[0].join()
+@atexit.register
+def _at_exit() -> None:
+    """Daemon threads get errors from now on. Python would abort if it ended while one of them prints a traceback."""
+    report = threading.excepthook
+    threading.excepthook = lambda ended: None if isinstance(ended.exc_value, Error) else report(ended)
     _stop_all()
 
 
-def _forget_all() -> None:
-    for life in _running:
-        life.leave_to_parent()
-    _running.clear()
-
-
-os.register_at_fork(after_in_child=_forget_all)
+_hosts = Hosts(_stop_all)

@@ -109,7 +109,9 @@ class Node(Space, Decisions):
     # ---- what it has
 
     def space(self, name: str) -> Space:
-        return self._one(lambda: Space(Part(self._life, lambda node: node.space(name))), "space", name)
+        space = self._one(lambda: Space(Part(self._life, lambda node: node.space(name))), "space", name)
+        self._life.spaces.add(name)
+        return space
 
     def sharded(self, name: str, *, shards: int = 256, copies: int = 3) -> Sharded:
         """All nodes pass the same options. The number of shards can never change."""

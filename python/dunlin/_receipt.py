@@ -1,5 +1,6 @@
 """Receipts, and the atomics that give them."""
 
+import threading
 from types import TracebackType
 from typing import Self
 
@@ -55,6 +56,9 @@ class Atomic(Receipt):
         # The loop runs again only if the block awaits. All nodes of the process would stand still meanwhile.
         loop = running_loop()
         self._guard = loop.call_soon(self._open.interrupt) if loop else None
+        # FastAPI runs a dependency and its route as two tasks. The route must not go on as if it were in the atomic.
+        if not loop and type(threading.current_thread()).__module__.startswith("anyio."):
+            _native.refuse_other_tasks()
         return self
 
     def __exit__(self, kind: type[BaseException] | None, _: BaseException | None, __: TracebackType | None) -> None:

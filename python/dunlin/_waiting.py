@@ -9,7 +9,6 @@ import itertools
 import math
 import os
 import select
-import threading
 import time
 import weakref
 from collections.abc import Callable, Coroutine, Generator
@@ -51,16 +50,29 @@ class _LoopWaiters:
                 future.set_result(None)
 
 
-_of_thread = threading.local()
+_IDLE_MAX = 64
+# Each wait borrows a mailbox, because greenlets and signal handlers share a thread. They are kept by process, because
+# uWSGI forks without telling Python.
+_idle: dict[int, list[_native.Mailbox]] = {}
 _of_loop: weakref.WeakKeyDictionary[asyncio.AbstractEventLoop, _LoopWaiters] = weakref.WeakKeyDictionary()
+os.register_at_fork(after_in_child=_of_loop.clear)
 
 
-def _forget_mailboxes() -> None:
-    vars(_of_thread).clear()
-    _of_loop.clear()
+def steady_time() -> float:
+    """Like time.monotonic, which freezegun stops."""
+    return time.clock_gettime(time.CLOCK_MONOTONIC)
 
 
-os.register_at_fork(after_in_child=_forget_mailboxes)
+def take_letters(mailbox: _native.Mailbox, timeout: float) -> list[Any]:
+    """Waits for letters, but may return early. Under gevent, other greenlets run meanwhile."""
+    timeout = min(max(timeout, 0), 1)  # Python runs the handler of a signal that another thread got only after this
+    if hasattr(select, "poll"):
+        poll = select.poll()
+        poll.register(mailbox, select.POLLIN)
+        poll.poll(timeout * 1000)
+    else:  # eventlet removes it
+        select.select([mailbox], [], [], timeout)
+    return mailbox.take()
 
 
 def _timed_out(timeout: float | None) -> Exception:
@@ -68,18 +80,21 @@ def _timed_out(timeout: float | None) -> Exception:
 
 
 def _block(operation: _native.Operation, timeout: float | None = None) -> None:
-    if not hasattr(_of_thread, "mailbox"):
-        _of_thread.mailbox = _native.Mailbox()
-    mailbox = _of_thread.mailbox
-    poll = select.poll()
-    poll.register(mailbox, select.POLLIN)
-    until = time.monotonic() + (math.inf if timeout is None else timeout)
-    while not operation.has_ended(mailbox, 0):
-        left = until - time.monotonic()
-        if not left > 0:
-            raise _timed_out(timeout)
-        poll.poll(min(left, 1) * 1000)  # a signal handler that calls dunlin may take our letter
-        mailbox.take()
+    idle = _idle.setdefault(os.getpid(), [])
+    try:
+        mailbox = idle.pop()
+    except IndexError:
+        mailbox = _native.Mailbox()
+    until = steady_time() + (math.inf if timeout is None else timeout)
+    try:
+        while not operation.has_ended(mailbox, 0):
+            left = until - steady_time()
+            if not left > 0:
+                raise _timed_out(timeout)
+            take_letters(mailbox, left)
+    finally:
+        if len(idle) < _IDLE_MAX:
+            idle.append(mailbox)
 
 
 async def _suspend(operation: _native.Operation, timeout: float | None = None) -> None:
@@ -100,6 +115,10 @@ def _give_up(steps: Steps[R], step: Step | None) -> None:
     steps.close()
     if isinstance(step, _native.Operation):
         step.cancel()
+
+
+def only(operation: _native.Operation) -> Steps[None]:
+    yield operation
 
 
 def wait(steps: Steps[R]) -> R:

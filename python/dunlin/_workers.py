@@ -3,6 +3,7 @@
     0.db, 1.db, ...      the file of each slot
     data.db, data.db.2   what `dunlin restore` has made; the slots 0, 1, ... use these if they have no file of their own
     0.slot, 1.slot, ...  locked while a process has the slot; it says who that is, and where it listens
+    1.ahead, ...         the file of that slot may have changes that slot 0 lacks (_gathering.py)
     folder               locked while a node starts, so that the next one finds its address; it has the disk's name
     cluster.key          keeps other users of the machine out, if the nodes link to nobody else
 """
@@ -16,6 +17,7 @@ import re
 import secrets
 import time
 import weakref
+from collections.abc import Iterator
 from pathlib import Path
 from typing import IO, NamedTuple
 
@@ -66,6 +68,13 @@ def _try_lock(file: IO[str]) -> bool:
     return True
 
 
+def _release(file: IO[str] | None) -> None:
+    """Closing alone would leave the lock to a child that was just forked."""
+    if file and not file.closed:
+        fcntl.flock(file, fcntl.LOCK_UN)
+        file.close()
+
+
 def _replace_text(file: IO[str], text: str) -> None:
     file.seek(0)
     file.truncate()
@@ -93,6 +102,11 @@ class _Holder(NamedTuple):
     process: int
 
 
+def _this_holder(address: str) -> _Holder:
+    host, _, port = address.rpartition(":")
+    return _Holder(f"{_LOOPBACK.get(host, host)}:{port}", os.getppid(), _process_start(), os.getpid())
+
+
 class Folder:
     """A process's use of a data folder. Call `enter`, start the node, and call `publish`. Then `leave`."""
 
@@ -101,6 +115,7 @@ class Folder:
         self._workers = workers
         self._starting: IO[str] | None = None
         self._slot: IO[str] | None = None
+        self._ended: list[int] = []
 
     def enter(self, texts: dict[str, str], waited: float) -> dict[str, str] | None:
         """Returns the options of this worker, or None if it has to try again later."""
@@ -119,6 +134,9 @@ class Folder:
             if number is not None and (self._workers is None or number < self._workers):
                 self._slot = _open_private(self._path / f"{number}.slot")
                 fcntl.flock(self._slot, fcntl.LOCK_EX)
+                self._ended = [] if holders else free[1:]
+                if number and "join" not in texts:  # otherwise, the rest of the cluster gets its last changes
+                    (self._path / f"{number}.ahead").touch(0o600)
                 return self._options(texts, number, holders)
         self.leave()
         if waited > _WAIT_FOR_SLOT and self._workers == 0:
@@ -135,18 +153,21 @@ class Folder:
             )
         return None
 
+    def ended_slots(self, texts: dict[str, str], address: str) -> Iterator[tuple[Path, dict[str, str]]]:
+        """For the first worker, before `publish`: the mark of each slot that is ahead, and its options."""
+        for number in self._ended:
+            mark = self._path / f"{number}.ahead"
+            if mark.exists() and self._file_of(number).exists():
+                yield mark, self._options(texts, number, [_this_holder(address)])
+
     def publish(self, address: str) -> None:
         if self._slot:
-            host, _, port = address.rpartition(":")
-            local = f"{_LOOPBACK.get(host, host)}:{port}"
-            _replace_text(self._slot, json.dumps(_Holder(local, os.getppid(), _process_start(), os.getpid())))
-        if self._starting:
-            self._starting.close()
+            _replace_text(self._slot, json.dumps(_this_holder(address)))
+        _release(self._starting)
 
     def leave(self) -> None:
-        for file in (self._slot, self._starting):
-            if file:
-                file.close()
+        _release(self._slot)
+        _release(self._starting)
         self._slot = self._starting = None
 
     def warn_of_empty_slots(self) -> None:

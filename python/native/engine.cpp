@@ -1,7 +1,10 @@
 #include "engine.hpp"
 #include <boost/asio/executor_work_guard.hpp>
 #include <csignal>
+#include <dunlin/lib/space/turns/atomic_now.hpp>
+#include <dunlin/lib/store/store_fork.hpp>
 #include <dunlin/net/explain.hpp>
+#include <dunlin/net/system/parent_only.hpp>
 #include <pthread.h>
 #include <unistd.h>
 
@@ -11,26 +14,35 @@ namespace {
 namespace execution = boost::asio::execution;
 using namespace std::chrono_literals;
 
-engine* current_engine = nullptr;
+std::atomic<engine*> current_engine = nullptr;
 PyObject* atomic_of_task = nullptr; // a ContextVar with the id of the last atomic that the task has begun
 
-/// When the interpreter ends, it unwinds each daemon thread that asks for the GIL. C++ frames would abort then, so the
-/// thread sleeps for ever instead.
-void take_gil_back(PyThreadState* state) {
-    struct sleeper {
-        bool has_gil = false;
-        ~sleeper() {
-            while (!has_gil) ::pause();
-        }
-    } guard;
-    PyEval_RestoreThread(state);
-    guard.has_gil = true;
+std::uint64_t last_atomic_of_task() {
+    PyObject* value = nullptr;
+    if (PyContextVar_Get(atomic_of_task, nullptr, &value) < 0) throw nb::python_error();
+    std::uint64_t id = 0;
+    if (value) nb::try_cast(nb::steal(value), id, false);
+    return id;
 }
 
 [[noreturn]] void throw_interrupted() {
     throw_bad_call("this atomic was undone, because its task has awaited something; await before or after it");
 }
 } // namespace
+
+/// The thread inherits the mask.
+void start_thread(std::function<void()> run) {
+    sigset_t all, before;
+    ::sigfillset(&all);
+    ::pthread_sigmask(SIG_SETMASK, &all, &before);
+    std::unique_ptr<sigset_t, void (*)(sigset_t*)> const restores(
+        &before, [](sigset_t* mask) { ::pthread_sigmask(SIG_SETMASK, mask, nullptr); });
+    std::thread(std::move(run)).detach();
+}
+
+void sleep_for_ever() {
+    for (;;) ::pause();
+}
 
 thread_local bool engine::is_changing_ = false;
 
@@ -68,18 +80,25 @@ private:
 void engine::prepare() {
     atomic_of_task = PyContextVar_New("dunlin.atomic", nullptr);
     if (!atomic_of_task) throw nb::python_error();
-    ::pthread_atfork(nullptr, nullptr, [] {
-        if (auto* const inherited = std::exchange(current_engine, nullptr)) inherited->is_forked_ = true;
+    // Before a fork, these three take their locks from the last to the first. A handler may need the other two.
+    guard_sqlite_in_forks();
+    parent_only::enable();
+    static thread_local engine* forking = nullptr;
+    auto const before = [] {
+        forking = current_engine;
+        if (forking) forking->lock_ahead();
+    };
+    auto const in_parent = [] {
+        if (forking) forking->mutex_.unlock();
+    };
+    ::pthread_atfork(before, in_parent, [] {
+        if (auto* const inherited = current_engine.exchange(nullptr)) inherited->is_forked_ = true;
     });
-    // Static variables are destroyed next, so no handler may run any more. If the lock is not free, a thread has ended
-    // inside an atomic, and keeps the handlers out.
-    Py_AtExit([] {
-        if (!current_engine) return;
-        current_engine->has_ended_ = true;
-        ++current_engine->waiting_;
-        static_cast<void>(current_engine->mutex_.try_lock_for(5s));
-        --current_engine->waiting_;
-    });
+}
+
+void engine::end() {
+    has_ended_ = true;
+    if (mutex_.try_lock_for(5s)) mutex_.unlock();
 }
 
 engine& engine::current() {
@@ -87,14 +106,8 @@ engine& engine::current() {
     return *current_engine;
 }
 
-/// The thread inherits the mask, so signals reach only the threads of Python.
 engine::engine() {
-    sigset_t all, before;
-    ::sigfillset(&all);
-    ::pthread_sigmask(SIG_SETMASK, &all, &before);
-    std::unique_ptr<sigset_t, void (*)(sigset_t*)> const restores(
-        &before, [](sigset_t* mask) { ::pthread_sigmask(SIG_SETMASK, mask, nullptr); });
-    std::thread([this] { run(); }).detach();
+    start_thread([this] { run(); });
 }
 
 void engine::run() {
@@ -145,15 +158,24 @@ void engine::lock_on_own_thread() {
     constexpr int yields_max = 100;
     for (int k = 0; waiting_ && k < yields_max; ++k) std::this_thread::yield();
     mutex_.lock();
+    atomic_ended_.wait(mutex_, [this] { return !atomic_ && !has_ended_; });
+}
+
+void engine::lock_ahead() {
+    if (mutex_.try_lock()) return;
+    ++waiting_;
+    mutex_.lock();
+    --waiting_;
 }
 
 void engine::lock() {
     require_own_process();
-    if (mutex_.try_lock()) return;
-    if (atomic_) wait_for_atomic();
-    ++waiting_;
-    mutex_.lock();
-    --waiting_;
+    if (atomic_ && atomic_->thread != std::this_thread::get_id()) wait_for_atomic();
+    if (has_undone_elsewhere_ && !atomic_) atomic_now = nullptr;
+    lock_ahead();
+    if (!halts_python_) return;
+    mutex_.unlock();
+    sleep_for_ever();
 }
 
 /// The thread of the atomic needs the GIL to end it.
@@ -161,11 +183,14 @@ void engine::wait_for_atomic() {
     auto const until = std::chrono::steady_clock::now() + 10s;
     while (atomic_) {
         if (std::chrono::steady_clock::now() > until)
-            throw boost::system::system_error(reworded(
-                node_errc::timed_out, "another thread has been inside an atomic for 10 s; do not wait in an atomic"));
+            throw boost::system::system_error(
+                reworded(node_errc::timed_out,
+                         "another thread has been inside an atomic for 10 s; do not wait or yield in an atomic"));
         auto* const state = PyEval_SaveThread();
-        if (mutex_.try_lock_for(100ms)) mutex_.unlock();
-        take_gil_back(state);
+        std::unique_lock locked(mutex_);
+        if (atomic_) atomic_ended_.wait_for(locked, 100ms);
+        locked.unlock();
+        without_unwinding([state] { PyEval_RestoreThread(state); });
         if (PyErr_CheckSignals() < 0) throw nb::python_error();
     }
 }
@@ -186,11 +211,12 @@ void engine::access::require_no_atomic() const {
 // ---- atomics
 
 void engine::check_task() {
-    PyObject* value = nullptr;
-    if (PyContextVar_Get(atomic_of_task, nullptr, &value) < 0) throw nb::python_error();
-    std::uint64_t id = 0;
-    if (value) nb::try_cast(nb::steal(value), id, false);
-    if (atomic_ && atomic_->id != id) interrupt_atomic(atomic_->id);
+    auto const id = last_atomic_of_task();
+    if (atomic_ && atomic_->id != id) {
+        if (atomic_->refuses_other_tasks)
+            throw_bad_call("a dependency has yielded inside an atomic; put the with block into the route instead");
+        interrupt_atomic(atomic_->id);
+    }
     if (interrupted_.contains(id)) throw_interrupted();
 }
 
@@ -199,7 +225,6 @@ std::uint64_t engine::begin_atomic(space const& in) {
         access const locked(*this);
         if (atomic_) throw_bad_call("an atomic was begun inside an atomic; make all changes in one");
         atomic_ = {++last_atomic_, std::this_thread::get_id(), std::make_unique<dynamic_objects::atomic>(in)};
-        mutex_.lock();
     }
     auto const id = last_atomic_;
     if (nb::steal(PyContextVar_Set(atomic_of_task, nb::int_(id).ptr())).is_valid()) return id;
@@ -207,32 +232,42 @@ std::uint64_t engine::begin_atomic(space const& in) {
     throw nb::python_error();
 }
 
-bool engine::is_own_atomic(std::uint64_t id) const {
-    return !is_forked_ && atomic_ && (!id || atomic_->id == id) && atomic_->thread == std::this_thread::get_id();
-}
+bool engine::is_open(std::uint64_t id) const { return !is_forked_ && atomic_ && atomic_->id == id; }
 
 void engine::end_atomic() {
+    if (atomic_->thread != std::this_thread::get_id()) has_undone_elsewhere_ = true;
+    std::unique_lock locked(mutex_);
     atomic_.reset();
-    mutex_.unlock();
+    locked.unlock();
+    atomic_ended_.notify_all();
 }
 
 receipt engine::commit_atomic(std::uint64_t id) {
     require_own_process();
     if (interrupted_.erase(id)) throw_interrupted();
-    if (!id || !is_own_atomic(id)) throw_bad_call("an atomic ends once, on the thread on which it began");
+    if (!is_open(id)) throw_bad_call("this atomic has ended already");
     std::unique_ptr<engine, void (*)(engine*)> const ends(this, [](engine* e) { e->end_atomic(); });
+    if (atomic_->thread != std::this_thread::get_id())
+        throw_bad_call("this atomic was undone, because it has begun on another thread; begin and end it on one");
+    std::lock_guard const locked(mutex_);
     return atomic_->scope->commit();
 }
 
 void engine::undo_atomic(std::uint64_t id) {
-    if (!is_forked_) interrupted_.erase(id);
-    if (is_own_atomic(id)) end_atomic();
+    if (is_forked_) return;
+    if (!id && atomic_) interrupt_atomic(atomic_->id);
+    interrupted_.erase(id ? id : last_atomic_of_task());
+    if (is_open(id)) end_atomic();
 }
 
 void engine::interrupt_atomic(std::uint64_t id) {
-    if (!is_own_atomic(id)) return;
-    interrupted_.insert(atomic_->id);
+    if (!is_open(id)) return;
+    interrupted_.insert(id);
     end_atomic();
+}
+
+void engine::refuse_other_tasks() {
+    if (atomic_) atomic_->refuses_other_tasks = true;
 }
 
 } // namespace dunlin::python

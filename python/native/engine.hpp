@@ -2,15 +2,16 @@
 //
 // These rules keep a Python program from crashing or blocking the process:
 //   - The engine's thread never takes the GIL, and touches no Python object. It answers through mailboxes.
-//   - No Python code runs under an `access`. So a thread may keep the GIL while it waits for the lock. The exception is
-//     an atomic, which keeps the lock between calls. Other threads then wait without the GIL.
+//   - No Python code runs under an `access`. So a thread may keep the GIL while it waits for the lock.
+//   - An open atomic keeps all other threads out, also between calls. They wait for its end without the GIL.
 //   - Python has C++ objects only as `held`, which any thread may drop at any time.
-//   - An engine is never destroyed. A forked child leaves that of its parent alone, and makes its own.
+//   - An engine is never destroyed. A forked child closes the sockets and files of its parent's, and makes its own.
 //
 // Folder python/native/: the C++ half of the Python package. Read next: mailbox.hpp (calls that wait).
 #pragma once
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <condition_variable>
 #include <dunlin/lib/dynamic.hpp>
 #include <mutex>
 #include <nanobind/nanobind.h>
@@ -20,6 +21,25 @@
 namespace dunlin::python {
 
 namespace nb = nanobind;
+
+/// Starts a detached thread that gets no signals, so that they reach the threads of Python.
+void start_thread(std::function<void()> run);
+
+[[noreturn]] void sleep_for_ever();
+
+/// When the interpreter ends, it unwinds each daemon thread that asks for the GIL. C++ frames would abort then, so the
+/// thread sleeps for ever instead. `call` uses only Python's C functions. Inlined into a noexcept function, the
+/// destructor might not run.
+template <class F> [[gnu::noinline]] void without_unwinding(F call) {
+    struct sleeper {
+        bool has_returned = false;
+        ~sleeper() {
+            if (!has_returned) sleep_for_ever();
+        }
+    } guard;
+    call();
+    guard.has_returned = true;
+}
 
 class engine {
 public:
@@ -33,6 +53,10 @@ public:
     void require_own_process() const;
     /// Runs `destroy` under the lock, now or soon. In a forked child, it does nothing.
     void dispose(std::function<void()> destroy);
+    /// The process is about to end: each later access sleeps for ever. It needs the lock.
+    void halt_python() { halts_python_ = true; }
+    /// No handler runs after this, because the libraries of the process end next.
+    void end();
 
     /// Holds the lock. The thread must have the GIL.
     class access {
@@ -64,9 +88,11 @@ public:
     /// awaited something. The atomic is then undone, and its task gets errors until it has ended the atomic.
     std::uint64_t begin_atomic(space const& in);
     receipt commit_atomic(std::uint64_t id);
-    /// These two do nothing on another thread, or if the atomic has ended. An id of 0 stands for any.
+    /// Any thread may call these two. They do nothing if the atomic has ended. undo_atomic(0) ends that of any task.
     void undo_atomic(std::uint64_t id);
     void interrupt_atomic(std::uint64_t id);
+    /// Other tasks of its thread get errors, and do not undo the open atomic.
+    void refuse_other_tasks();
 
 private:
     class locking_executor;
@@ -75,18 +101,22 @@ private:
         std::uint64_t id;
         std::thread::id thread;
         std::unique_ptr<dynamic_objects::atomic> scope;
+        bool refuses_other_tasks = false; // needs only the GIL
     };
 
     boost::asio::io_context io_;
     std::recursive_timed_mutex mutex_;
+    std::condition_variable_any atomic_ended_;
     std::atomic<int> waiting_ = 0; // Python threads that want the lock
     std::atomic<bool> is_forked_ = false, has_ended_ = false;
     // These change only with the GIL and the lock, so either is enough for reading.
     std::optional<open_atomic> atomic_;
     std::uint64_t last_atomic_ = 0;
-    // This needs only the GIL.
+    // These need only the GIL.
+    bool has_undone_elsewhere_ = false; // an atomic was undone by another thread than its own
     std::set<std::uint64_t> interrupted_;
     // These need the lock.
+    bool halts_python_ = false;
     static thread_local bool is_changing_;
     boost::asio::steady_timer pace_{io_};
     std::chrono::steady_clock::time_point next_turn_{};
@@ -95,10 +125,11 @@ private:
     engine();
     void run();
     void lock();
+    void lock_ahead();
     void lock_on_own_thread();
     void wait_for_atomic();
     void check_task();
-    bool is_own_atomic(std::uint64_t id) const;
+    bool is_open(std::uint64_t id) const;
     void end_atomic();
     void pace(work w);
 };

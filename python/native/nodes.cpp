@@ -1,5 +1,6 @@
 // Nodes: their options, their life, their decisions and their jobs.
 #include "bindings.hpp"
+#include "last_stop.hpp"
 #include <dunlin/lib/metrics.hpp>
 #include <dunlin/net/key.hpp>
 #include <dunlin/net/system.hpp>
@@ -70,11 +71,25 @@ template <class F> auto outside_atomics(any_node const& n, F f) {
 
 awaitable<void> without_result(awaitable<std::string> asking) { co_await std::move(asking); }
 
+operation start_node(any_node const& n) {
+    return operation(n, [&](node& it, auto done) {
+        stop_at_the_end(n);
+        it.start(std::move(done));
+    });
+}
+
+operation stop_node(any_node const& n) {
+    return operation(n, [&](node& it, auto done) {
+        it.stop(std::move(done));
+        // Python may cancel its wait, so this is a second one.
+        auto const forget = [n](boost::system::error_code) { forget_at_the_end(n); };
+        it.stop(boost::asio::bind_executor(n.its_engine().executor(), forget));
+    });
+}
+
 void bind_life(nb::class_<any_node>& c) {
-    c.def("start",
-          [](any_node const& n) { return operation(n, [](node& it, auto done) { it.start(std::move(done)); }); })
-        .def("stop",
-             [](any_node const& n) { return operation(n, [](node& it, auto done) { it.stop(std::move(done)); }); })
+    c.def("start", start_node)
+        .def("stop", stop_node)
         .def("id", [](any_node const& n) { return n.read([](node const& it) { return hex_of(it.id()); }); })
         .def("address", [](any_node const& n) { return n.read(std::mem_fn(&node::address)); })
         .def("status", [](any_node const& n) { return outside_atomics(n, std::mem_fn(&node::status)); })

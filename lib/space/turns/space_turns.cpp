@@ -3,14 +3,12 @@
 #include "../../../net/system/rare_path.hpp"
 #include "../../entries/entry_delta.hpp"
 #include "../context/space_texts.hpp"
+#include "atomic_now.hpp"
 
 namespace dunlin {
 
 namespace {
 constexpr std::size_t atomic_bytes_max = 3 << 20; // limit for the delta of one atomic; an entry has at most 4 MiB
-
-/// The space whose atomic runs in this thread. An atomic never suspends, so there is at most one.
-thread_local space_context const* atomic_now = nullptr;
 
 [[noreturn]] void refuse_change(boost::system::error_code why, object const& o) {
     throw boost::system::system_error(why, object_text(*o.type, o.key));

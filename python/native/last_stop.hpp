@@ -1,0 +1,17 @@
+// Last stop: stops the nodes when the process ends without asking Python.
+//
+// That happens at a SIGTERM that nobody handles, with which multiprocessing ends its workers. It also happens when a
+// host calls exit() and skips Python's atexit, as uWSGI may. python/dunlin/_hosts.py has the ends that Python sees.
+#pragma once
+#include "engine.hpp"
+
+namespace dunlin::python {
+
+/// Called once, when the module is loaded.
+void prepare_last_stop();
+
+/// Both need the engine's lock.
+void stop_at_the_end(held<node> const& started);
+void forget_at_the_end(held<node> const& stopped);
+
+} // namespace dunlin::python

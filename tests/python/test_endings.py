@@ -1,0 +1,176 @@
+"""Exits, signals and forks. hosts/ has the same with real servers."""
+
+import signal
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+import dunlin
+import pytest
+from conftest import run_script
+
+
+class Page(dunlin.Object):
+    visits: dunlin.Counter
+
+
+def saved():
+    with dunlin.Node(data="state") as node:
+        return node.open(Page, "home").visits
+
+
+def test_the_next_process_has_the_changes_of_the_worker_that_ended_last(caplog):
+    with dunlin.Node(data="state") as first, dunlin.Node(data="state") as last:
+        pages = [last.open(Page, "home"), last.space("other").open(Page, "home")]
+        first.stop()
+        for page in pages:
+            page.visits += 1
+    for _ in range(2):
+        with dunlin.Node(data="state", sync_deadline=0) as node:
+            assert [space.open(Page, "home").visits for space in (node, node.space("other"))] == [1, 1]
+    assert "unseen" not in caplog.text
+
+
+def test_the_end_of_a_script_says_so_if_its_changes_have_reached_no_file():
+    printed = run_script("""
+        import logging, sys
+        logging.basicConfig(stream=sys.stdout)
+        dunlin._life._CONFIRM_WITHIN = 0.1
+        with dunlin.Node(data="state"):
+            page = dunlin.Node(data="state", workers=0).open(Page, "home")
+        page.visits += 1
+    """)
+    assert "could not save" in printed
+
+
+def test_an_atomic_that_ends_on_another_thread_is_undone_and_both_go_on(node):
+    page, other = node.open(Page, "home"), node.space("other").open(Page, "home")
+    change = node.atomic().__enter__()
+    page.visits += 100
+    with ThreadPoolExecutor() as pool, pytest.raises(dunlin.BadCall, match="another thread"):
+        pool.submit(change.__exit__, None, None, None).result()
+    other.visits += 1
+    with node.atomic() as change:
+        page.visits += 1
+    change.saved()
+    assert page.visits == 1
+
+
+def test_the_end_undoes_the_atomic_of_a_daemon_thread_and_saves_the_rest():
+    run_script("""
+        import threading
+        node, is_inside = dunlin.Node(data="state", save_delay=10), threading.Event()
+        page = node.open(Page, "home")
+        page.visits += 1
+        def stay():
+            with node.atomic():
+                while True:
+                    page.visits += 100
+                    is_inside.set()
+        threading.Thread(target=stay, daemon=True).start()
+        is_inside.wait()
+    """)
+    assert saved() == 1
+
+
+def test_the_interpreter_may_end_while_a_thread_gets_an_error():
+    run_script("""
+        import sys, threading, time
+        node, is_inside = dunlin.Node(), threading.Event()
+        page = node.open(Page, "home")
+        node.stop()
+        def stay(*_):
+            is_inside.set()
+            while True:
+                time.sleep(0)
+        def fail():
+            page.visits += 1
+        class SlowEnd:
+            def __del__(self, sleep=time.sleep):
+                sleep(0.1)
+        sys.modules["slow"] = SlowEnd()
+        dunlin._errors.error = stay
+        threading.Thread(target=fail, daemon=True).start()
+        assert is_inside.wait(60)
+    """)
+
+
+@pytest.mark.parametrize("ending", ["add(); ctypes.CDLL(None).exit(0)", "atexit._clear(); add()"])
+def test_an_exit_without_the_atexit_of_python_saves(ending):
+    run_script(f"""
+        import atexit, ctypes
+        def add():
+            dunlin.Node(data="state", save_delay=10).open(Page, "home").visits += 1
+        {ending}
+    """)
+    assert saved() == 1
+
+
+def test_sigterm_saves_and_still_ends_a_process_that_keeps_the_gil(start):
+    program = """if True:
+        import dunlin, itertools
+        class Page(dunlin.Object):
+            visits: dunlin.Counter
+        dunlin.Node(data="state", save_delay=10).open(Page, "home").visits += 1
+        print(flush=True)
+        all(itertools.repeat(True, 10**11))
+    """
+    process = start(sys.executable, "-c", program)
+    process.stdout.readline()
+    process.terminate()
+    assert (process.wait(60), saved()) == (-signal.SIGTERM, 1)
+
+
+def test_a_handler_for_sigterm_stays():
+    printed = run_script("""
+        import signal
+        signal.signal(signal.SIGTERM, lambda *_: print("handled"))
+        page = dunlin.Node().open(Page, "home")
+        signal.raise_signal(signal.SIGTERM)
+        print(page.visits)
+    """)
+    assert printed.split() == ["handled", "0"]
+
+
+def test_a_forked_child_keeps_no_socket_and_no_file_and_can_open_them_later():
+    printed = run_script("""
+        import logging, os, pathlib, sys
+        logging.disable()
+        def kept():
+            names = [os.readlink(one) for one in pathlib.Path("/proc/self/fd").iterdir() if one.exists()]
+            return {name for name in names if name.startswith(("socket:", os.getcwd()))}
+        before = kept()
+        node = dunlin.Node(data="state", listen="127.0.0.1:0")
+        address, (reads, writes) = node.address, os.pipe()
+        peer = dunlin.Node(data="peer", join=address)
+        peer.open(Page, "home").visits += 1
+        peer.receipt().copies(2, timeout=60)
+        if os.fork() == 0:
+            print(kept() - before)
+            os.close(writes)
+            os.read(reads, 1)
+            print(dunlin.Node(data="state", listen=address, sync_deadline=0).open(Page, "home").visits)
+            sys.exit()
+        peer.open(Page, "home").visits += 1
+        peer.receipt().copies(2, timeout=60)
+        peer.stop()
+        node.stop()
+        os.close(writes)
+        os.wait()
+    """)
+    assert printed.split() == ["set()", "2"]
+
+
+def test_a_node_gets_its_port_and_its_slot_again_right_after_a_fork():
+    printed = run_script("""
+        import ctypes, os
+        with dunlin.Node(data="state", listen="127.0.0.1:0") as node:
+            address = node.address
+            node.open(Page, "home").visits += 1
+            reads, writes = os.pipe()
+            if ctypes.PyDLL(None).fork() == 0:  # as under uWSGI, Python's hooks do not run
+                os.close(writes)
+                os.read(reads, 1)
+                os._exit(0)
+        print(dunlin.Node(data="state", listen=address).open(Page, "home").visits)
+    """)
+    assert printed == "1"
