@@ -1,4 +1,4 @@
-# What `./run tests python` does; sourced by ./run. It installs the package in build/python, and tests it there.
+# What `./run tests python` and `./run tests hosts` do; sourced by ./run. They install the package in build/python, and test it there.
 # The package links the libraries of build/quick. With the argument `whole`, pip compiles them, as it does for users.
 environment=$top/build/python
 wanted=tests/python/requirements.txt
@@ -19,9 +19,14 @@ install_package() {
     CMAKE_BUILD_PARALLEL_LEVEL=$jobs "$environment/bin/pip" install -q --disable-pip-version-check ${quick[@]+"${quick[@]}"} .
 }
 
-run_pytest() {
-    local log=$logs/python.log good bad
-    DUNLIN_PROGRAMS=$top/build/quick "$environment/bin/python" -B -m pytest -q -p no:cacheprovider tests/python | tee "$log" || true
+install_hosts() {
+    if command -v apt-get >/dev/null; then install_missing absent redis-tools; fi
+    "$environment/bin/pip" install -q --disable-pip-version-check ${DUNLIN_NO_INSTALL:+--no-index} -r tests/python/hosts/requirements.txt
+}
+
+run_pytest() { # NAME ARGUMENTS...
+    local log=$logs/$1.log good bad
+    DUNLIN_PROGRAMS=$top/build/quick "$environment/bin/python" -B -m pytest -q -p no:cacheprovider "${@:2}" | tee "$log" || true
     good=$(tail -n 1 "$log" | grep -oE '[0-9]+ passed' | cut -d ' ' -f 1) || fail 'pytest did not end.'
     bad=$(grep -cE '^(FAILED|ERROR) ' "$log" || true)
     passed=$((passed + ${good:-0})) failed=$((failed + bad))
@@ -30,5 +35,10 @@ run_pytest() {
 built quick dunlin python_peer
 install_test_packages
 check 'pip install' install_package "${2:-}"
+if [ "$1" = hosts ]; then
+    check 'the hosts are installed' install_hosts
+    run_pytest hosts tests/python/hosts
+    return
+fi
 check 'mypy --strict' "$environment/bin/mypy" --strict --cache-dir "$environment/cache" python/dunlin examples/python/pages.py
-run_pytest
+run_pytest python tests/python --ignore tests/python/hosts

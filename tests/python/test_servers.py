@@ -4,21 +4,19 @@ import json
 import os
 import re
 import signal
-import socket
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from conftest import PROGRAMS, TOP, ask, eventually, run_script
+from conftest import PROGRAMS, TOP, ask, eventually, free_port, listens, run_script
 
 
 @pytest.fixture
 def server(start):
     def started(*command):
-        with socket.create_server(("127.0.0.1", 0)) as probe:
-            port = probe.getsockname()[1]
+        port = free_port()
         place = ["--port", str(port), "--no-access-log"] if command[0] == "uvicorn" else ["-b", f"127.0.0.1:{port}"]
         settings = {"PYTHONPATH": str(TOP / "examples/python"), "PYTHONDONTWRITEBYTECODE": "1", "HOME": os.getcwd()}
         process = start(sys.executable, "-m", *command, *place, **settings)
@@ -26,11 +24,6 @@ def server(start):
         return process, f"http://127.0.0.1:{port}"
 
     return started
-
-
-def listens(port):
-    with socket.socket() as probe:
-        return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
 def workers():
