@@ -56,6 +56,7 @@ long_tests() {
     (ensure_tools) || true                             # without them, the tests that need them are skipped
     if command -v apt-get >/dev/null; then (install_missing absent chromium) || true; fi
     timed 'many seeds, real processes, clang-tidy' tested long quick quick long
+    part ./run tests hosts
     timed 'every way to link' tested links quick dunlin
     timed 'fuzz inputs and suspension points, under ASan and UBSan' tested sanitized asan_layers sanitized
 }
