@@ -1,25 +1,93 @@
 // Backup: the commands that make a backup, and check one.
 #include "copy.hpp"
 #include <boost/json.hpp>
-#include <dunlin/lib/store/store_file.hpp>
+#include <dunlin/net/system.hpp>
 #include <iostream>
 
 namespace cli {
 
 namespace {
-boost::json::object describe(std::string const& file, dunlin::backup_head const& head) {
-    return {{"file", dunlin::json_name(file)}, {"made", dunlin::time_text(head.made)}, {"bytes", head.bytes}};
+std::string age_text(std::chrono::seconds age) {
+    auto const s = age.count();
+    if (s < 120) return std::to_string(s) + " s";
+    if (s < 7200) return std::to_string(s / 60) + " minutes";
+    return s < 172'800 ? std::to_string(s / 3600) + " hours" : std::to_string(s / 86'400) + " days";
 }
 
-void check_pages(std::string const& backup, std::string const& database) {
-    dunlin::store_options options;
-    options.path = database;
-    options.only_existing = true;
-    dunlin::store_file file;
-    auto const unopened = file.open(options);
-    auto const found = unopened ? unopened.message() : file.integrity_check();
-    if (found != "ok")
-        throw std::runtime_error("'" + backup + "' is a copy of a damaged file: " + found.substr(0, 200));
+std::chrono::seconds age_of(std::chrono::milliseconds time) {
+    return std::max(std::chrono::floor<std::chrono::seconds>(dunlin::machine_clock().wall_now() - time),
+                    std::chrono::seconds(0));
+}
+
+/// What the parts of a backup hold.
+struct inventory {
+    std::uint64_t bytes = 0, objects = 0;
+    std::chrono::milliseconds made{}, last_change{};
+    std::map<std::pair<std::string, std::string>, std::uint64_t> counts; // by space and type
+    bool was_ever_used = false;                                          // true also if all objects were erased
+
+    /// Reads each object as a restored node would. Throws if one is damaged.
+    void add(std::string const& database, dunlin::backup_head const& part, dunlin::database_report const& checked) {
+        bool const is_first = !bytes;
+        if (is_first) made = part.made;
+        bytes += part.bytes;
+        last_change = std::max(last_change, checked.last_change);
+        lone_node node(database, part.made);
+        for (auto const& s : node.open_spaces()) {
+            auto const name = provided_as(s.name(), part, is_first);
+            if (!name) continue;
+            s.body()->types().registry.kinds().each([&](std::string const& type, auto&, auto&) {
+                was_ever_used = was_ever_used || (!name->starts_with("dunlin") && !type.starts_with("dunlin"));
+            });
+            node.each_object(s, nullptr, [&](dunlin::object const& o) {
+                if (!o.shows() || o.type->name.starts_with("dunlin")) return;
+                ++counts[{*name, o.type->name}];
+                ++objects;
+            });
+        }
+        node.require_sound();
+    }
+
+    boost::json::object json(std::string const& file) const {
+        boost::json::object out{{"file", dunlin::json_name(file)}, {"made", dunlin::time_text(made)}, {"bytes", bytes}};
+        auto& types = out["types"].emplace_array();
+        for (auto const& [name, count] : counts)
+            types.push_back(boost::json::object{{"space", name.first}, {"type", name.second}, {"objects", count}});
+        out["objects"] = objects;
+        out["age_seconds"] = age_of(made).count();
+        out["last_change"] = last_change.count() ? boost::json::value(dunlin::time_text(last_change)) : nullptr;
+        return out;
+    }
+
+    void print() const {
+        table shown({"SPACE", "TYPE", "OBJECTS"});
+        for (auto const& [name, count] : counts) shown.add({name.first, name.second, std::to_string(count)});
+        shown.print();
+        std::cout << objects << " objects, as of " << dunlin::time_text(made) << " (" << age_text(age_of(made))
+                  << " ago).";
+        if (last_change.count()) std::cout << " The last change was saved " << age_text(age_of(last_change)) << " ago.";
+        std::cout << "\n";
+    }
+};
+
+inventory inventory_of(std::string const& backup) {
+    inventory all;
+    each_copy(parts_of_backup(backup), [&](std::string const& database, dunlin::backup_head const& part) {
+        all.add(database, part, require_undamaged(backup, database));
+    });
+    return all;
+}
+
+/// A node without DUNLIN_JOIN that has lost its disk takes itself for a new cluster, so it does not refuse a backup.
+void spare_older_objects(std::string const& path) {
+    if (!dunlin::is_backup(path)) return;
+    auto const refusal =
+        "'" + path +
+        "' was not replaced, because nothing was ever written to this node; ask another member, or name another file";
+    try {
+        if (!inventory_of(path).objects) return;
+    } catch (std::runtime_error const& e) { throw std::runtime_error(refusal + ". " + e.what()); }
+    throw std::runtime_error(refusal);
 }
 } // namespace
 
@@ -28,7 +96,8 @@ int backup(call const& c) {
     auto const& path = c.words[1];
     if (path == "-") throw wrong_arguments{"a backup needs a file, and cannot go to standard output"};
     std::optional<dunlin::backup_writer> file;
-    dunlin::backup_head head; // with the size of all parts
+    inventory taken;
+    std::vector<std::string> warnings;
     {
         progress shown;
         std::uint64_t written = 0; // of the present part
@@ -37,46 +106,29 @@ int backup(call const& c) {
             file->add(piece);
             shown.show("copying the data file", double(written += piece.size()) / double(of.bytes));
         };
-        parts_of_cluster(c.words[0], c.key)(take, [&](dunlin::backup_head const& part) {
-            if (!head.bytes) head.made = part.made;
-            head.bytes += std::exchange(written, 0);
+        parts_of_cluster(c.words[0], c.key, &warnings)(take, [&](dunlin::backup_head const& part) {
+            auto const checked = file.value().end_part([&] { shown.show("checking the copy"); });
+            taken.add(file->copy(), part, checked);
+            written = 0;
             return true;
         });
+        if (!taken.objects && !taken.was_ever_used) spare_older_objects(path);
         file.value().finish();
     }
-    if (c.wants_json) return print_json(describe(path, head));
-    std::cout << "Wrote " << size_text(head.bytes) << " to " << shown_text(path) << ".\n";
+    auto report = taken.json(path);
+    report["warnings"] = boost::json::array(warnings.begin(), warnings.end());
+    if (c.wants_json) return print_json(report);
+    taken.print();
+    std::cout << "Wrote " << size_text(taken.bytes) << " to " << shown_text(path) << ".\n";
     return 0;
 }
 
 int verify_backup(call const& c) {
     catch_interrupts();
-    auto const& path = c.words[0];
-    dunlin::backup_head head;                                            // with the size of all parts
-    std::map<std::pair<std::string, std::string>, std::uint64_t> counts; // by space and type
-    each_copy(parts_of_backup(path), [&](std::string const& database, dunlin::backup_head const& part) {
-        bool const is_first = !head.bytes;
-        if (is_first) head.made = part.made;
-        head.bytes += part.bytes;
-        check_pages(path, database);
-        lone_node node(database, part.made);
-        for (auto const& s : node.open_spaces())
-            if (auto const name = provided_as(s.name(), part, is_first))
-                node.each_object(s, nullptr, [&](dunlin::object const& o) {
-                    if (o.shows() && !o.type->name.starts_with("dunlin")) ++counts[{*name, o.type->name}];
-                });
-        node.require_sound();
-    });
-    auto report = describe(path, head);
-    auto& types = report["types"].emplace_array();
-    table shown({"SPACE", "TYPE", "OBJECTS"});
-    for (auto const& [name, count] : counts) {
-        types.push_back(boost::json::object{{"space", name.first}, {"type", name.second}, {"objects", count}});
-        shown.add({name.first, name.second, std::to_string(count)});
-    }
-    if (c.wants_json) return print_json(report);
-    shown.print();
-    std::cout << "The backup of " << dunlin::time_text(head.made) << " is whole.\n";
+    auto const found = inventory_of(c.words[0]);
+    if (c.wants_json) return print_json(found.json(c.words[0]));
+    found.print();
+    std::cout << "The backup is whole.\n";
     return 0;
 }
 

@@ -73,6 +73,14 @@ void each_copy(part_reader const& source,
         [&](std::string const& database, dunlin::backup_head const& head) { return use(database, head), true; });
 }
 
+dunlin::database_report require_undamaged(std::string const& backup, std::string const& database) {
+    progress shown;
+    auto report = dunlin::check_database(database, [&] { shown.show("checking the copy"); });
+    if (report.damage.empty()) return report;
+    throw std::runtime_error("'" + backup + "' is a copy of a damaged file (" + report.damage +
+                             "); use another backup");
+}
+
 struct lone_node::world final : dunlin::clock {
     dunlin::machine_clock real;
     dunlin::machine_chance chance;

@@ -34,6 +34,9 @@ void copy_parts(part_reader const& source, std::function<std::string()> const& p
 void each_copy(part_reader const& source,
                std::function<void(std::string const& database, dunlin::backup_head const&)> const& use);
 
+/// Checks the copy of a part of `backup`, and throws if it is damaged.
+dunlin::database_report require_undamaged(std::string const& backup, std::string const& database);
+
 /// A node that neither listens nor joins. It runs only inside of the functions that wait.
 class lone_node {
 public:

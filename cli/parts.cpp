@@ -1,6 +1,9 @@
 #include "parts.hpp"
 #include "terminal.hpp"
 #include <boost/json.hpp>
+#include <dunlin/lib/backup/backup_gaps.hpp>
+#include <dunlin/lib/shards/placement.hpp>
+#include <iostream>
 
 namespace cli {
 
@@ -68,21 +71,85 @@ std::map<std::string, backup_contents> ask_for_holders(connection& node) {
     }
 }
 
+/// A snapshot that a node holds for us (lib/node/tool_backup.hpp).
+struct offered_part {
+    std::string id;
+    backup_head head;
+    std::map<std::string, std::set<std::string>> unreached; // node ids, by space
+    std::vector<std::string> unheld;
+    bool has_caught_up = false; // a node of 0.3 does not try to
+};
+
+/// For a node of 0.3, whose status tells only whether it has caught up since its start.
+void require_caught_up_once(connection& node) {
+    auto const status = node.json({"status", "quick"});
+    auto const is_self = [&](json::value const& n) {
+        return n.at("node") == status.at("node") && n.at("member") == true;
+    };
+    bool const is_member = std::ranges::any_of(status.at("roster").as_array(), is_self);
+    bool const is_linked =
+        std::ranges::any_of(status.at("links").as_array(), [](auto& l) { return l.at("tool") == false; });
+    if (status.at_pointer("/spaces/main/synced") == false && (is_linked || !is_member))
+        throw std::runtime_error(node.address() +
+                                 ": this node has not caught up with the cluster; wait, or ask another member");
+}
+
+offered_part ask_for_part(connection& node) {
+    auto const made = node.json({"backup"}).as_object();
+    offered_part part;
+    part.id = plain_text(made.at("id"));
+    part.head.bytes = made.at("bytes").to_number<std::uint64_t>();
+    part.head.made = std::chrono::milliseconds(made.at("time").to_number<std::int64_t>());
+    if (auto const* const sharded = made.if_contains("sharded"))
+        for (auto const& [name, shards] : sharded->as_object()) part.head.sharded[name] = shards_in(shards, "whole");
+    part.has_caught_up = made.contains("unreached");
+    if (!part.has_caught_up) {
+        require_caught_up_once(node);
+        return part;
+    }
+    for (auto const& [space, ids] : made.at("unreached").as_object())
+        for (auto const& id : ids.as_array()) part.unreached[space].insert(plain_text(id));
+    for (auto const& space : made.at("unheld").as_array()) part.unheld.push_back(plain_text(space));
+    return part;
+}
+
 class cluster_reader {
     connection first_;
     key_source const key_;
     shard_cover cover_;
     std::map<std::string, int> tries_; // by node id
     std::string problem_;              // of the last member that could not be asked
+    std::set<std::string> away_;       // the members that the first node does not reach
+    dunlin::backup_gaps gaps_;
+    std::vector<std::string> warnings_;
 
-    bool fetch(connection& node, json::value const& made, piece_taker const& take, part_ender const& ended) {
-        backup_head head{made.at("bytes").to_number<std::uint64_t>(),
-                         std::chrono::milliseconds(made.at("time").to_number<std::int64_t>())};
-        if (auto const* const sharded = made.as_object().if_contains("sharded"))
-            for (auto const& [name, shards] : sharded->as_object()) head.sharded[name] = shards_in(shards, "whole");
+    /// A shard must have caught up with each of its holders that the first node reaches.
+    void leave_stale_shards(connection const& node, offered_part& part) {
+        for (auto& [name, shards] : part.head.sharded)
+            for (auto const k : std::set(shards.whole)) {
+                if (std::ranges::includes(away_, part.unreached[dunlin::sharding::space_of_shard(name, k)])) continue;
+                shards.whole.erase(k);
+                problem_ = ". " + node.address() + " does not reach the other holders of its shards";
+            }
+    }
+
+    void note_gaps(connection const& node, offered_part const& part) {
+        bool const is_first = &node == &first_;
+        if (!part.has_caught_up)
+            warnings_.push_back(node.address() + " runs dunlin 0.3, so its copy may lack changes of other members");
+        for (auto const& [space, ids] : part.unreached)
+            if (auto const name = provided_as(space, part.head, is_first))
+                for (auto const& id : ids) gaps_.add_unreached(*name, id);
+        for (auto const& space : part.unheld)
+            if (provided_as(space, part.head, is_first)) gaps_.add_unheld(space);
+    }
+
+    bool fetch(connection& node, offered_part& part, piece_taker const& take, part_ender const& ended) {
+        auto& head = part.head;
         cover_.add(head.sharded);
+        note_gaps(node, part);
         for (std::uint64_t got = 0; got < head.bytes;) {
-            auto const piece = node.text({"backup", plain_text(made.at("id")), std::to_string(got)});
+            auto const piece = node.text({"backup", part.id, std::to_string(got)});
             if (piece.empty())
                 throw std::runtime_error(node.address() + ": the node has sent less than it had announced");
             take(piece, head);
@@ -116,21 +183,27 @@ class cluster_reader {
 public:
     cluster_reader(std::string const& address, key_source const& key) : first_(address, key), key_(key) {}
 
-    void run(piece_taker const& take, part_ender const& ended) {
+    /// Returns the warnings.
+    std::vector<std::string> run(piece_taker const& take, part_ender const& ended) {
+        auto part = ask_for_part(first_);
+        away_ = part.unreached["main"];
+        leave_stale_shards(first_, part);
         auto named = ask_for_holders(first_)[""];
         for (auto& [name, shards] : named) shards.whole.clear();
         cover_.add(named);
-        for (bool goes_on = fetch(first_, first_.json({"backup"}), take, ended); goes_on && !cover_.gap().empty();) {
+        for (bool goes_on = fetch(first_, part, take, ended); goes_on && !cover_.gap().empty();) {
             connection other(next_member(), key_);
-            json::value made;
             try {
-                made = other.json({"backup"});
+                part = ask_for_part(other);
             } catch (std::runtime_error const& e) {
                 problem_ = std::string(". ") + e.what();
                 continue;
             }
-            goes_on = fetch(other, made, take, ended);
+            leave_stale_shards(other, part);
+            if (cover_.gain_of(part.head.sharded)) goes_on = fetch(other, part, take, ended);
         }
+        std::ranges::copy(gaps_.warnings(), std::back_inserter(warnings_));
+        return warnings_;
     }
 };
 } // namespace
@@ -149,9 +222,12 @@ part_reader parts_of_backup(std::string path) {
     };
 }
 
-part_reader parts_of_cluster(std::string address, key_source key) {
-    return [address = std::move(address), key = std::move(key)](piece_taker const& take, part_ender const& ended) {
-        cluster_reader(address, key).run(take, ended);
+part_reader parts_of_cluster(std::string address, key_source key, std::vector<std::string>* warnings) {
+    return [address = std::move(address), key = std::move(key), warnings](piece_taker const& take,
+                                                                          part_ender const& ended) {
+        auto const all = cluster_reader(address, key).run(take, ended);
+        for (auto const& text : all) std::cerr << "dunlin: warning: " << shown_text(text) << "\n";
+        if (warnings) *warnings = all;
     };
 }
 

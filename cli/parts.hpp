@@ -13,7 +13,8 @@ using part_ender = std::function<bool(dunlin::backup_head const&)>;
 using part_reader = std::function<void(piece_taker const& take, part_ender const& ended)>;
 
 part_reader parts_of_backup(std::string path);
-part_reader parts_of_cluster(std::string address, key_source key);
+/// At its end, it writes to standard error what the parts may lack, and sets `warnings` to the same.
+part_reader parts_of_cluster(std::string address, key_source key, std::vector<std::string>* warnings = nullptr);
 
 /// The name by which users know a space of this part: its own, or that of its sharded space. Nothing if the part does
 /// not provide the space.

@@ -154,6 +154,31 @@ void require_free(std::string const& target) {
         if (std::filesystem::exists(path))
             throw std::runtime_error("'" + path + "' exists, and was not touched; restore into an empty folder");
 }
+
+/// The workers of a Python program choose their files by name (python/dunlin/_workers.py).
+void require_use_by_workers(std::filesystem::path const& target, bool is_new_cluster) {
+    auto const folder = std::filesystem::absolute(target).parent_path();
+    auto const has = [&](std::string const& name) { return std::filesystem::exists(folder / name); };
+    if (!has("0.slot")) return;
+    bool const is_of_slot =
+        target.extension() == ".db" && target.stem().string().find_first_not_of("0123456789") == std::string::npos;
+    if (is_of_slot && !is_new_cluster) return;
+    bool has_data = has("data.db");
+    for (int k = 0; has(std::to_string(k) + ".slot"); ++k) has_data = has_data || has(std::to_string(k) + ".db");
+    if (has_data || (target.filename() != "data.db" && target.filename() != "0.db"))
+        throw std::runtime_error(
+            "'" + folder.string() +
+            "' belongs to Python workers, which would not start from this backup; restore into an empty folder");
+}
+
+/// A member can start with a damaged file, because its peers refill it.
+void warn_of_damage(std::string const& backup, std::string const& database) {
+    progress shown;
+    auto const damage = check_database(database, [&] { shown.show("checking the copy"); }).damage;
+    if (damage.empty()) return;
+    std::cerr << "dunlin: warning: '" << shown_text(backup) << "' is a copy of a damaged file (" << shown_text(damage)
+              << "), so the node needs its peers to refill it\n";
+}
 } // namespace
 
 int restore(call const& c) {
@@ -163,8 +188,10 @@ int restore(call const& c) {
             "'restore' needs either --member, for a new member of the cluster that the backup is from, "
             "or --new-cluster, for the first node of a cluster of its own"};
     catch_interrupts();
-    auto const& target = c.words[1];
+    std::filesystem::path const named = c.words[1];
+    auto const target = (std::filesystem::is_directory(named) ? named / "data.db" : named).string();
     require_free(target);
+    require_use_by_workers(target, is_new_cluster);
     private_folder const folder(target + ".restoring-");
     auto const cluster = machine_chance().next() | 1;
     backup_head head;
@@ -175,11 +202,15 @@ int restore(call const& c) {
         if (is_first) head = part;
         files.emplace_back(database, is_first ? target : target + "." + std::to_string(files.size() + 1));
         require_free(files.back().second);
-        if (!is_new_cluster) return false;
-        found_new_cluster(database, cluster, part, is_first);
-        if (std::filesystem::exists(database + "-wal"))
+        if (is_new_cluster) {
+            require_undamaged(c.words[0], database);
+            found_new_cluster(database, cluster, part, is_first);
+        } else {
+            warn_of_damage(c.words[0], database);
+        }
+        if (is_new_cluster && std::filesystem::exists(database + "-wal"))
             throw std::runtime_error("the new file could not be closed; is the disk full?");
-        return true;
+        return is_new_cluster;
     });
     boost::json::array targets;
     for (auto const& [database, to] : files) {
@@ -192,6 +223,7 @@ int restore(call const& c) {
               << ". Start a node with DUNLIN_DATA=" << shown_text(target)
               << (is_new_cluster ? ", and without DUNLIN_JOIN.\n"
                                  : ". It is a new member. If it replaces one, `dunlin remove` that.\n");
+    std::cerr << "A Python program takes the folder instead, in which the file must have the name data.db.\n";
     if (files.size() > 1)
         std::cerr << "The shards are in " << files.size() << " files, up to " << shown_text(files.back().second)
                   << ". Let one node join with each. Move each file together with its .identity.\n";

@@ -97,7 +97,7 @@ std::optional<backup_contents> read_contents(bytes_view bytes) {
 }
 
 backup_writer::backup_writer(std::string path, backup_head const& head)
-    : path_(std::move(path)), partial_(path_ + ".partial"), missing_(head.bytes) {
+    : path_(std::move(path)), partial_(path_ + ".partial"), folder_(partial_ + ".d"), missing_(head.bytes) {
     std::error_code ignored;
     if (path_.empty() ||
         (std::filesystem::exists(std::filesystem::symlink_status(path_, ignored)) && !is_backup(path_)))
@@ -120,13 +120,27 @@ backup_writer::backup_writer(std::string path, backup_head const& head)
 
 backup_writer::~backup_writer() {
     if (file_ < 0) return;
+    delete_copy();
     ::unlink(partial_.c_str());
     ::close(file_);
 }
 
-void backup_writer::write(bytes_view bytes) {
+void backup_writer::delete_copy() {
+    if (copy_ >= 0) ::close(std::exchange(copy_, -1));
+    std::error_code ignored;
+    std::filesystem::remove_all(folder_, ignored);
+}
+
+void backup_writer::begin_copy() {
+    delete_copy();
+    if (::mkdir(folder_.c_str(), 0700) != 0) fail_to_write(path_, errno);
+    copy_ = ::open(copy().c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (copy_ < 0) fail_to_write(path_, errno);
+}
+
+void backup_writer::write(int file, bytes_view bytes) {
     while (!bytes.empty()) {
-        auto const written = ::write(file_, bytes.data(), bytes.size());
+        auto const written = ::write(file, bytes.data(), bytes.size());
         if (written < 0 && errno == EINTR) continue;
         if (written < 0) fail_to_write(path_, errno);
         bytes.remove_prefix(std::size_t(written));
@@ -141,28 +155,35 @@ void backup_writer::add(bytes_view bytes) {
     auto const head = std::exchange(head_, {});
     for (auto const part : {bytes_view(head), bytes}) {
         sum_.update(part);
-        write(part);
+        write(file_, part);
     }
+    if (!head.empty()) begin_copy();
+    write(copy_, bytes);
     if ((unsynced_ += bytes.size()) < unsynced_max) return;
     unsynced_ = 0;
-    if (::fsync(file_) != 0) fail_to_write(path_, errno);
+    if (::fsync(file_) != 0 || ::fsync(copy_) != 0) fail_to_write(path_, errno);
 }
 
-void backup_writer::end_part() {
+database_report backup_writer::end_part(std::function<void()> const& pulse) {
     if (missing_) fail_backup(path_, "got fewer bytes than the node had announced; try again");
     auto const sum = sum_.finish();
-    write(view_of(sum));
+    write(file_, view_of(sum));
+    if (::close(std::exchange(copy_, -1)) != 0) fail_to_write(path_, errno);
+    auto report = check_database(copy(), pulse);
+    if (!report.damage.empty())
+        fail_backup(path_, "was not written, because the node's data file is damaged (" + report.damage +
+                               "); ask another member");
+    return report;
 }
 
 void backup_writer::begin_next_part(backup_head const& head) {
-    end_part();
     sum_ = hasher<32>();
     head_ = head_bytes(head);
     missing_ = head.bytes;
 }
 
 void backup_writer::finish() {
-    end_part();
+    delete_copy();
     if (::fsync(file_) != 0 || ::rename(partial_.c_str(), path_.c_str()) != 0) fail_to_write(path_, errno);
     ::close(std::exchange(file_, -1));
     sync_folder_with(path_);

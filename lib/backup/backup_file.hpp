@@ -13,6 +13,7 @@
 // Folder lib/backup/: the file that holds a backup. Read next: lib/node/node_backup.cpp.
 #pragma once
 #include "../../net/system/crypto.hpp"
+#include "database_check.hpp"
 #include <chrono>
 #include <functional>
 #include <map>
@@ -33,7 +34,8 @@ struct backup_head {
     backup_contents sharded{};
 };
 
-/// Writes to PATH.partial, which gets its real name when it is complete and on the disk. The destructor deletes it.
+/// Writes to PATH.partial, which gets its real name when it is complete, checked and on the disk. For the check, each
+/// database is also written to the folder PATH.partial.d. The destructor deletes both.
 class backup_writer {
 public:
     backup_writer(std::string path, backup_head const& head);
@@ -43,18 +45,24 @@ public:
 
     /// Adds the next bytes of the database.
     void add(bytes_view bytes);
+    /// Throws if the database is damaged. `pulse` is called often, and may throw.
+    database_report end_part(std::function<void()> const& pulse);
+    /// A copy of the database, which the caller may use from end_part() until the next part begins.
+    std::string copy() const { return folder_ + "/copy"; }
     void begin_next_part(backup_head const& head);
     void finish();
 
 private:
-    std::string path_, partial_;
+    std::string path_, partial_, folder_;
     std::string head_; // until it is written
     int file_ = -1;    // open while PATH.partial is ours
+    int copy_ = -1;
     hasher<32> sum_;
     std::uint64_t missing_, unsynced_ = 0;
 
-    void write(bytes_view bytes);
-    void end_part();
+    void write(int file, bytes_view bytes);
+    void begin_copy();
+    void delete_copy();
 };
 
 /// True if the file begins like a backup.

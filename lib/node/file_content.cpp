@@ -21,7 +21,9 @@ void file_content::on_meta(std::uint32_t key, bytes_view value) {
     if (key == meta_run) run = std::uint32_t(decoder(value).u());
     if (key == meta_cluster) cluster = decoder(value).u();
     if (key > meta_file_runs && key < meta_closed_space) spaces_[key - meta_file_runs].file_runs = value;
-    if (key > meta_closed_space && !value.empty()) closed_at_[key - meta_closed_space] = decoder(value).u();
+    if (key > meta_never_synced && !value.empty()) never_synced.push_back(key - meta_never_synced);
+    if (key > meta_closed_space && key < meta_never_synced && !value.empty())
+        closed_at_[key - meta_closed_space] = decoder(value).u();
     is_removed = is_removed || key == meta_removed;
     is_outdated = is_outdated || key == meta_outdated;
 }

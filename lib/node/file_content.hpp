@@ -17,6 +17,8 @@ constexpr std::uint32_t meta_cluster = 19;  // the id of a cluster that was rest
 constexpr std::uint32_t meta_file_runs = 1024;
 /// This key plus the number of a closed space has the last log row at its close, written with encoder::u.
 constexpr std::uint32_t meta_closed_space = 1u << 21;
+/// This key plus the number of a space is not empty until that space has caught up once (first_syncs.hpp).
+constexpr std::uint32_t meta_never_synced = 1u << 22;
 
 /// The name that a dropped space gets in the file. It looks like that of staging rows, which older releases skip.
 std::string dropped_space_name(std::uint32_t number, std::string const& space);
@@ -28,6 +30,7 @@ public:
 
     std::map<std::uint32_t, std::string> names;   // the name of each space, by its number
     std::map<std::uint32_t, std::string> dropped; // the same for dropped spaces
+    std::vector<std::uint32_t> never_synced;      // the numbers of spaces
     std::uint32_t run = 0;
     std::uint64_t cluster = 0;
     bool is_removed = false, is_outdated = false;

@@ -1,67 +1,18 @@
 #include "node_backup.hpp"
 #include "../../net/explain.hpp"
+#include "../backup/backup_gaps.hpp"
 #include "../call/any_waiter.hpp"
-#include "ask_spaces.hpp"
+#include "../call/while_alive.hpp"
 #include <boost/asio/execution/outstanding_work.hpp>
 #include <boost/asio/prefer.hpp>
 
 namespace dunlin {
 
 namespace {
-boost::system::error_code backup_error(std::string const& text) {
-    return reworded(node_errc::backup_failed, text, explained_by_others);
-}
-
-/// Ends the running turn, so that the backup has it. Returns false if the file lacks objects of the space.
-bool prepare_for_backup(space_body& s) {
-    s.turns().try_seal();
-    return s.context().state.is(rows_stage::matching) && !s.objects().cold().has_unknown();
+bool lacks_shards(backup_contents const& all) {
+    return std::ranges::any_of(all, [](auto const& one) { return one.second.whole.size() < one.second.count; });
 }
 } // namespace
-
-boost::system::error_code snapshot_error(boost::system::error_code ec) {
-    if (ec == store_errc::busy)
-        return backup_error("the node gave the backup up, because its disk is full or it wrote 1 GiB meanwhile; try "
-                            "again, perhaps at another member");
-    return backup_error("the data file cannot be copied; ask another member. The cause is " + ec.message());
-}
-
-backup_contents whole_shards(node_body const& node, backup_contents const* before) {
-    backup_contents all;
-    for (auto const& one : node.shard_figures()) {
-        auto& shards = all[one.name] = {std::uint32_t(one.shards.size()), {}};
-        for (std::uint32_t k = 0; k < shards.count; ++k) {
-            bool const was_whole = !before || (before->contains(one.name) && before->at(one.name).whole.contains(k));
-            if (was_whole && std::ranges::count(one.shards[k].holders, node.id())) shards.whole.insert(k);
-        }
-    }
-    return all;
-}
-
-void node_body::snapshot(std::function<void(boost::system::error_code, store::snapshot_handle)> done) {
-    auto const refuse = [done](std::string const& why) { done(backup_error(why), nullptr); };
-    if (stopped_) return done(node_errc::stopped, nullptr);
-    if (!store_) return refuse("this node has no data file; ask a member");
-    if (removed_ || needs_restart_ || repair_.is_under_way())
-        return refuse("this node was removed, is being repaired or must be restarted; ask another member");
-    if (began_empty_ && !spaces_.at("main")->synced())
-        return refuse("this node is new, and has not caught up with the cluster; wait, or ask another member");
-    ask_spaces(*this, prepare_for_backup, [this, done, refuse](std::map<std::string, bool> const& is_whole) {
-        if (stopped_) return done(node_errc::stopped, nullptr);
-        for (auto const& [name, is] : is_whole)
-            if (!is)
-                return refuse("this node is fetching objects of the space '" + printable(name) +
-                              "' from its peers; wait, or ask another member");
-        if (store_->state() == store_state::disk_full) return done(snapshot_error(store_errc::disk_full), nullptr);
-        when_written([this, done, refuse](boost::system::error_code unsaved) {
-            if (unsaved || !store_) return done(snapshot_error(unsaved), nullptr);
-            store_->snapshot([done, refuse](boost::system::error_code ec, store::snapshot_handle made) {
-                if (ec == store_errc::busy) return refuse("another backup or export of this node runs; wait for it");
-                done(ec ? snapshot_error(ec) : ec, std::move(made));
-            });
-        });
-    });
-}
 
 void node_body::backup(std::string const& path, done_handler handler) {
     thread_check::scope const inside(*threads_);
@@ -101,22 +52,66 @@ node_backup::node_backup(node_body& node, std::string path, std::unique_ptr<stor
 node_backup::~node_backup() { end(node_errc::stopped); }
 
 void node_backup::begin() {
-    auto const held = [this, before = whole_shards(node_)](boost::system::error_code ec, store::snapshot_handle made) {
-        if (ec) return end(ec);
-        snapshot_ = std::move(made);
-        backup_head const head{snapshot_->bytes, node_.seams().clock.wall_now(), whole_shards(node_, &before)};
-        write([this, head] { writer_.emplace(path_, head); });
+    auto const source = std::make_shared<backup_source>(
+        node_, while_alive(weak_from_this(), [this](backup_source::result from) { copy(std::move(from)); }));
+    source_ = source;
+    source->begin();
+}
+
+void node_backup::copy(backup_source::result from) {
+    if (!from.problem.empty()) return end(backup_error(from.problem));
+    backup_gaps gaps;
+    for (auto const& [space, holders] : from.unreached)
+        for (auto const& n : holders) gaps.add_unreached(space, hex_of(n));
+    for (auto const& space : from.unheld)
+        if (!node_.is_shard(space)) gaps.add_unheld(space);
+    warnings_ = gaps.warnings();
+    if (lacks_shards(from.head.sharded))
+        warnings_.emplace_back("the copy lacks shards, so it can restore only a member; `dunlin backup` gathers all");
+    snapshot_ = std::move(from.snapshot);
+    write([this, head = std::move(from.head)] {
+        writer_.emplace(path_, head);
+        spare_fuller_backup(head);
+    });
+}
+
+/// end() waits for the thread, so long work must give up.
+void node_backup::throw_if_ending() const {
+    if (is_ending_) throw boost::system::system_error(node_errc::stopped);
+}
+
+/// A backup that can start a new cluster is not replaced by one that cannot.
+void node_backup::spare_fuller_backup(backup_head const& head) const {
+    if (!lacks_shards(head.sharded) || !is_backup(path_)) return;
+    backup_contents older;
+    auto const note = [&](backup_head const& part) {
+        for (auto const& [name, shards] : part.sharded) {
+            older[name].count = shards.count;
+            older[name].whole.insert(shards.whole.begin(), shards.whole.end());
+        }
+        return true;
     };
-    node_.snapshot(while_alive(weak_from_this(), held));
+    try {
+        read_backup(
+            path_, [this](bytes_view, backup_head const&) { throw_if_ending(); }, note);
+    } catch (boost::system::system_error const&) { return; } // a damaged backup may be replaced
+    if (lacks_shards(older)) return;
+    throw boost::system::system_error(node_errc::backup_failed,
+                                      "'" + printable(path_) +
+                                          "' was not replaced: it is complete, and this node has only some shards; use "
+                                          "`dunlin backup`, or name another file");
 }
 
 void node_backup::read_on() {
     if (copied_ == snapshot_->bytes) {
         snapshot_ = nullptr;
-        return write([this] { writer_->finish(); });
+        return write([this] {
+            writer_->end_part([this] { throw_if_ending(); });
+            writer_->finish();
+        });
     }
     auto const read = [this](boost::system::error_code ec, std::string bytes) {
-        if (ec) return end(snapshot_error(ec));
+        if (ec) return end(backup_error(snapshot_problem(ec)));
         copied_ += bytes.size();
         write([this, bytes = std::move(bytes)] { writer_->add(bytes); });
     };
@@ -131,7 +126,9 @@ void node_backup::write(std::function<void()> work) {
             boost::system::error_code failed;
             try {
                 work();
-            } catch (boost::system::system_error const& e) { failed = backup_error(subject_of(e)); }
+            } catch (boost::system::system_error const& e) {
+                failed = backup_error(subject_of(e));
+            } catch (std::exception const& e) { failed = backup_error(e.what()); }
             runner->deliver(while_alive(weak, [this, failed] { failed || !snapshot_ ? end(failed) : read_on(); }));
         };
     }
@@ -140,11 +137,15 @@ void node_backup::write(std::function<void()> work) {
 
 void node_backup::end(boost::system::error_code ec) {
     if (has_ended()) return;
+    is_ending_ = true;
+    source_.reset();
     runner_.reset();
     writer_.reset();
     snapshot_ = nullptr;
     boost::asio::post(executor_, [h = std::exchange(handler_, nullptr), ec]() mutable { std::move(h)(ec); });
     executor_ = nullptr;
+    if (ec) return;
+    for (auto const& text : std::exchange(warnings_, {})) node_.alarm({alarm_kind::membership, "backup: " + text});
 }
 
 } // namespace dunlin

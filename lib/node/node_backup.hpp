@@ -1,17 +1,10 @@
 // Node backup: copies a snapshot of the data file (store.hpp) into a backup file, for node::backup(). A thread of its
-// own writes that file, so that a slow disk holds up neither the node nor its store.
+// own writes and checks that file, so that a slow disk holds up neither the node nor its store.
 // Threads  Used only on the executor of the node.
 #pragma once
-#include "../backup/backup_file.hpp"
-#include "node_body.hpp"
+#include "backup_source.hpp"
 
 namespace dunlin {
-
-/// The error for a failed step of a snapshot, with advice.
-boost::system::error_code snapshot_error(boost::system::error_code ec);
-
-/// The shards that the node has whole. With `before`, only those that it had then too, and so in between.
-backup_contents whole_shards(node_body const& node, backup_contents const* before = nullptr);
 
 class node_backup : public std::enable_shared_from_this<node_backup> {
 public:
@@ -27,14 +20,20 @@ private:
     std::string const path_;
     any_io_executor executor_; // keeps running until the backup has ended
     done_handler handler_;
+    std::shared_ptr<backup_source> source_;
+    std::vector<std::string> warnings_;
     store::snapshot_handle snapshot_;
     std::uint64_t copied_ = 0;
 
+    std::atomic<bool> is_ending_ = false;
     std::mutex mutex_;
     std::function<void()> work_;          // under mutex_: what the thread does next
     std::optional<backup_writer> writer_; // used only by that work
     std::unique_ptr<store_runner> runner_;
 
+    void copy(backup_source::result from);
+    void throw_if_ending() const;
+    void spare_fuller_backup(backup_head const& head) const;
     void read_on();
     void write(std::function<void()> work);
     void end(boost::system::error_code ec);

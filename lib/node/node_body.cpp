@@ -219,6 +219,9 @@ void node_body::start_spaces(std::shared_ptr<file_content> const& found) {
     make_space("dunlin", executor_);
     begun_ = true;
     if (!store_) return start_links();
+    first_syncs_.found(found->never_synced);
+    for (auto const& [name, s] : spaces_)
+        first_syncs_.watch(s, !alone() && !found->names.contains(store_->find(name_kind::space, name)));
     auto go_on = while_alive(weak_from_this(), [this, left = std::make_shared<std::size_t>(spaces_.size())] {
         if (--*left == 0 && !cannot_start_) start_links();
     });

@@ -21,6 +21,7 @@
 #include "../store/store.hpp"
 #include "ended_spaces.hpp"
 #include "file_content.hpp"
+#include "first_syncs.hpp"
 #include "repair.hpp"
 #include <atomic>
 #include <list>
@@ -79,6 +80,7 @@ public:
     /// Raises the alarm `why`, and fails the probes for the rest of this run.
     void needs_restart(node_alarm why);
     node_repair& repair() { return repair_; }
+    dunlin::first_syncs const& first_syncs() const { return first_syncs_; }
     /// The next run of this node must have a greater number than this.
     std::uint32_t highest_run() const { return std::max(writer_.run, run_noted_); }
     /// Raises an alarm. May be called from any executor.
@@ -125,8 +127,6 @@ public:
     void join_cluster(std::uint64_t id);
 
     // node_backup.cpp
-    /// Holds the file for a backup, with all changes so far. Fails with backup_failed.
-    void snapshot(std::function<void(boost::system::error_code, store::snapshot_handle)> done);
     void backup(std::string const& path, done_handler handler);
 
     /// Made by the first call (node_purge.cpp).
@@ -220,6 +220,7 @@ private:
     alarm_lines lines_;
     node_figures figures_;
     node_repair repair_{*this};
+    dunlin::first_syncs first_syncs_{*this};
     std::shared_ptr<comparison_budget> comparing_budget_ = std::make_shared<comparison_budget>();
 
     void route_to_node(space_setup& setup);

@@ -30,6 +30,7 @@ std::shared_ptr<space_body> node_body::open_while_running(std::string const& nam
         auto held = closed ? std::move(closed.mapped()) : stored_space();
         held.number = store_->find(name_kind::space, name);
         if (closed) store_->write(meta_write{meta_closed_space + held.number, {}});
+        first_syncs_.watch(s, is_new_stay && !is_alone_in(name));
         start_space(s, std::move(held), [] {});
     }
     if (links_) links_->take_space(s, is_new_stay);
@@ -173,16 +174,18 @@ void node_body::clear_dropped() {
     if (ended_.uncleared.empty()) return;
     ended_.is_clearing = true;
     auto const number = ended_.uncleared.front().number;
-    store_->write(clear_write{number, {meta_file_runs + number, meta_closed_space + number}},
-                  while_alive(weak_from_this(), [this](write_result const& r) {
-                      ended_.is_clearing = false;
-                      if (r.error) return; // resume_ended() goes on when the file is open again
-                      if (!r.has_more) {
-                          ended_.cleared.push_back(ended_.uncleared.front());
-                          ended_.uncleared.pop_front();
-                      }
-                      clear_dropped();
-                  }));
+    first_syncs_.forget(number);
+    store_->write(
+        clear_write{number, {meta_file_runs + number, meta_closed_space + number, meta_never_synced + number}},
+        while_alive(weak_from_this(), [this](write_result const& r) {
+            ended_.is_clearing = false;
+            if (r.error) return; // resume_ended() goes on when the file is open again
+            if (!r.has_more) {
+                ended_.cleared.push_back(ended_.uncleared.front());
+                ended_.uncleared.pop_front();
+            }
+            clear_dropped();
+        }));
 }
 
 // ---- the file

@@ -26,6 +26,7 @@ public:
     /// False while the roster's space has changes that were not read yet.
     bool is_current() const { return watch_ && !is_reading_ && !watch_->has_answer(); }
     stays const& holders(std::string const& space) const;
+    std::map<std::string, stays> const& all() const { return holders_; }
     bool has_listed_all(node_id const& n) const { return holders({}).contains(n); }
     /// The spaces whose holders have changed since the last call. An empty name means that has_listed_all() has.
     std::set<std::string> take_changed() { return std::exchange(changed_, {}); }

@@ -1,14 +1,15 @@
 // Tool backup: sends a snapshot of the data file to a tool (`dunlin backup`, `dunlin export`). The requests are:
 //
 //   ["backup"]                   answers {"id":"17","bytes":81920,"time":1766361600000,
-//                                         "sharded":{"devices":{"count":256,"whole":[3,17]}}}
+//                                         "sharded":{"devices":{"count":256,"whole":[3,17]}},
+//                                         "unreached":{"main":["3f09..."]},"unheld":["devices#0"]}
 //   ["backup", id, offset]       answers with the next bytes, at most 512 KiB
 //
 // The snapshot ends with its last bytes, when the tool's link has ended, or when the tool is silent for a minute.
 // Threads  It runs on the executor of the node.
 #pragma once
 #include "../../net/mesh/tool.hpp"
-#include "node_body.hpp"
+#include "backup_source.hpp"
 
 namespace dunlin {
 
@@ -23,6 +24,7 @@ public:
 
 private:
     node_body& node_;
+    std::shared_ptr<backup_source> source_; // until there is a snapshot
     store::snapshot_handle snapshot_;
     std::string id_;
     std::function<bool()> is_linked_;
@@ -30,6 +32,7 @@ private:
     std::unique_ptr<timer> watch_;
     std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 
+    tool_reply offer(backup_source::result from);
     void end_if_left();
 };
 

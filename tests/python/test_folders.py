@@ -1,6 +1,8 @@
-"""What a process finds in a data folder: restored files, or no server."""
+"""Backups with the tool, and what a process finds in a data folder: restored files, or no server."""
 
 import asyncio
+import hashlib
+import json
 import subprocess
 from pathlib import Path
 
@@ -14,11 +16,19 @@ class Account(dunlin.Object):
 
 
 def tool(*words):
-    return subprocess.run([PROGRAMS / "dunlin", *words], capture_output=True, text=True, timeout=120, check=False)
+    return subprocess.run(
+        [PROGRAMS / "dunlin", *words],
+        capture_output=True,
+        text=True,
+        timeout=120,
+        check=False,
+    )
 
 
 def back_up(node, folder="live"):
-    return tool("backup", node.address, "nightly", "--key-file", f"{folder}/cluster.key")
+    return tool(
+        "backup", node.address, "nightly", "--key-file", f"{folder}/cluster.key"
+    )
 
 
 @pytest.fixture
@@ -31,7 +41,7 @@ def _nightly():
 
 @pytest.mark.usefixtures("_nightly")
 @pytest.mark.parametrize("kind", ["--new-cluster", "--member"])
-@pytest.mark.parametrize("target", ["new/data.db", "new/0.db"])
+@pytest.mark.parametrize("target", ["new", "new/data.db", "new/0.db"])
 def test_each_start_after_a_restore_has_its_data(target, kind, caplog):
     assert tool("restore", "nightly", target, kind).returncode == 0
     for cents in (100, 101):
@@ -46,6 +56,51 @@ def test_a_data_file_that_no_worker_uses_is_named(caplog):
     assert tool("restore", "nightly", "new/other.db", "--new-cluster").returncode == 0
     with dunlin.Node(data="new"):
         assert "['other.db']" in caplog.text
+
+
+@pytest.mark.usefixtures("_nightly")
+def test_a_restore_beside_the_files_of_workers_is_refused():
+    assert "empty folder" in tool("restore", "nightly", "live", "--new-cluster").stderr
+    assert not Path("live/data.db").exists()
+
+
+@pytest.mark.usefixtures("_nightly")
+def test_a_backup_says_what_it_has_and_may_lack():
+    with dunlin.Node(data="live") as node:
+        with dunlin.Node(data="live") as other:
+            other.open(Account, "bob").cents += 1
+            node.reach(other.receipt().token)
+        made = back_up(node)
+    report = json.loads(made.stdout)
+    assert [report["objects"], report["types"][0]["objects"]] == [2, 2]
+    assert report["last_change"]
+    assert "out of reach" in report["warnings"][0]
+    assert report["warnings"][0] in made.stderr
+
+
+@pytest.mark.usefixtures("_nightly")
+def test_an_empty_backup_replaces_another_only_if_the_objects_were_erased():
+    with dunlin.Node(data="new") as node:
+        assert node.open(Account, "ada").cents == 0
+        assert "nothing was ever written" in back_up(node, "new").stderr
+    assert json.loads(tool("verify", "nightly").stdout)["objects"] == 1
+    with dunlin.Node(data="live") as node:
+        dunlin.erase(node.open(Account, "ada"))
+        assert json.loads(back_up(node).stdout)["objects"] == 0
+
+
+@pytest.mark.usefixtures("_nightly")
+def test_a_damaged_page_under_a_right_checksum_is_named():
+    part = Path("nightly").read_bytes()[: -32 - 4096] + bytes(4096)
+    Path("nightly").write_bytes(part + hashlib.blake2b(part, digest_size=32).digest())
+    for words, status in [
+        ("verify nightly", 1),
+        ("restore nightly new --new-cluster", 1),
+        ("restore nightly new --member", 0),
+    ]:
+        done = tool(*words.split())
+        assert done.returncode == status
+        assert "copy of a damaged file" in done.stderr
 
 
 def test_a_script_raises_if_its_server_stays_down(monkeypatch):

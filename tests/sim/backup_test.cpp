@@ -1,7 +1,9 @@
 // node.backup() (docs/operating.md). The nodes are simulated, but the backup is a real file.
 #include "../lib/folder.hpp"
-#include "decision_fixture.hpp"
+#include "damage.hpp"
+#include "shard_fixture.hpp"
 #include <dunlin/lib/backup/backup_file.hpp>
+#include <dunlin/lib/space/space_body.hpp>
 #include <fstream>
 
 namespace backups {
@@ -87,6 +89,7 @@ TEST(backup, that_is_interrupted_leaves_the_older_one) {
     EXPECT_EQ(result, node_errc::stopped);
     EXPECT_TRUE(unpacked(folder.file()) == older);
     EXPECT_FALSE(fs::exists(folder.file() + ".partial"));
+    EXPECT_FALSE(fs::exists(folder.file() + ".partial.d"));
 }
 
 TEST(backup, says_why_it_fails_and_replaces_no_other_file) {
@@ -117,6 +120,123 @@ TEST(backup, that_is_cut_or_changed_is_refused) {
         changed[at] ^= 0x40;
         expect_refused(changed);
     }
+}
+
+bool has_warned(cluster& c, std::size_t i, char const* of) {
+    c.advance(1ms);
+    return std::ranges::any_of(c.alarms(i),
+                               [&](auto& a) { return a.find("backup: ") != a.npos && a.find(of) != a.npos; });
+}
+void write_in(cluster& c, std::size_t i, std::string const& space) {
+    c.run(i, [&](dunlin::node& n) { return sharded_players::add_points(n.space(space), "ada", 1, 0); });
+    c.advance(3s);
+}
+
+TEST(backup, is_refused_until_the_node_has_caught_up_once) {
+    dunlin::test::temporary_folder const folder;
+    cluster c(1, seed(6));
+    write_in(c, 0, "main");
+    c.stop(0);
+    auto const fresh = c.add();
+    for (int run = 0; run < 2; ++run) {
+        c.restart(fresh);
+        write_in(c, fresh, "main");
+        EXPECT_SAYS(back_up(c, fresh, folder.file()), "never caught up");
+        c.stop(fresh);
+    }
+    c.restart(0);
+    c.restart(fresh);
+    c.advance(5s);
+    c.stop(0);
+    c.crash(fresh);
+    c.restart(fresh);
+    ASSERT_FALSE(back_up(c, fresh, folder.file()));
+    EXPECT_TRUE(has_warned(c, fresh, "out of reach"));
+    c.stop(fresh);
+    EXPECT_EQ(score(c, open_backup(c, folder.file()), "ada"), 3);
+}
+
+TEST(backup, is_refused_while_a_space_was_never_filled) {
+    dunlin::test::temporary_folder const folder;
+    cluster c(2, seed(7));
+    write_in(c, 0, "orders");
+    ASSERT_FALSE(back_up(c, 1, folder.file()));
+    EXPECT_TRUE(has_warned(c, 1, "lacks the spaces 'orders'"));
+    c.stop(0);
+    write_in(c, 1, "orders");
+    c.stop(1);
+    c.restart(1);
+    EXPECT_SAYS(back_up(c, 1, folder.file()), "'orders'");
+    c.restart(0);
+    c.advance(1min);
+    EXPECT_FALSE(back_up(c, 1, folder.file()));
+}
+
+TEST(backup, has_what_a_peer_had_confirmed) {
+    dunlin::test::temporary_folder const folder;
+    cluster c(2, seed(8));
+    c.advance(3s);
+    c.stop(0);
+    for (int k = 0; k < 50; ++k) change(c, 1, "ada", [](player& p) { p.score += 1; });
+    c.restart(0); // it joins nobody, so it counts as synced at once
+    ASSERT_FALSE(back_up(c, 0, folder.file()));
+    EXPECT_FALSE(has_warned(c, 0, ""));
+    c.stop(0);
+    c.stop(1);
+    EXPECT_EQ(score(c, open_backup(c, folder.file()), "ada"), 50);
+}
+
+TEST(backup, fails_if_the_node_cannot_catch_up_with_a_peer_that_answers) {
+    dunlin::test::temporary_folder const folder;
+    cluster c(2, seed(9));
+    c.advance(3s);
+    c.node(0).space("main").body()->gossip().run([](auto& m, auto& out) { m.refuse_entries(true, {}, out); });
+    write_in(c, 1, "main");
+    EXPECT_SAYS(back_up(c, 0, folder.file()), "is behind node");
+    EXPECT_FALSE(fs::exists(folder.file()));
+}
+
+TEST(backup, warns_of_a_peer_that_is_linked_but_paused) {
+    dunlin::test::temporary_folder const folder;
+    cluster c(2, seed(10));
+    c.advance(3s);
+    c.hold(1);
+    EXPECT_FALSE(back_up(c, 0, folder.file()));
+    EXPECT_TRUE(has_warned(c, 0, "out of reach"));
+    c.release(1);
+}
+
+TEST(backup, of_a_damaged_row_leaves_the_older_one) {
+    dunlin::test::temporary_folder const folder;
+    cluster c(2, seed(11), little_memory);
+    ASSERT_FALSE(back_up(c, 1, folder.file()));
+    auto const older = unpacked(folder.file());
+    stop_with_alice(c);
+    c.stop(0);
+    ASSERT_EQ(flip(c, 1, "alice", "state"), 1);
+    c.restart(1);
+    EXPECT_SAYS(back_up(c, 1, folder.file()), "is damaged");
+    EXPECT_TRUE(unpacked(folder.file()) == older);
+    c.restart(0);
+    c.advance(1min);
+    opening(c, 1, "alice"); // the node finds the damage, and fetches the object
+    c.advance(1min);
+    EXPECT_FALSE(back_up(c, 1, folder.file()));
+}
+
+TEST(backup, with_some_shards_warns_and_replaces_none_with_all) {
+    dunlin::test::temporary_folder const folder;
+    sharded_players::fleet c(2, seed(12), sharded_players::shards(16, 2));
+    ASSERT_RESTS(c);
+    ASSERT_FALSE(back_up(c, 0, folder.file()));
+    EXPECT_FALSE(has_warned(c, 0, ""));
+    c.grow();
+    c.grow();
+    c.advance(5s);
+    ASSERT_RESTS(c);
+    EXPECT_SAYS(back_up(c, 0, folder.file()), "only some shards");
+    for (int k = 0; k < 2; ++k) EXPECT_FALSE(back_up(c, 0, folder.file("part")));
+    EXPECT_TRUE(has_warned(c, 0, "lacks shards"));
 }
 
 } // namespace
