@@ -13,7 +13,7 @@ struct database_report {
     std::chrono::milliseconds last_change{}; // when the node last saved a change of the program; 0: not in its log
 };
 
-/// `copy` is a private copy, because the check may write to it. `pulse` is called often, and may throw to end the check.
+/// `copy` is a private copy, because the check may write to it. `pulse` is called often, and may throw to end it.
 database_report check_database(std::string const& copy, std::function<void()> const& pulse);
 
 } // namespace dunlin
