@@ -84,6 +84,7 @@ std::vector<decider::task> decider::fill(batch& next, instant now) {
         waiting_.pop_front();
         waiting_bytes_ -= t.request.bytes();
         if (t.records->has_failed || t.attempt != attempts_[{t.from, t.attempt % 2}]) continue;
+        if (t.request.deadline && clock_number(now) >= *t.request.deadline) continue;
         t.result = next.decide(t.request);
         if (t.result.is_yes() && t.request.operation == operation::begin_lease) renewed_[t.result.number] = now;
         if (t.result.is_yes() && t.request.operation == operation::renew_lease) renewed_[t.request.lease] = now;

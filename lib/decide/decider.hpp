@@ -5,7 +5,8 @@
 // The records of the next batch are loaded during the round. A request that only reads waits for the round too, because
 // another decider may have been elected. The decider also ends the leases that were not renewed.
 //
-// A request is dropped if its record cannot be read, or if too many wait. The caller then sends it again.
+// A request is dropped if its record cannot be read, or if too many wait. The caller then sends it again. It is also
+// dropped after its deadline, because it could undo what the client has done at another node since.
 // Threads  Used only on the executor of the node.
 #pragma once
 #include "batch.hpp"

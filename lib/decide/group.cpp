@@ -48,6 +48,7 @@ void group::rows_replaced() {
 
 void group::peer_down(peer_number p) {
     rounds_.peer_down(p);
+    clocks_.erase(p);
     if (auto const& last = greatest_term().run.node; last != self() && !peer_of(last)) votes_.link_lost(last);
     wake();
 }
@@ -62,7 +63,10 @@ bool group::receive(peer_number from, space_message& content) {
         if (auto m = call_message::read(call->bytes); m && decider_) decider_->receive(from, std::move(*m));
     } else if (auto const* const reply = std::get_if<word::reply>(&content)) {
         auto m = reply_message::read(reply->bytes);
-        if (m && route_ && route_->peer == from) take_reply(std::move(*m));
+        if (m && m->attempt == reply_message::tells_clock && !m->results.empty())
+            note_clock(from, m->results.front().second.number);
+        else if (m && route_ && route_->peer == from)
+            take_reply(std::move(*m));
     } else {
         return false;
     }
@@ -133,7 +137,23 @@ void group::step_decider() {
         decider_.emplace(space_, values_, votes_, std::move(reply), [this] { wake(); });
         wake();
     }
+    if (now() >= clock_due_) tell_clock();
     decider_->step(now());
+}
+
+void group::tell_clock() {
+    clock_due_ = now() + std::chrono::seconds(1);
+    reply_message const m{reply_message::tells_clock, {{0, result{.number = clock_number(now())}}}};
+    for (auto const p : space_->gossip().contact().peers()) send(p, word::reply{m.bytes()});
+}
+
+/// A message that was slow shows the clock too early. So the earlier bound stays, less 1 % of its age for the drift.
+void group::note_clock(peer_number of, std::uint64_t microseconds) {
+    constexpr std::uint64_t number_max = std::uint64_t(1) << 52; // no sum with a deadline overflows
+    if (microseconds > number_max) return;
+    peer_clock const told{std::chrono::microseconds(microseconds) - now(), now()};
+    auto& known = clocks_.try_emplace(of, told).first->second;
+    known = {std::max(told.ahead, known.ahead - (told.heard_at - known.heard_at) / 100), told.heard_at};
 }
 
 /// A term has a decider once it has a proposal.
@@ -143,8 +163,11 @@ void group::send_calls() {
     auto const peer = is_here ? here : peer_of(t.run.node);
     if (!peer || latest().term != t) return;
     route_ = {t, *peer};
+    std::optional<instant> ahead;
+    if (is_here) ahead = instant(0);
+    if (auto const it = clocks_.find(*peer); it != clocks_.end()) ahead = it->second.ahead;
     for (auto* const lane : calls_.both())
-        if (auto m = lane->next_message(*route_, now()))
+        if (auto m = lane->next_message(*route_, now(), ahead))
             is_here ? decider_->receive(here, std::move(*m)) : send(*peer, word::call{m->bytes()});
 }
 

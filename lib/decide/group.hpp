@@ -41,6 +41,7 @@ public:
     void delta_arrived(object_type& type, std::string_view key, bytes_view delta, entry const& e) override;
     void rows_replaced() override;
     void entries_saved() override { wake(); }
+    void peer_up(peer_number, node_id const&) override { clock_due_ = {}; }
     void peer_down(peer_number p) override;
     bool receive(peer_number from, space_message& content) override;
 
@@ -58,6 +59,11 @@ private:
     std::uint64_t tickets_;
     instant round_began_{}, asked_at_{}, offered_at_{};
     std::optional<caller::route> route_;
+    struct peer_clock {
+        instant ahead, heard_at; // it is at least so much ahead of ours
+    };
+    std::map<peer_number, peer_clock> clocks_;
+    instant clock_due_{};
     bool is_posted_ = false;
 
     term const& greatest_term() const override { return values_.greatest_term(); }
@@ -77,6 +83,8 @@ private:
     void step_consensus();
     void step_decider();
     void send_calls();
+    void tell_clock();
+    void note_clock(peer_number of, std::uint64_t microseconds);
     void take_reply(reply_message&& m);
     bool ask();
     void offer_entries();

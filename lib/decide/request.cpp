@@ -2,18 +2,23 @@
 
 namespace dunlin::deciding {
 
+namespace {
+constexpr unsigned has_deadline_bit = 0x80;
+} // namespace
+
 std::string call_message::bytes() const {
     encoder out;
     term.write(out);
     out.u(attempt);
     for (auto const& [id, r] : requests) {
         out.u(id);
-        out.u8(std::uint8_t(r.operation));
+        out.u8(std::uint8_t(unsigned(r.operation) | (r.deadline ? has_deadline_bit : 0)));
         out.bytes(r.key);
         out.bytes(r.mark);
         out.bytes(r.value);
         out.u(r.amount);
         out.u(r.lease);
+        if (r.deadline) out.u(*r.deadline);
     }
     return out.take();
 }
@@ -26,12 +31,14 @@ std::optional<call_message> call_message::read(bytes_view bytes) {
     while (!in.done()) {
         auto& [id, r] = m.requests.emplace_back();
         id = in.u();
-        r.operation = operation(in.u8());
+        unsigned const code = in.u8();
+        r.operation = operation(code & ~has_deadline_bit);
         r.key = in.bytes(key_bytes_max);
         r.mark = in.bytes(key_bytes_max);
         r.value = in.bytes(value_bytes_most);
         r.amount = in.u();
         r.lease = in.u();
+        if (code & has_deadline_bit) r.deadline = in.u();
     }
     return in.ok() ? std::optional(std::move(m)) : std::nullopt;
 }

@@ -1,18 +1,29 @@
 // Request: what a node asks of the decider, and the result. A message has many of them (notation:
 // crdt/bytes/codec.hpp):
 //
-//   call  := term, u attempt, {u id, u8 operation, bytes key, bytes mark, bytes value, u amount, u lease}*
+//   call  := term, u attempt, {u id, u8 operation, bytes key, bytes mark, bytes value, u amount, u lease, [u deadline]}*
 //   reply := u attempt, {u id, u8 outcome, u number, bytes value}*
+//
+// The decider sends its steady clock to its peers, in microseconds: as the number of a reply whose attempt is 2^64 - 1.
+// A caller that knows this clock gives its deadlines in it, and sets the bit 0x80 of the operation. Release 0.3 does
+// neither.
 //
 // Each request can be repeated without harm.
 #pragma once
 #include "proposal.hpp"
+#include <algorithm>
+#include <chrono>
 #include <vector>
 
 namespace dunlin::deciding {
 
 constexpr std::size_t key_bytes_max = 512, value_bytes_most = 64 << 10;
 constexpr std::uint64_t amount_max = std::uint64_t(1) << 62;
+
+/// A time of the decider's clock, as messages have it.
+inline std::uint64_t clock_number(std::chrono::nanoseconds time) {
+    return std::uint64_t(std::max<std::int64_t>(time / std::chrono::microseconds(1), 0));
+}
 
 /// batch.hpp says what each one does.
 enum class operation : std::uint8_t {
@@ -40,6 +51,7 @@ struct request {
     std::string value{};      // a holder, a node id, or the value of an owner
     std::uint64_t amount = 0; // of numbers or of stock; or the token of an owner
     std::uint64_t lease = 0;
+    std::optional<std::uint64_t> deadline{}; // on the clock of the decider
 
     bool operator==(request const&) const = default;
     bool is_urgent() const { return operation == operation::begin_lease || operation == operation::renew_lease; }
@@ -68,6 +80,8 @@ struct call_message {
 };
 
 struct reply_message {
+    static constexpr std::uint64_t tells_clock = UINT64_MAX; // as the attempt
+
     std::uint64_t attempt = 0;
     std::vector<std::pair<std::uint64_t, result>> results;
 

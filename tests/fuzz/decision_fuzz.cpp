@@ -47,6 +47,7 @@ std::vector<std::string> fuzz_samples() {
     for (std::uint8_t k = 0; k <= std::uint8_t(operation::find_owner); ++k)
         call.requests.emplace_back(k,
                                    request{operation(k), std::to_string(k / 4), "order", std::string(16, 'n'), 2, 1});
+    call.requests.back().second.deadline = 1'000'000;
     reply_message const reply{1, {{5, {outcome::yes, 300, "value"}}}};
     proposal const p{t, 8, true, 77, 1, {{1}, {2}}, {{3}}, "\3key\5value"};
     return {'\0' + fuzz::piece("") + call.bytes(), '\0' + fuzz::piece(std::string(17, '\1')) + call.bytes(),
