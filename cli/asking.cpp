@@ -111,13 +111,20 @@ void connection::connect() {
 }
 
 dunlin::tool_reply connection::ask(std::vector<std::string> const& words) {
-    constexpr std::chrono::seconds idle_max{60}; // a node ends a link that is silent for 90 s
+    constexpr std::chrono::seconds idle_max{30}; // a node refuses questions on a link that was idle for a minute
     require_utf8(words);
+    bool may_have_changed = false;
     try {
         (void)dunlin::parse_address(address_); // report a bad address before a bad key
         if (!link_ || link::steady::now() - link_->used > idle_max) connect();
+        may_have_changed = !words.empty() && (words[0] == "set" || words[0] == "erase");
         return link_->await(dunlin::whole_answer(*link_->tool, words));
     } catch (boost::system::system_error const& e) {
+        if (may_have_changed)
+            throw boost::system::system_error(dunlin::reworded(
+                e.code(),
+                "'" + dunlin::printable(address_) +
+                    "' has not answered, so the change may have been made; read the object before you repeat it"));
         throw boost::system::system_error(about_link(e.code(), address_, key_));
     }
 }

@@ -8,6 +8,7 @@
 #include "../shards/shard_queries.hpp"
 #include "../space/listing.hpp"
 #include "../space/usage.hpp"
+#include "tool_changes.hpp"
 #include "tool_import.hpp"
 #include "tool_objects.hpp"
 #include <boost/asio/co_spawn.hpp>
@@ -48,13 +49,17 @@ void change_for_tool(space const& in, std::function<bool()> const& change, char 
     try {
         auto const made = in.atomic(change);
         if (!made) return reply({false, if_not});
-        made.saved([=](boost::system::error_code ec) { reply(json_or_error(ec, if_changed)); });
+        made.saved([=](boost::system::error_code ec) {
+            reply(ec ? unconfirmed_change(ec) : tool_reply{false, if_changed});
+        });
     } catch (boost::system::system_error const& e) { reply({true, tool_objects::text_of(e)}); }
 }
 
 void erase_for_tool(any_objects const& in, data_words const& words, data_reply const& reply) {
-    in.open(words[2], words[3], [in, reply](boost::system::error_code ec, any_ref const& o) {
+    auto const asked = in.space().body()->context().now();
+    in.open(words[2], words[3], [in, reply, asked](boost::system::error_code ec, any_ref const& o) {
         if (ec) return reply({true, ec.message()});
+        if (auto const late = refusal_after(in.space().body()->context().now() - asked)) return reply(*late);
         auto const erase = [&] { return o.exists() && (o.erase(), true); };
         change_for_tool(in.space(), erase, R"({"erased":1})", R"({"erased":0})", reply);
     });
@@ -173,7 +178,6 @@ awaitable<tool_reply> import_into_shards(sharding::address in, data_words words)
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wmismatched-new-delete"
 awaitable<tool_reply> answer_in_shards(sharding::address in, data_words words) {
-    constexpr std::chrono::seconds patience{30}; // a watch is answered after 20 s
     auto const question = words[0];
     tool_reply r;
     if (question == "import") {
@@ -188,8 +192,8 @@ awaitable<tool_reply> answer_in_shards(sharding::address in, data_words words) {
     } else if (question == "get") {
         r.text = co_await sharding::read_object(in, words[2], words[3]);
     } else {
-        auto asking =
-            sharding::call(in, sharding::shard_of(in, words[3]), "dunlin.tool", sharding::encoded(words), patience);
+        auto asking = sharding::call(in, sharding::shard_of(in, words[3]), "dunlin.tool", sharding::encoded(words),
+                                     tool_patience);
         std::string const bytes = co_await std::move(asking);
         r = reply_in(bytes);
     }
@@ -199,12 +203,14 @@ awaitable<tool_reply> answer_in_shards(sharding::address in, data_words words) {
 
 void answer_sharded(query_scope const& in, data_words const& words, data_reply const& reply) {
     if (words[0] == "keys") return list_for_tool(in, words, reply);
-    auto const ended = [reply, is_watch = words[0] == "watch"](std::exception_ptr const& thrown, tool_reply r) {
+    auto const ended = [reply, is_watch = words[0] == "watch", is_import = words[0] == "import" && words[3] == "write"](
+                           std::exception_ptr const& thrown, tool_reply r) {
         try {
             if (thrown) std::rethrow_exception(thrown);
         } catch (boost::system::system_error const& e) {
             bool const asks_again = is_watch && e.code() == node_errc::unknown_outcome;
             r = asks_again ? tool_reply() : tool_reply{true, tool_objects::text_of(e)};
+            if (is_import) r.text = "other shards may have taken their rows, but at one: " + r.text;
         } catch (std::exception const& e) { r = {true, e.what()}; }
         reply(std::move(r));
     };
@@ -227,8 +233,13 @@ bool answer_about_data(node_body& node, data_words const& words, data_reply cons
     auto const reply_here = [reply, to = node.executor()](tool_reply r) {
         boost::asio::post(to, [reply, r = std::move(r)]() mutable { reply(std::move(r)); });
     };
-    boost::asio::post(in->space().executor(), [in = *in, words, reply_here] {
+    boost::asio::post(in->space().executor(), [in = *in, words, reply_here,
+                                               may_be_late = changes || words[0] == "erase",
+                                               asked = node.seams().clock.steady_now()] {
         when_ready(in.space(), [=](boost::system::error_code ec) {
+            auto const late =
+                !ec && may_be_late ? refusal_after(in.space().body()->context().now() - asked) : std::nullopt;
+            if (late) return reply_here(*late);
             ec ? reply_here({true, ec.message()}) : answer_in_space(in, words, reply_here);
         });
     });

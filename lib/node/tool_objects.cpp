@@ -3,6 +3,7 @@
 #include "../../net/explain.hpp"
 #include "../../net/system/crypto.hpp"
 #include "../call/while_alive.hpp"
+#include "tool_changes.hpp"
 #include <boost/asio/bind_executor.hpp>
 #include <boost/json/array.hpp>
 
@@ -41,8 +42,11 @@ template <class F> auto tool_objects::on_space(F f) {
 
 void tool_objects::set(std::string const& type, std::string const& key, std::string const& operations,
                        std::string const& words, reply done) {
-    all_.open(type, key, on_space([this, operations, words, done](boost::system::error_code ec, any_ref const& o) {
+    all_.open(type, key,
+              on_space([this, operations, words, done, asked = time_.steady_now()](boost::system::error_code ec,
+                                                                                   any_ref const& o) {
                   if (ec) return done({true, ec.message()});
+                  if (auto const late = refusal_after(time_.steady_now() - asked)) return done(*late);
                   receipt made;
                   try {
                       auto const all = read_operations(operations);
@@ -54,7 +58,7 @@ void tool_objects::set(std::string const& type, std::string const& key, std::str
                       });
                   } catch (boost::system::system_error const& e) { return done({true, text_of(e)}); }
                   made.saved(on_space([o, done](boost::system::error_code failed) {
-                      done(failed ? tool_reply{true, failed.message()} : tool_reply{false, json_of(o)});
+                      done(failed ? unconfirmed_change(failed) : tool_reply{false, json_of(o)});
                   }));
               }));
 }
@@ -73,10 +77,11 @@ void tool_objects::watch(std::string const& type, std::string const& key, std::s
 }
 
 /// Answers the request `at` as soon as the object's JSON differs from what the tool has seen. If the handler below gets
-/// an error, the wait was cancelled and `at` is already erased. So the handler must not use `at` then.
+/// operation_aborted, the wait was cancelled and `at` is already erased. So the handler must not use `at` then.
 void tool_objects::next(place at) {
     at->changes.next(on_space([this, at](boost::system::error_code ec, std::optional<std::string> const& json) {
-        if (ec) return;
+        if (ec == boost::asio::error::operation_aborted) return;
+        if (ec) return answer(at, {true, ec.message()});
         if (!json) return answer(at, {true, "the node stops"});
         mark_of(*json) == at->seen ? next(at) : answer(at, {false, *json});
     }));

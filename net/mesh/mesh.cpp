@@ -311,6 +311,7 @@ void mesh::answer(link_number to, std::uint64_t id, std::string json) {
     auto it = in_->links.find(to);
     if (it == in_->links.end() || !it->second->remote.tool) return;
     if (it->second->questions) --it->second->questions;
+    it->second->answered = in_->now();
     if (json.size() > wire_bounds::json_max) json = R"({"error":"the answer is above 4 MiB"})";
     in_->send(*it->second, word::tool_answer{id, std::move(json)});
 }

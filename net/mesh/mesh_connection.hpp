@@ -21,6 +21,7 @@ struct mesh::connection {
     failure_detector detector;
     std::uint64_t bytes_heard = 0; // the received bytes that the detector was told of
     std::chrono::nanoseconds heard{}, since{};
+    std::chrono::nanoseconds answered{}; // a tool asks its next question only after this
     std::uint64_t messages_in = 0, messages_out = 0;
     std::size_t questions = 0; // a tool's questions that are not answered yet
     std::optional<std::vector<node_id>> remote_links;

@@ -7,6 +7,7 @@
 #include "../system/address.hpp"
 #include "../system/task_group.hpp"
 #include "mesh_connection.hpp"
+#include "tool.hpp"
 #include "twin_watch.hpp"
 #include <algorithm>
 #include <map>
@@ -198,7 +199,7 @@ public:
     void adopt(std::unique_ptr<link> made, std::string const& dialled) {
         auto c = std::make_shared<connection>(++last_link, std::move(made), spaces, registered);
         c->dialled = !dialled.empty();
-        c->heard = c->since = now();
+        c->heard = c->answered = c->since = now();
         c->address = dialled.empty() ? c->over->remote_address() : dialled;
         bool keep = c->remote.read(c->over->remote_hello());
         if (!still_fits(*c->over)) {
@@ -383,6 +384,15 @@ public:
     bool on(connection& c, word::tool_request& w) {
         if (!c.remote.tool && w.text == links_question) tell_links(c, w.id);
         if (!c.remote.tool || !on_tool) return true;
+        // A tool waits a minute for an answer, and asks nothing on a link that was idle for so long. So this question
+        // was held up, and its change could undo what the user has done since.
+        if (now() - c.answered >= std::chrono::minutes(1)) {
+            send(c,
+                 word::tool_answer{
+                     w.id,
+                     write_page({true, "the question came too late, so nothing was done; run the command again"}, 0)});
+            return true;
+        }
         if (++c.questions > options.questions)
             return send(c, word::close{word::reason::too_many, "too many questions at a time"}), false;
         on_tool({c.number, w.id, std::move(w.text)});
