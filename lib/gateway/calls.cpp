@@ -6,6 +6,7 @@
 #include "../decide/names.hpp"
 #include "../node/node_body.hpp"
 #include "earlier_changes.hpp"
+#include "shared_save.hpp"
 #include <boost/asio/use_awaitable.hpp>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -130,7 +131,7 @@ awaitable<void> call_give_back(checked_call& c) {
 awaitable<void> until_job_is_saved(checked_call& c, receipt made) {
     if (!made) co_return;
     if (auto const token = made.token(); !token.empty()) c.a.add_header(token_field, token);
-    co_await made.copies(c.copies, c.deadline(), asio::use_awaitable);
+    co_await confirm_change(made, c.copies, c.deadline());
 }
 
 /// Starts the node, as opening an object does.
@@ -332,7 +333,7 @@ void show_call_error(boost::system::system_error const& e, call_route const& rou
         detail += is_safe ? "The call may have taken effect, and is safe to repeat."
                           : "The job may have been pushed. Only with an Idempotency-Key can a push be repeated safely.";
         if (is_safe) a.add_header("Retry-After", "1");
-        a.problem(503, detail, has_no_majority ? "dunlin.node.no_majority" : "dunlin.node.timed_out");
+        a.problem(is_safe ? 503 : 504, detail, has_no_majority ? "dunlin.node.no_majority" : "dunlin.node.timed_out");
     } else if (e.code() == node_errc::bad_call && route.family == stock_family) {
         a.problem(422, "This id was used before with another amount. Repeat that amount, or send a new id.",
                   "dunlin.node.bad_call");

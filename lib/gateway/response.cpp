@@ -18,7 +18,8 @@ std::string_view reason(unsigned status) {
     return {text.data(), text.size()};
 }
 
-/// Tells clients whether the request was wrong (4xx), or could succeed later (5xx).
+/// Tells clients whether the request was wrong (4xx), or could succeed later (5xx). After 504, a change may
+/// have been made.
 unsigned status_of(boost::system::error_code const& ec) {
     if (ec == crdt_errc::bad_operation || ec == crdt_errc::not_utf8 || ec == node_errc::bad_name) return 400;
     if (ec == node_errc::bad_token) return 400;
@@ -27,7 +28,7 @@ unsigned status_of(boost::system::error_code const& ec) {
     if (ec == crdt_errc::too_few_rights || ec == node_errc::rights_elsewhere) return 409;
     if (ec == node_errc::turn_too_large) return 413;
     if (ec == crdt_errc::out_of_bound) return 422;
-    if (ec == node_errc::timed_out || ec == node_errc::unknown_outcome) return 504;
+    if (ec == node_errc::timed_out || ec == node_errc::unknown_outcome || ec == node_errc::unsaved) return 504;
     return ec.category() == node_category() ? 503 : 500;
 }
 } // namespace

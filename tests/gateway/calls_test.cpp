@@ -167,7 +167,7 @@ TEST(gateway_calls, a_push_is_answered_when_the_job_is_in_the_file) {
         EXPECT_NE(std::string(std::istreambuf_iterator<char>(wal), {}).find(payload), std::string::npos) << payload;
     }
     auto const late = post(g, "queues/mails/push?copies=2&deadline=1", R"({"payload":""})");
-    EXPECT_EQ(late.status(), 503);
+    EXPECT_EQ(late.status(), 504);
     EXPECT_TRUE(late.has("dunlin.node.timed_out") && late.has("Only with an Idempotency-Key")) << late.text;
 }
 
