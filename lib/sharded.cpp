@@ -43,8 +43,11 @@ call_start<Value> call_on_node(sharding::address const& in, any_io_executor cons
 
 std::uint32_t sharding::shard_of(address const& in, std::string_view key) { return shard_of_key(key, in.shards); }
 
+/// The usual text of bad_call says that nothing was changed.
 void sharding::throw_other_types() {
-    throw_bad_call("the caller and the holder have other types for this function: give a changed function a new name");
+    throw boost::system::system_error(
+        reworded(node_errc::bad_call, "if only the type of the result differs, the function has run"),
+        "the caller and the holder have other types for this function: give a changed function a new name");
 }
 
 awaitable<std::string> sharding::call(address in, std::uint32_t shard, std::string function, std::string arguments,
@@ -90,10 +93,14 @@ sharded node::sharded(std::string const& name, shard_options const& o) const {
 }
 
 void sharded::function_of_bytes(std::string const& name, shard_code code) const {
+    sharding::offer_with_ticket(in_, name, sharding::offered_function(std::move(code)).code);
+}
+
+void sharding::offer_with_ticket(address const& in, std::string const& name, ticket_code code) {
     constexpr std::size_t name_max = 250;
     if (name.empty() || name.size() > name_max || name.starts_with("dunlin"))
         throw boost::system::system_error(node_errc::bad_name, "function '" + printable(name) + "', at most 250 bytes");
-    if (!keeper_at(in_).offered.functions.emplace(name, std::move(code)).second)
+    if (!keeper_at(in).offered.functions.emplace(name, std::move(code)).second)
         throw_bad_call("this node offers the function '" + printable(name) +
                        "' already: offer it once, and keep the result");
 }

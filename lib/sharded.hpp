@@ -58,7 +58,9 @@ template <class... T> std::tuple<T...> decoded(bytes_view bytes) {
     auto const take = [&]<class V>(V& v) {
         bool const is_same = char(in.u8()) == value_codec<V>::kind;
         auto const one = in.bytes();
-        return is_same && in.ok() && check_value(value_codec<V>::kind, one) && value_codec<V>::get(one, v) <= fit::part;
+        // A text may be a whole object as JSON, which is longer than any value of a field.
+        bool const is_valid = std::is_same_v<V, std::string> || check_value(value_codec<V>::kind, one);
+        return is_same && in.ok() && is_valid && value_codec<V>::get(one, v) <= fit::part;
     };
     if (!std::apply([&](auto&... v) { return (take(v) && ...); }, all) || !in.finished()) throw_other_types();
     return all;

@@ -1,7 +1,8 @@
 // Request: what a node asks of the decider, and the result. A message has many of them (notation:
 // crdt/bytes/codec.hpp):
 //
-//   call  := term, u attempt, {u id, u8 operation, bytes key, bytes mark, bytes value, u amount, u lease, [u deadline]}*
+//   call  := term, u attempt, {u id, u8 operation, bytes key, bytes mark, bytes value, u amount, u lease,
+//                              [u deadline]}*
 //   reply := u attempt, {u id, u8 outcome, u number, bytes value}*
 //
 // The decider sends its steady clock to its peers, in microseconds: as the number of a reply whose attempt is 2^64 - 1.

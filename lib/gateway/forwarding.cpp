@@ -5,6 +5,7 @@
 //   dunlin.feed   s target -> a stream of the reports of a watch
 //
 // The gateway that has the client checks the tokens and asks the program. So no secret of the client travels.
+#include "../../net/explain.hpp"
 #include "../node/node_body.hpp"
 #include "../shards/subscription.hpp"
 #include "inspector.hpp"
@@ -96,6 +97,9 @@ awaitable<void> objects::forward(sharding::address to, request const& q, target&
             auto asking = sharding::call(to, sharding::shard_of(to, t[3]), "dunlin.http", arguments, deadline);
             bytes = co_await std::move(asking);
         } catch (boost::system::system_error const& e) {
+            // For example, a holder of 0.3 has made the change, and cannot send so large an answer.
+            if (is_write(q) && e.code() == node_errc::call_failed)
+                throw boost::system::system_error(node_errc::unknown_outcome, subject_of(e));
             if (is_write(q) || e.code() != node_errc::unknown_outcome || tries == reads_max) throw;
         }
     std::vector<std::string> fields;
@@ -105,7 +109,8 @@ awaitable<void> objects::forward(sharding::address to, request const& q, target&
 }
 
 /// Runs on the executor of the node.
-awaitable<std::string> objects::answer_forwarded(std::weak_ptr<void> owner, std::string shard, std::string arguments) {
+awaitable<std::string> objects::answer_forwarded(std::weak_ptr<void> owner, std::string shard, std::string arguments,
+                                                 std::shared_ptr<sharding::call_ticket> ticket) {
     auto const alive = owner.lock();
     auto const served = alive ? find(shard) : nullptr;
     if (!served) throw boost::system::system_error(make_error_code(node_errc::closed));
@@ -118,7 +123,7 @@ awaitable<std::string> objects::answer_forwarded(std::weak_ptr<void> owner, std:
     for (auto const& [name, value] : q.fields()) q.take_field(boost::beast::http::string_to_field(name), name, value);
     target t(q.target);
     response a;
-    call c{*served, q, t, a, nullptr, earlier_changes(t, q.field(token_field).value_or(""))};
+    call c{*served, q, t, a, nullptr, earlier_changes(t, q.field(token_field).value_or("")), ticket.get()};
     auto const of_other_shards = c.earlier.split_off_others(shard);
     if (std::get<4>(sent) && is_write(q)) {
         auto judge = std::make_shared<authority>(
@@ -139,7 +144,11 @@ awaitable<std::string> objects::answer_forwarded(std::weak_ptr<void> owner, std:
         if (name == token_field && !of_other_shards.empty()) value = of_other_shards + "," + value;
         fields.insert(fields.end(), {name, value});
     }
-    co_return sharding::encoded(a.status, a.type, a.body, fields);
+    auto bytes = sharding::encoded(a.status, a.type, a.body, fields);
+    // A caller of 0.3 takes no large result, and would answer a change that was made with an error.
+    if (bytes.size() > ticket->result_max() && is_write(q) && a.status == 200)
+        bytes = sharding::encoded(204U, a.type, std::string(), fields);
+    co_return bytes;
 }
 
 std::unique_ptr<feed> objects::forwarded_feed(sharding::address const& to, target& t, earlier_changes const& earlier) {
@@ -169,8 +178,10 @@ awaitable<void> objects::stream_feed(space here, std::string arguments, sharding
 
 std::shared_ptr<sharding::offers const> objects::offer_to_gateways(std::weak_ptr<void> owner) {
     auto all = std::make_shared<sharding::offers>();
-    all->functions["dunlin.http"] = [this, owner, on = node_->executor()](space const& here, std::string arguments) {
-        auto work = answer_forwarded(owner, here.name(), std::move(arguments));
+    all->functions["dunlin.http"] = [this, owner,
+                                     on = node_->executor()](space const& here, std::string arguments,
+                                                             std::shared_ptr<sharding::call_ticket> const& ticket) {
+        auto work = answer_forwarded(owner, here.name(), std::move(arguments), ticket);
         return here.executor() == on ? std::move(work) : run_on(on, std::move(work));
     };
     all->streams["dunlin.feed"] = stream_feed;

@@ -251,6 +251,7 @@ awaitable<void> objects::change(call& c) const {
     if (c.t.why()) co_return c.a.problem(c.t.why());
     change_call one(c, text);
     co_await one.prepare();
+    if (c.ticket && !c.ticket->may_begin(c.s.all.space().body()->context().now())) co_return; // the disk was slow
     bool const has_own_wait = wanted.copies || wanted.rights || c.earlier.has_deadline() || !c.earlier.empty();
     if (one.is_single() && !has_own_wait && c.s.is_here) {
         co_await one.make_and_wait(wanted.saved);
@@ -267,10 +268,7 @@ awaitable<void> objects::change(call& c) const {
     auto token = one.has_made_entry() || c.earlier.empty() ? made.token() : c.earlier.tokens();
     if (!token.empty()) c.a.add_header(token_field, token);
     auto deadline = wanted.copies || c.earlier.has_deadline() ? c.earlier.deadline() : std::chrono::nanoseconds::max();
-    if (wanted.saved && deadline == std::chrono::nanoseconds::max())
-        co_await made.saved(asio::use_awaitable);
-    else if (wanted.saved)
-        co_await made.copies(wanted.copies, deadline, asio::use_awaitable);
+    if (wanted.saved) co_await confirm_change(made, wanted.copies, deadline);
 }
 
 } // namespace dunlin::web

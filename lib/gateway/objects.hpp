@@ -63,6 +63,7 @@ private:
         response& a;
         std::shared_ptr<permit> asks; // null if the program does not authorize requests
         earlier_changes earlier;
+        sharding::call_ticket* ticket = nullptr; // if the request was forwarded
     };
     class change_call; // object_changes.cpp
 
@@ -97,7 +98,8 @@ private:
     // forwarding.cpp
     static awaitable<void> forward(sharding::address to, request const& q, target& t, std::shared_ptr<permit> asks,
                                    response& a);
-    awaitable<std::string> answer_forwarded(std::weak_ptr<void> owner, std::string shard, std::string arguments);
+    awaitable<std::string> answer_forwarded(std::weak_ptr<void> owner, std::string shard, std::string arguments,
+                                            std::shared_ptr<sharding::call_ticket> ticket);
     static std::unique_ptr<feed> forwarded_feed(sharding::address const& to, target& t, earlier_changes const& earlier);
     static awaitable<void> stream_feed(space here, std::string arguments, sharding::sink send);
 };

@@ -28,7 +28,7 @@ public:
     awaitable<std::string> wait(bool needs_disk);
 };
 
-/// Waits for the disk, and for `copies` nodes. Like wait(), it fails only with errors that say that the change was made.
+/// Waits for the disk, and for `copies` nodes. Its errors, like those of wait(), say that the change was made.
 awaitable<void> confirm_change(receipt made, std::size_t copies, std::chrono::nanoseconds deadline);
 
 } // namespace dunlin::web

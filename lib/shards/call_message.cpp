@@ -42,15 +42,17 @@ std::string call_message::bytes() const {
     }
     if (kind == failed) write_error(out, error);
     if (has_payload()) out.bytes(payload);
+    if (since_probe) out.u(std::uint64_t(since_probe->count()));
     return out.take();
 }
 
 std::optional<call_message> call_message::read(bytes_view bytes) {
     constexpr std::size_t name_max = 512;
+    constexpr std::uint64_t since_max = std::uint64_t(1) << 50; // no sum of nanoseconds overflows
     decoder in(bytes);
     auto const small = [&] { return std::uint32_t(std::min<std::uint64_t>(in.u(), UINT32_MAX)); };
     auto const code = in.u8();
-    if (code > more) return std::nullopt;
+    if (code > piece_taken) return std::nullopt;
     call_message m{kind_type(code)};
     if (m.kind >= call) m.id = in.u();
     if (m.kind == call) {
@@ -61,6 +63,7 @@ std::optional<call_message> call_message::read(bytes_view bytes) {
     }
     if (m.kind == failed) m.error = read_error(in);
     if (m.has_payload()) m.payload = in.bytes(payload_max);
+    if (m.kind == call && !in.done()) m.since_probe = std::chrono::microseconds(std::min(in.u(), since_max));
     return in.ok() ? std::optional(std::move(m)) : std::nullopt;
 }
 

@@ -3,7 +3,8 @@
 //
 //   message := u8 kind, and then by kind:
 //     0 hello, 1 hello_back   nothing: "I answer calls on this link." A hello gets a hello_back
-//     2 call                  u id, bytes sharded, u shard, bytes function, u deadline in ms, bytes arguments
+//     2 call                  u id, bytes sharded, u shard, bytes function, u deadline in ms, bytes arguments,
+//                             [u microseconds since the caller has answered a probe]
 //     3 cancel                u id
 //     4 done                  u id, bytes result
 //     5 failed                u id, u category, i code, bytes text
@@ -11,17 +12,38 @@
 //     7 busy                  u id: the function did not run
 //     8 part                  u id, bytes result: one of the results of a stream. The next follows only after `more`
 //     9 more                  u id
+//     10 piece                u id, bytes: they belong in front of the next `done` or `part` (result_queue.hpp)
+//     11 piece_taken          u id
+//
+// A probe (call_age.hpp) is a call whose id has the highest bit, and whose names are empty. So every release answers it
+// with not_here. Release 0.3 leaves out the last number of a call. Such a call gets no pieces.
 // Threads  These functions only compute.
 #pragma once
 #include "../../crdt/bytes/codec.hpp"
 #include <boost/system/error_code.hpp>
+#include <chrono>
 #include <optional>
 
 namespace dunlin::sharding {
 
 struct call_message {
-    enum kind_type : std::uint8_t { hello, hello_back, call, cancel, done, failed, not_here, busy, part, more };
+    enum kind_type : std::uint8_t {
+        hello,
+        hello_back,
+        call,
+        cancel,
+        done,
+        failed,
+        not_here,
+        busy,
+        part,
+        more,
+        piece,
+        piece_taken
+    };
     static constexpr std::size_t payload_max = (1 << 20) - 2048; // the rest of a frame's text is for the names
+    static constexpr std::size_t result_max = 1 << 30;
+    static constexpr std::uint64_t probe_bit = std::uint64_t(1) << 63;
 
     kind_type kind = hello;
     std::uint64_t id = 0;
@@ -29,8 +51,11 @@ struct call_message {
     std::string sharded{}, function{};
     std::uint32_t shard = 0, deadline_ms = 0;
     boost::system::error_code error{}; // a category that cannot travel becomes node_errc::call_failed
+    std::optional<std::chrono::microseconds> since_probe{};
 
-    bool has_payload() const { return kind >= call && kind != cancel && kind != busy && kind != more; }
+    bool has_payload() const {
+        return kind >= call && kind != cancel && kind != busy && kind != more && kind != piece_taken;
+    }
     std::string bytes() const;
     /// Nothing if the bytes are damaged, or of a later release.
     static std::optional<call_message> read(bytes_view bytes);

@@ -3,6 +3,7 @@
 #include "../call/any_waiter.hpp"
 #include "../call/while_alive.hpp"
 #include "../node/node_body.hpp"
+#include "call_outcome.hpp"
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/use_awaitable.hpp>
@@ -10,31 +11,62 @@
 namespace dunlin::sharding {
 
 namespace {
-/// The errors that describe the way of a call must not come from its function, or the caller would misread them.
-call_message failure_of(std::exception_ptr const& thrown) {
-    constexpr std::size_t text_max = 1000;
-    call_message m{call_message::failed};
-    m.error = node_errc::call_failed;
-    try {
-        std::rethrow_exception(thrown);
-    } catch (boost::system::system_error const& e) {
-        auto const plain = call_message::read(call_message{.kind = m.kind, .error = e.code()}.bytes())->error;
-        if (plain != node_errc::no_holder) m.error = plain;
-        m.payload = subject_of(e);
-        if (e.code().message() != m.error.message()) m.payload += (m.payload.empty() ? "" : ": ") + e.code().message();
-    } catch (std::exception const& e) { m.payload = e.what(); } catch (...) {
-        m.payload = "no std::exception";
-    }
-    m.payload.resize(std::min(m.payload.size(), text_max));
-    return m;
+bool is_of_dunlin(call_message const& call) { return call.function.starts_with("dunlin"); }
+
+/// A program's function returns one value. Those of dunlin return whole objects.
+std::size_t result_max_of(call_message const& call) {
+    constexpr std::size_t kind_and_length = 5;
+    return is_of_dunlin(call) ? call_message::result_max : value_bytes_max + kind_and_length;
 }
 
-call_message outcome_of(std::exception_ptr const& thrown, std::string result) {
+std::string result_is_too_large(call_ticket const& ticket) {
+    if (ticket.result_max() == call_message::result_max) return "its result has more than 1 GiB";
+    if (ticket.result_max() > call_message::payload_max) return "its result has more than 1 MiB";
+    return "its result has more than 1,022 KiB, which a node of 0.3 cannot take; upgrade the caller";
+}
+
+call_message outcome_of(call_ticket const& ticket, std::exception_ptr const& thrown, std::string result) {
+    if (ticket.is_dropped()) return {call_message::not_here, 0, "the call has waited too long at a holder"};
     if (thrown) return failure_of(thrown);
-    if (result.size() <= call_message::payload_max) return {call_message::done, 0, std::move(result)};
+    if (result.size() <= ticket.result_max()) return {call_message::done, 0, std::move(result)};
     return {.kind = call_message::failed,
-            .payload = "it has ended, but its result has more than 1 MiB",
+            .payload = "it has ended, but " + result_is_too_large(ticket),
             .error = node_errc::call_failed};
+}
+
+std::uint64_t last_own_entry(space const& shard) { return shard.body()->known()[shard.body()->self()].number; }
+
+/// Other calls may have made these changes.
+bool has_changes_after(space const& shard, std::uint64_t entry) {
+    shard.body()->turns().try_seal();
+    return last_own_entry(shard) != entry;
+}
+
+struct queued_call {
+    ticket_code code;
+    space shard;
+    std::string arguments;
+    std::shared_ptr<call_ticket> ticket;
+    std::shared_ptr<stop_signal> signal;
+};
+
+/// Runs on the executor of the shard. `report` gets the outcome, and whether the shard has changed before a failure.
+template <class Report> void spawn_call(queued_call c, Report report) {
+    auto const executor = c.shard.executor();
+    auto const slot = c.signal->slot();
+    auto ended = [signal = c.signal, ticket = c.ticket, shard = c.shard, before = last_own_entry(c.shard),
+                  report = std::move(report)](std::exception_ptr const& thrown, std::string result) {
+        auto outcome = outcome_of(*ticket, thrown, std::move(result));
+        bool const has_changed = invites_repeat(outcome.error) && has_changes_after(shard, before);
+        report(std::move(outcome), has_changed);
+    };
+    auto work = [c = std::move(c)]() mutable {
+        // A node that has ended has let the ticket expire, and its clock may be gone.
+        auto const now = c.ticket->has_expired() ? std::chrono::nanoseconds::max() : c.shard.body()->context().now();
+        if (!c.ticket->may_begin(now)) throw boost::system::system_error(node_errc::timed_out);
+        return c.code(c.shard, std::move(c.arguments), c.ticket);
+    };
+    boost::asio::co_spawn(executor, std::move(work), boost::asio::bind_cancellation_slot(slot, std::move(ended)));
 }
 
 awaitable<std::string> run_stream(stream_code code, space here, std::string arguments, sink send) {
@@ -44,13 +76,19 @@ awaitable<std::string> run_stream(stream_code code, space here, std::string argu
 }
 } // namespace
 
+call_router::call_router(node_body& node, host h)
+    : node_(node), host_(std::move(h)), next_beat_(node.seams().clock.make_timer(node.executor())) {}
+
 std::chrono::nanoseconds call_router::now() const { return node_.seams().clock.steady_now(); }
 
 // ---- links
 
 void call_router::peer_up(peer p, node_id const& n) {
+    notice_pause();
     links_[p] = {n};
     peers_[n] = p;
+    probe(p);
+    beat();
     send(p, {call_message::hello});
 }
 
@@ -60,6 +98,7 @@ void call_router::peer_down(peer p) {
     give_up_on(p, "the link to the holder has ended");
     for (auto& [name, c] : running_)
         if (name.first == p && !c.keeper) interrupt(c);
+    drop_queued(p);
     std::erase_if(peers_, [&](auto const& one) { return one.second == p; });
     links_.erase(was);
     for (auto const& [other, l] : links_) peers_.emplace(l.node, other);
@@ -70,7 +109,58 @@ void call_router::peer_suspected(peer p, bool is) {
     if (!links_.contains(p)) return;
     links_[p].is_suspected = is;
     if (is) give_up_on(p, "the holder does not answer");
+    if (!is) {
+        links_[p].age.doubt(now());
+        probe(p);
+    }
+    drop_queued(p);
     host_.reach_has_changed();
+}
+
+/// Probes are repeated because clocks drift.
+void call_router::beat() {
+    constexpr std::chrono::milliseconds beat_every{250}, probe_every{10'000};
+    if (is_stopped_ || links_.empty()) return;
+    notice_pause();
+    for (auto const& [p, l] : links_)
+        if (l.answers && awake_at_ - l.probe_sent >= probe_every) probe(p);
+    next_beat_->expires_after(beat_every, [this] { beat(); });
+}
+
+/// Peers suspect this node only after a longer pause. The steady clock stands still while the machine sleeps.
+void call_router::notice_pause() {
+    constexpr std::chrono::seconds long_pause{1};
+    auto const steady = now();
+    auto const wall = node_.seams().clock.wall_now();
+    bool const was_paused = steady - awake_at_ >= long_pause || wall - awake_at_wall_ >= long_pause;
+    awake_at_ = steady;
+    awake_at_wall_ = wall;
+    if (!was_paused) return;
+    for (auto& [p, l] : links_) {
+        l.age.doubt(steady);
+        probe(p);
+        drop_queued(p);
+    }
+}
+
+/// The peer may have given its calls up. Functions that have begun go on.
+void call_router::drop_queued(peer p) {
+    for (auto it = running_.lower_bound({p, 0}); it != running_.end() && it->first.first == p; ++it)
+        it->second.ticket->expire();
+}
+
+/// The id is the time, which comes back with the answer.
+void call_router::probe(peer p) {
+    auto const at = links_.at(p).probe_sent = now();
+    send(p, {call_message::call, call_message::probe_bit | std::uint64_t(at.count())});
+}
+
+void call_router::take_probe(peer from, call_message const& m) {
+    auto& l = links_.at(from);
+    if (m.kind != call_message::call)
+        return l.age.probe_was_answered(std::chrono::nanoseconds(m.id & ~call_message::probe_bit), now());
+    l.probe_answered = now();
+    send(from, {call_message::not_here, m.id});
 }
 
 std::set<node_id> call_router::reached() const {
@@ -93,23 +183,53 @@ void call_router::receive(peer from, bytes_view bytes) {
 }
 
 void call_router::take(peer from, call_message m) {
-    if (m.kind == call_message::call) return run(from, std::move(m));
-    if (m.kind <= call_message::hello_back) {
+    if (m.id & call_message::probe_bit) return take_probe(from, m);
+    switch (m.kind) {
+    case call_message::hello:
+        probe(from); // the peer may not have listened for the first one
+        send(from, {call_message::hello_back});
+        [[fallthrough]];
+    case call_message::hello_back:
         links_.at(from).answers = true;
-        if (m.kind == call_message::hello) send(from, {call_message::hello_back});
         return host_.reach_has_changed();
+    case call_message::call:
+        return run(from, std::move(m));
+    case call_message::cancel:
+    case call_message::more:
+        return take_wish(from, m);
+    case call_message::piece_taken:
+        links_.at(from).results.piece_was_taken();
+        return send_pieces(from);
+    default:
+        return take_answer(from, std::move(m));
     }
-    if (m.kind == call_message::cancel || m.kind == call_message::more) {
-        auto const it = running_.find({from, m.id});
-        if (it == running_.end()) return;
-        if (m.kind == call_message::cancel) return interrupt(it->second);
-        if (auto resume = std::exchange(it->second.resume, nullptr))
-            boost::asio::post(it->second.executor, [resume = std::move(resume)] { resume({}); });
+}
+
+void call_router::take_wish(peer from, call_message const& m) {
+    if (m.kind == call_message::cancel && from != here) links_.at(from).results.remove(m.id);
+    auto const it = running_.find({from, m.id});
+    if (it == running_.end()) return;
+    if (m.kind == call_message::cancel) return interrupt(it->second);
+    if (auto resume = std::exchange(it->second.resume, nullptr))
+        boost::asio::post(it->second.executor, [resume = std::move(resume)] { resume({}); });
+}
+
+void call_router::take_answer(peer from, call_message m) {
+    bool const is_piece = m.kind == call_message::piece;
+    auto const it = calls_.find(m.id);
+    bool const is_awaited = it != calls_.end() && it->second.at == from;
+    if (!is_awaited && (is_piece || m.kind == call_message::part)) send(from, {call_message::cancel, m.id});
+    if (is_piece) send(from, {call_message::piece_taken, m.id});
+    if (!is_awaited) return;
+    auto& pieces = it->second.pieces;
+    if (is_piece) {
+        pieces += m.payload;
+        if (pieces.size() > call_message::result_max)
+            finish(m.id, node_errc::call_failed, "its result has more than 1 GiB");
         return;
     }
-    auto const it = calls_.find(m.id);
-    if (it == calls_.end() || it->second.at != from)
-        return m.kind == call_message::part ? send(from, {call_message::cancel, m.id}) : void();
+    if (!pieces.empty() && !m.error) m.payload = std::exchange(pieces, {}) + m.payload;
+    if (says_not_run(m.error)) wrap_error(m); // a holder of 0.3 passes on what its function has thrown
     if (m.kind == call_message::part) {
         auto& c = it->second;
         if (from != here) links_.at(from).bytes -= std::exchange(c.request.payload, {}).size();
@@ -167,9 +287,15 @@ void call_router::route(std::uint64_t id) {
 
 void call_router::hand_over(open_call& c, peer to) {
     c.at = to;
-    if (to != here) links_.at(to).bytes += c.request.payload.size();
-    c.request.deadline_ms = std::uint32_t(std::chrono::ceil<std::chrono::milliseconds>(c.deadline - now()).count());
-    c.next->expires_after(c.deadline - now(), [this, id = c.request.id] { time_is_up(id); });
+    auto const sent = now();
+    auto const left = std::max(c.deadline - sent, std::chrono::nanoseconds(0));
+    if (to != here) {
+        auto& l = links_.at(to);
+        l.bytes += c.request.payload.size();
+        c.request.since_probe = std::chrono::floor<std::chrono::microseconds>(sent - l.probe_answered);
+    }
+    c.request.deadline_ms = std::uint32_t(std::chrono::ceil<std::chrono::milliseconds>(left).count());
+    c.next->expires_after(left, [this, id = c.request.id] { time_is_up(id); });
     send(to, c.request);
 }
 
@@ -219,11 +345,13 @@ void call_router::fail_waiting(boost::system::error_code why) {
 }
 
 bool call_router::is_idle() const {
+    if (std::ranges::any_of(links_, [](auto const& l) { return !l.second.results.empty(); })) return false;
     return running_.size() == streams_ && std::ranges::all_of(calls_, [](auto const& c) { return c.second.is_stream; });
 }
 
 void call_router::stop() {
     is_stopped_ = true;
+    next_beat_->cancel();
     fail_waiting(node_errc::stopped);
     while (!calls_.empty()) finish(calls_.begin()->first, node_errc::unknown_outcome, "this node has stopped");
     streams_ = 0;
@@ -233,13 +361,13 @@ void call_router::stop() {
 // ---- the calls that run here
 
 /// Null if neither the program nor dunlin offers it.
-shard_code call_router::code_for(shard_keeper const& keeper, std::string const& function, call_name name,
-                                 any_io_executor const& executor) {
-    auto const find_in = [&](offers const& all) -> shard_code {
-        if (auto const it = all.functions.find(function); it != all.functions.end()) return it->second;
+ticket_code call_router::code_for(shard_keeper const& keeper, std::string const& function, call_name name,
+                                  any_io_executor const& executor) {
+    auto const find_in = [&](offers const& all) -> ticket_code {
+        if (auto const it = all.functions.find(function); it != all.functions.end()) return it->second.code;
         auto const it = all.streams.find(function);
         if (it == all.streams.end()) return nullptr;
-        return [code = it->second, to = sink_for(name, executor)](space in, std::string arguments) {
+        return [code = it->second, to = sink_for(name, executor)](space in, std::string arguments, auto const&) {
             return run_stream(code, std::move(in), std::move(arguments), to);
         };
     };
@@ -249,12 +377,31 @@ shard_code call_router::code_for(shard_keeper const& keeper, std::string const& 
     return code;
 }
 
+/// The bounds of the caller's deadline on the clock of this node. Nothing if the call must not begin.
+std::optional<call_age::bounds> call_router::deadline_of(peer from, call_message const& m) {
+    constexpr std::chrono::milliseconds probe_pause{25};
+    if (from == here) {
+        auto const it = calls_.find(m.id);
+        if (it == calls_.end()) return std::nullopt;
+        return call_age::bounds{it->second.deadline, it->second.deadline};
+    }
+    notice_pause();
+    auto const& l = links_.at(from);
+    std::chrono::milliseconds const span(m.deadline_ms);
+    if (auto const sent = l.age.sent(m.since_probe, awake_at_); sent && awake_at_ < sent->earliest + span)
+        return call_age::bounds{sent->earliest + span, sent->latest + span};
+    if (awake_at_ - l.probe_sent >= probe_pause) probe(from); // a slow probe makes calls look old
+    return std::nullopt;
+}
+
 void call_router::run(peer from, call_message m) {
     constexpr std::size_t calls_max = 10'000, streams_max = 100'000;
     auto const refuse = [&](std::string why) { send(from, {call_message::not_here, m.id, std::move(why)}); };
     call_name const name{from, m.id};
     auto* const keeper = is_stopped_ ? nullptr : host_.keeper(m.sharded);
     if (!keeper || running_.contains(name)) return refuse({});
+    auto const deadline = deadline_of(from, m);
+    if (!deadline) return refuse("the call has reached a holder too late");
     auto const executor = keeper->executor_of(m.shard);
     auto code = code_for(*keeper, m.function, name, executor);
     if (!code) return refuse("a holder has no function '" + printable(m.function) + "'");
@@ -264,24 +411,26 @@ void call_router::run(peer from, call_message m) {
     if (!shard) return refuse({});
 
     auto const signal = std::make_shared<stop_signal>(shard->executor());
-    auto& c =
-        running_[name] = {signal, shard->executor(), node_.seams().clock.make_timer(node_.executor()), keeper, m.shard};
-    c.deadline->expires_after(std::chrono::milliseconds(m.deadline_ms), [&c] { interrupt(c); });
-    auto ended = [signal, name, weak = weak_from_this(), to = node_.executor()](std::exception_ptr const& thrown,
-                                                                                std::string result) {
-        boost::asio::dispatch(to, [weak, name, outcome = outcome_of(thrown, std::move(result))]() mutable {
-            if (auto const self = weak.lock()) self->end(name, std::move(outcome));
+    auto const result_max = from == here || m.since_probe ? result_max_of(m) : call_message::payload_max;
+    auto const ticket = std::make_shared<call_ticket>(deadline->earliest, result_max);
+    auto& c = running_[name] = {signal, shard->executor(), node_.seams().clock.make_timer(node_.executor()),
+                                keeper, m.shard,           ticket};
+    c.deadline->expires_after(std::max(deadline->latest - now(), std::chrono::nanoseconds(0)), [&c] { interrupt(c); });
+    // The functions of dunlin itself report their changes in their results.
+    auto report = [name, weak = weak_from_this(), to = node_.executor(), calls = last_id_,
+                   is_own = is_of_dunlin(m)](call_message outcome, bool has_changed) {
+        boost::asio::dispatch(to, [=, outcome = std::move(outcome)]() mutable {
+            auto const self = weak.lock();
+            if (!self) return;
+            bool const may_have_effect = !is_own && (has_changed || self->last_id_ != calls);
+            if (may_have_effect && invites_repeat(outcome.error)) wrap_error(outcome);
+            self->end(name, std::move(outcome));
         });
     };
     // The message came inside of an event of the roster's space, where no object may be changed.
-    auto work = [code = std::move(code), in = *shard, arguments = std::move(m.payload)]() mutable {
-        return code(in, std::move(arguments));
-    };
     boost::asio::post(c.executor,
-                      [on = c.executor, signal, work = std::move(work), ended = std::move(ended)]() mutable {
-                          boost::asio::co_spawn(on, std::move(work),
-                                                boost::asio::bind_cancellation_slot(signal->slot(), std::move(ended)));
-                      });
+                      [call = queued_call{std::move(code), *shard, std::move(m.payload), ticket, signal},
+                       report = std::move(report)]() mutable { spawn_call(std::move(call), std::move(report)); });
 }
 
 void call_router::end(call_name name, call_message outcome) {
@@ -289,13 +438,32 @@ void call_router::end(call_name name, call_message outcome) {
     if (!was) return;
     was.mapped().keeper ? was.mapped().keeper->end_call(was.mapped().shard) : void(--streams_);
     outcome.id = name.second;
-    name.first == here ? take(here, std::move(outcome)) : send(name.first, std::move(outcome));
+    if (outcome.error && was.mapped().is_cancelled) outcome.error = node_errc::unknown_outcome;
+    name.first == here ? take(here, std::move(outcome))
+                       : send_result(name.first, *was.mapped().ticket, std::move(outcome));
+}
+
+void call_router::send_result(peer to, call_ticket const& ticket, call_message m) {
+    auto const l = links_.find(to);
+    if (l == links_.end()) return to == here ? send(to, std::move(m)) : void();
+    bool const takes_pieces = ticket.result_max() > call_message::payload_max;
+    if (!takes_pieces || !result_queue::is_large(m)) return send(to, std::move(m));
+    auto const id = m.id;
+    if (l->second.results.add(std::move(m))) return send_pieces(to);
+    send(to, {.kind = call_message::failed,
+              .id = id,
+              .payload = "1 GiB of results wait for this node, so this one was dropped",
+              .error = node_errc::unknown_outcome});
+    take_wish(to, {call_message::cancel, id}); // it may be a stream
+}
+
+void call_router::send_pieces(peer to) {
+    while (auto m = links_.at(to).results.next()) send(to, std::move(*m));
 }
 
 /// The waiting coroutine is always resumed, so that it ends on its own executor.
 sink call_router::sink_for(call_name name, any_io_executor const& executor) {
     return [weak = weak_from_this(), name, executor, to = node_.executor()](std::string bytes) {
-        if (bytes.size() > call_message::payload_max) throw_bad_call("a result has more than 1 MiB");
         call_start<nothing> begin = [=, bytes = std::move(bytes)](auto who) mutable {
             auto const h = std::make_shared<any_handler_of<nothing>::type>(handler_of(std::move(who)));
             resumer resume = [h](boost::system::error_code ec) { std::move (*h)(ec); };
@@ -312,6 +480,10 @@ sink call_router::sink_for(call_name name, any_io_executor const& executor) {
 
 void call_router::send_part(call_name name, std::string bytes, resumer resume) {
     auto& c = running_.at(name);
+    if (bytes.size() > c.ticket->result_max()) {
+        auto const why = reworded(node_errc::bad_call, result_is_too_large(*c.ticket));
+        return boost::asio::post(c.executor, [resume = std::move(resume), why] { resume(why); });
+    }
     c.resume = std::move(resume);
     if (auto* const keeper = std::exchange(c.keeper, nullptr)) {
         ++streams_;
@@ -319,10 +491,12 @@ void call_router::send_part(call_name name, std::string bytes, resumer resume) {
         keeper->end_call(c.shard);
     }
     if (name.first != here && !links_.contains(name.first)) return interrupt(c);
-    send(name.first, {call_message::part, name.second, std::move(bytes)});
+    send_result(name.first, *c.ticket, {call_message::part, name.second, std::move(bytes)});
 }
 
 void call_router::interrupt(running_call& c) {
+    c.ticket->expire();
+    c.is_cancelled = true;
     boost::asio::post(c.executor, [signal = c.signal, resume = std::exchange(c.resume, nullptr)] {
         signal->emit(boost::asio::cancellation_type::terminal);
         if (resume) resume(boost::asio::error::operation_aborted);

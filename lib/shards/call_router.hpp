@@ -2,13 +2,16 @@
 //
 // A call is sent again only after the answer `not_here`, so its function runs at most once. If the link ends, the peer
 // is suspected, or the deadline passes while a node has the call, its outcome is unknown.
+// A holder answers `not_here` to a call that its caller may have given up (call_age.hpp). If the caller still waits, it
+// sends the call again, so a wrong doubt only costs time.
 // A stream is a call until its first result. From then on it has no deadline, and does not keep its shard here.
 // Bounds   100,000 calls and streams of this node may be open, with 2 MiB of arguments for each peer. 10,000 calls and
 //          100,000 streams may run here.
 // Threads  Used only on the executor of the node. A function runs on the executor of its shard.
 #pragma once
 #include "../../net/system/stop_signal.hpp"
-#include "call_message.hpp"
+#include "call_age.hpp"
+#include "result_queue.hpp"
 #include "shard_keeper.hpp"
 
 namespace dunlin::sharding {
@@ -24,7 +27,7 @@ public:
         std::function<void()> reach_has_changed;
     };
 
-    call_router(node_body& node, host h) : node_(node), host_(std::move(h)) {}
+    call_router(node_body& node, host h);
 
     /// `request` has the names, the shard, the arguments and the deadline. Returns the id of the call.
     std::uint64_t begin(call_message request, handler done);
@@ -53,7 +56,10 @@ private:
     struct link {
         node_id node;
         bool answers = false, is_suspected = false;
-        std::size_t bytes = 0; // of the open calls
+        std::size_t bytes = 0;                                   // of the open calls
+        call_age age{};                                          // of the peer's calls
+        std::chrono::nanoseconds probe_sent{}, probe_answered{}; // when this node last did that
+        result_queue results{};
     };
     struct open_call {
         call_message request;
@@ -64,6 +70,7 @@ private:
         std::set<peer> refused{};
         std::string reason{}; // of the last refusal
         bool is_stream = false;
+        std::string pieces{}; // of the next result
     };
     using call_name = std::pair<peer, std::uint64_t>;
     using resumer = std::function<void(boost::system::error_code)>;
@@ -73,6 +80,8 @@ private:
         std::unique_ptr<timer> deadline;
         shard_keeper* keeper = nullptr; // null once it is a stream
         std::uint32_t shard = 0;
+        std::shared_ptr<call_ticket> ticket;
+        bool is_cancelled = false;
         resumer resume{}; // of a stream that waits for `more`; call it on `executor`
     };
 
@@ -86,8 +95,21 @@ private:
     std::size_t streams_ = 0; // among those that run
     std::uint64_t last_id_ = 0;
     bool is_stopped_ = false;
+    std::unique_ptr<timer> next_beat_; // runs while there are links
+    std::chrono::nanoseconds awake_at_{};
+    std::chrono::milliseconds awake_at_wall_{};
 
     std::chrono::nanoseconds now() const;
+    void beat();
+    void notice_pause();
+    void drop_queued(peer p);
+    void probe(peer p);
+    void take_probe(peer from, call_message const& m);
+    void take_answer(peer from, call_message m);
+    void take_wish(peer from, call_message const& m);
+    std::optional<call_age::bounds> deadline_of(peer from, call_message const& m);
+    void send_result(peer to, call_ticket const& ticket, call_message m);
+    void send_pieces(peer to);
     void route(std::uint64_t id);
     void hand_over(open_call& c, peer to);
     void take_back(open_call& c);
@@ -97,8 +119,8 @@ private:
     void send(peer to, call_message m);
     void take(peer from, call_message m);
     void run(peer from, call_message m);
-    shard_code code_for(shard_keeper const& keeper, std::string const& function, call_name name,
-                        any_io_executor const& executor);
+    ticket_code code_for(shard_keeper const& keeper, std::string const& function, call_name name,
+                         any_io_executor const& executor);
     sink sink_for(call_name name, any_io_executor const& executor);
     void send_part(call_name name, std::string bytes, resumer resume);
     void end(call_name name, call_message outcome);

@@ -1,6 +1,7 @@
 """Sharded spaces: each node holds only a share of the objects, and calls travel to the data (docs/sharding.md)."""
 
 import copy
+import functools
 import inspect
 import typing
 from collections.abc import Callable, Coroutine, Sequence
@@ -32,8 +33,26 @@ def _decoded(codecs: Sequence[Codec], data: bytes) -> list[Any]:
     while reader.has_more():
         found.append((reader.letter(), reader.cut("y")))
     if [kind for kind, _ in found] != [codec.kind for codec in codecs]:
-        raise error("bad_call", "the function has other types at another node; declare it the same everywhere")
+        raise error(
+            "bad_call",
+            "the function has other types at another node; declare it the same everywhere. "
+            "If only the type of the result differs, the function has run",
+        )
     return [codec.decode(value, kind) for codec, (kind, value) in zip(codecs, found, strict=True)]
+
+
+def _unless_late(function: Callable[..., Any]) -> Callable[..., Any]:
+    """A call may have waited for a thread or for the loop, and its cancellation comes too late to stop the start."""
+
+    def plain(may_begin: Callable[[], bool], *arguments: object) -> Any:
+        if not may_begin():
+            raise error("timed_out", "the call was dropped, because its caller may have given it up")
+        return function(*arguments)
+
+    async def coroutine(may_begin: Callable[[], bool], *arguments: object) -> Any:
+        return await plain(may_begin, *arguments)
+
+    return functools.wraps(function)(coroutine if inspect.iscoroutinefunction(function) else plain)
 
 
 class ShardFunction(Generic[P, R]):
@@ -55,8 +74,8 @@ class ShardFunction(Generic[P, R]):
         self._arguments = [codec_of(hints[one.name]) for one in parameters]
         self._result = [] if hints["return"] is type(None) else [codec_of(hints["return"])]
         handler = Handler(
-            function,
-            lambda sent: (Space(sent[0]), *_decoded(self._arguments, sent[1])),
+            _unless_late(function),
+            lambda sent: (sent[2], Space(sent[0]), *_decoded(self._arguments, sent[1])),
             lambda result: _encoded(self._result, [result] if self._result else []),
         )
 

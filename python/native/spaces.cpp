@@ -2,6 +2,8 @@
 #include "bindings.hpp"
 #include "values.hpp"
 #include <boost/asio/co_spawn.hpp>
+#include <dunlin/lib/shards/offers.hpp>
+#include <dunlin/net/system.hpp>
 
 namespace dunlin::python {
 
@@ -118,6 +120,7 @@ auto rows_for_python(char kind) {
     return [kind](std::optional<index_page> page) -> for_python {
         if (!page) return later();
         return [kind, page = std::move(*page)] {
+            if (!page.exact) throw boost::system::system_error(node_errc::object_unknown);
             nb::list rows;
             for (auto const& row : page.rows) rows.append(nb::make_tuple(row.key, from_value({kind, row.value})));
             return nb::make_tuple(rows, page.first, page.total);
@@ -190,12 +193,15 @@ template <class Make, class Convert> operation awaiting(any_sharded const& s, Ma
 }
 
 void offer_function(any_sharded const& s, std::string const& name, mailbox const& box, std::uint64_t handler) {
-    auto code = [&e = s.its_engine(), node = std::weak_ptr(s.node()), box, handler](space here, std::string bytes) {
+    auto code = [&e = s.its_engine(), node = std::weak_ptr(s.node()), box,
+                 handler](space here, std::string bytes, std::shared_ptr<sharding::call_ticket> const& ticket) {
+        auto const may_begin = [ticket] { return ticket->may_begin(machine_clock().steady_now()); };
         any_space const in(e, node.lock(), dynamic_objects(std::move(here)));
-        return request::ask(e, box, handler,
-                            [in, rest = later_bytes(std::move(bytes))] { return nb::make_tuple(later(in)(), rest()); });
+        return request::ask(e, box, handler, [in, may_begin, rest = later_bytes(std::move(bytes))] {
+            return nb::make_tuple(later(in)(), rest(), nb::cpp_function(may_begin));
+        });
     };
-    s.read([&](sharded const& all) { all.function_of_bytes(name, code); });
+    s.read([&](sharded const& all) { sharding::offer_with_ticket(all.address(), name, code); });
 }
 
 void bind_shards(nb::module_& m) {

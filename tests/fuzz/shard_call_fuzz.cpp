@@ -21,6 +21,9 @@ std::vector<std::string> fuzz_samples() {
     auto const arguments = dunlin::sharding::encoded(std::string("key"), 7, std::vector<std::string>{"a", "b"});
     return {call_message{call_message::call, 300, arguments, "devices", "report", 17, 10'000}.bytes(),
             call_message{.kind = call_message::failed, .payload = "why", .error = dunlin::node_errc::closed}.bytes(),
+            call_message{.kind = call_message::call, .since_probe = std::chrono::seconds(3)}.bytes(),
+            call_message{call_message::piece, 5, arguments}.bytes(),
             call_message{call_message::done, 5, arguments}.bytes(),
-            call_message{call_message::part, 5, arguments}.bytes(), call_message().bytes()};
+            call_message{call_message::part, 5, arguments}.bytes(),
+            call_message().bytes()};
 }

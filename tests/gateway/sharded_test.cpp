@@ -1,6 +1,7 @@
 // Sharded spaces over HTTP, at a node that holds no shard (docs/sharding.md).
 #include "watcher.hpp"
 #include <boost/json/serialize.hpp>
+#include <future>
 
 namespace gateway_sharded {
 using namespace gateway_test;
@@ -8,8 +9,9 @@ using namespace gateway_test;
 struct lamp {
     dunlin::indexed<dunlin::counter> uses;
     dunlin::text log;
+    dunlin::map<std::string, dunlin::latest<std::string>> notes;
 };
-DUNLIN_OBJECT(lamp, uses, log)
+DUNLIN_OBJECT(lamp, uses, log, notes)
 
 constexpr char add_one[] = R"({"op":"add","path":"/uses","value":1})";
 
@@ -81,6 +83,34 @@ TEST(gateway_sharded, reads_changes_and_erases_an_object_at_its_holder) {
     EXPECT_EQ(g.patch("/v1/home/lamp/a", std::string(1 << 20, ' ')).status(), 413);
     EXPECT_EQ(c.holder.get("/v1/home%230").status(), 404);
     EXPECT_FALSE(c.holder.get("/v1").has("#"));
+}
+
+TEST(gateway_sharded, changes_reads_lists_and_watches_an_object_that_is_larger_than_a_message) {
+    two_nodes c;
+    std::string const part(600'000, 'x');
+    for (int k = 0; k < 2; ++k) {
+        auto const change = R"({"op":"set","path":"/notes/)" + std::to_string(k) + R"(","value":")" + part + R"("})";
+        EXPECT_EQ(c.front.patch("/v1/home/lamp/a", change).status(), 200);
+    }
+    for (std::string const target : {"/a", "?objects", "?order=uses&objects"})
+        EXPECT_GT(c.front.get("/v1/home/lamp" + target).body().size(), 2 * part.size()) << target;
+    watcher w(c.front);
+    w.send(R"({"watch":"/v1/home/lamp/a"})");
+    EXPECT_GT(w.read().size(), 2 * part.size());
+}
+
+TEST(gateway_sharded, says_that_a_change_was_made_if_the_node_stops_before_it_is_confirmed) {
+    running g;
+    auto const stop = [&]() -> dunlin::awaitable<void> { co_await g.node().stop(); };
+    std::string const change = R"({"op":"set","path":"/title","value":"changed"})";
+    auto asking =
+        std::async(std::launch::async, [&] { return g.patch("/v1/main/page/home?copies=2&deadline=60000", change); });
+    while (!g.get("/v1/main/page/home").has("changed")) std::this_thread::yield();
+    g.run(stop());
+    auto const a = asking.get();
+    EXPECT_EQ(a.status(), 504);
+    EXPECT_TRUE(a.has("the change was made")) << a.text;
+    EXPECT_EQ(g.patch("/v1/main/page/home", change).status(), 503);
 }
 
 TEST(gateway_sharded, lists_orders_and_describes_all_shards) {

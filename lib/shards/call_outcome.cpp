@@ -1,0 +1,39 @@
+#include "call_outcome.hpp"
+#include "../../net/explain.hpp"
+#include "../error.hpp"
+
+namespace dunlin::sharding {
+
+call_message failure_of(std::exception_ptr const& thrown) {
+    constexpr std::size_t text_max = 1000;
+    call_message m{call_message::failed};
+    m.error = node_errc::call_failed;
+    try {
+        std::rethrow_exception(thrown);
+    } catch (boost::system::system_error const& e) {
+        m.error = call_message::read(call_message{.kind = m.kind, .error = e.code()}.bytes())->error;
+        m.payload = subject_of(e);
+        if (e.code().message() != m.error.message()) m.payload += (m.payload.empty() ? "" : ": ") + e.code().message();
+    } catch (std::exception const& e) { m.payload = e.what(); } catch (...) {
+        m.payload = "no std::exception";
+    }
+    m.payload.resize(std::min(m.payload.size(), text_max));
+    if (says_not_run(m.error)) wrap_error(m);
+    return m;
+}
+
+bool says_not_run(boost::system::error_code ec) { return ec == node_errc::no_holder || ec == node_errc::shard_busy; }
+
+bool invites_repeat(boost::system::error_code ec) {
+    return ec == node_errc::overloaded || ec == node_errc::memory_full || ec == node_errc::object_unknown ||
+           ec == node_errc::no_majority;
+}
+
+void wrap_error(call_message& failure) {
+    auto const text = failure.error.message();
+    auto const subject = failure.payload.empty() ? "" : " (" + failure.payload + ")";
+    failure.payload = "one of its steps has failed with " + text.substr(0, text.find(':')) + subject;
+    failure.error = node_errc::call_failed;
+}
+
+} // namespace dunlin::sharding
