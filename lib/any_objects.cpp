@@ -2,6 +2,7 @@
 #include "../net/explain.hpp"
 #include "call/any_waiter.hpp"
 #include "node/node_body.hpp"
+#include "schema/declared_value.hpp"
 #include "space/listing.hpp"
 #include <boost/asio/post.hpp>
 #include <set>
@@ -58,7 +59,7 @@ void any_ref::change(operation const& one) const {
     // described the type in the schema, it must do so again when the turn is sealed.
     auto& registry = space_->types().registry;
     if (type_->described_at != registry.lines_added()) type_->described = false;
-    dunlin::apply(o.fields(), o.value(), one, &registry.kinds());
+    apply_as_declared(o.fields(), o.value(), one, &registry.kinds());
 }
 
 void any_ref::erase() const {

@@ -1,12 +1,17 @@
 #include "dynamic_type.hpp"
+#include "../crdt/bytes/value_list.hpp"
+#include "../crdt/bytes/value_struct.hpp"
 #include "../crdt/json/parse_json.hpp"
 #include "../crdt/latest.hpp"
 #include "../crdt/list.hpp"
 #include "../crdt/map.hpp"
+#include "../crdt/type/applying.hpp"
 #include "../crdt/type/shown_value.hpp"
 #include "../net/explain.hpp"
 #include "error.hpp"
+#include "schema/declared_value.hpp"
 #include <boost/json/value.hpp>
+#include <deque>
 #include <mutex>
 #include <set>
 
@@ -14,6 +19,8 @@ namespace dunlin {
 
 namespace {
 constexpr std::size_t declared_name_max = 250;
+
+using values_by_member = std::map<std::string, declared_value>;
 
 /// Owns all forms. It is never destroyed, because objects may outlive static variables.
 class form_store {
@@ -24,6 +31,8 @@ public:
     }
 
     std::mutex mutex;
+    std::map<type_ops const*, field_form const*> structs;
+    std::map<field_form const*, values_by_member> values; // of structs
 
     /// `identity` is the same only for equal forms. `make` fills in the operations.
     template <class Make> field_form const& find(std::string const& identity, Make make) {
@@ -94,11 +103,14 @@ public:
             fail("its type is too long");
         return {form, is_indexed};
     }
+    /// The values that the field holds, perhaps in maps and lists.
+    declared_value const& held() const { return held_; }
 
 private:
     std::string_view rest_;
     std::vector<dynamic_type> const& structs_;
     std::string const where_;
+    declared_value held_;
     form_store& store_ = form_store::one();
 
     [[noreturn]] void fail(std::string const& problem) const { throw_bad_struct(where_ + ": " + problem); }
@@ -116,11 +128,60 @@ private:
         rest_.remove_prefix(found.size());
         return found;
     }
-    std::string value() {
-        auto name = word();
-        if (!value_letter(name))
-            fail("'" + printable(name) + "' is no value; use int, unsigned, bool, double, string, bytes or time");
-        return name;
+    declared_value value(unsigned depth = 0) {
+        if (depth == depth_max) fail("its type is nested too deeply");
+        declared_value v{word()};
+        v.kind = value_letter(v.name);
+        if (!v.kind)
+            fail("'" + printable(v.name) + "' is no value; use int, unsigned, bool, double, string, bytes or time");
+        v.has_times = v.name == "time";
+        if (v.name != "variant" && v.name != "vector") v.inner = v.kind;
+        if ((v.inner && v.kind != 'v') || !take('<')) return v;
+        v.kind == 'v' ? read_struct(v, depth) : read_wrapped(v, depth);
+        expect('>');
+        return v;
+    }
+    static void put_sample(encoder& out, declared_value const& v) {
+        if (v.kind == 'i') return out.i(0);
+        if (v.kind == 'd') return out.u64(0);
+        if (v.kind == 'u' || v.kind == 'b') return out.u8(0);
+        put_value(out, v.kind, v.sample);
+    }
+    /// The inside of variant<int> or vector<int>.
+    void read_wrapped(declared_value& v, unsigned depth) {
+        auto const inside = value(depth + 1);
+        encoder out;
+        if (v.kind == 'y') {
+            open_list(out, inside.kind);
+        } else {
+            out.u(1);
+            out.u8(std::uint8_t(inside.kind));
+        }
+        put_sample(out, inside);
+        v = {v.name, v.kind, inside.kind, inside.has_times, out.take()};
+    }
+    /// The inside of struct<x int, y int>.
+    void read_struct(declared_value& v, unsigned depth) {
+        std::deque<std::string> names;
+        named_bytes members;
+        do {
+            auto const& name = names.emplace_back(word());
+            auto const member = value(depth + 1);
+            encoder out;
+            out.bytes(name);
+            out.bytes({&member.kind, 1});
+            put_sample(out, member);
+            members.emplace_back(name, out.take());
+        } while (take(','));
+        encoder all;
+        put_members(all, members);
+        v.sample = all.take();
+    }
+    bool is_at_value() {
+        auto const from = rest_;
+        bool const is_value = value_letter(word());
+        rest_ = from;
+        return is_value;
     }
 
     field_form const& simple(std::string const& name, std::string const& kind) {
@@ -129,13 +190,15 @@ private:
             return field_form{name, ops, kind.size() > 1 ? kind[1] : shown_kind(*ops)};
         });
     }
-    field_form const& a_register(std::string const& view, char letter, std::string const& of) {
-        if (letter != 'R' && (of == "struct" || of == "variant" || of == "vector")) fail("a " + of + " has no order");
-        auto const name = view + "<" + of + ">";
+    field_form const& a_register(std::string const& view, char letter, declared_value const& of) {
+        if (letter != 'R' && (of.kind == 'v' || of.kind == 'a' || of.name == "vector"))
+            fail("a " + of.name + " has no order");
+        auto const name = view + "<" + of.name + ">";
+        held_ = of;
         return store_.find(name, [&] {
-            auto access = latest<raw_value>::access(value_letter(of));
+            auto access = latest<raw_value>::access(of.kind);
             access.is_declared = false;
-            access.is_time = of == "time";
+            access.is_time = of.name == "time";
             return field_form{name, store_.keep(make_register_ops(access, register_view(letter))), access.kind};
         });
     }
@@ -144,7 +207,8 @@ private:
         auto const policy = take(',') ? word() : "add_wins";
         auto const letter = letter_of(policy, {{"add_wins", 'S'}, {"grow_only", 'G'}, {"remove_wins", 'W'}});
         if (!letter) fail("'" + printable(policy) + "' is no policy; use add_wins, remove_wins or grow_only");
-        return simple("set<" + of + (letter == 'S' ? "" : ", " + policy) + ">", {letter, value_letter(of)});
+        held_ = of;
+        return simple("set<" + of.name + (letter == 'S' ? "" : ", " + policy) + ">", {letter, of.kind});
     }
     field_form const& element(unsigned depth) {
         auto const& child = field(depth + 1);
@@ -153,9 +217,11 @@ private:
         return child;
     }
     field_form const& a_list(unsigned depth) {
-        auto const from = rest_;
-        if (auto const of = word(); value_letter(of)) return simple("list<" + of + ">", {'L', value_letter(of)});
-        rest_ = from;
+        if (is_at_value()) {
+            auto const of = value();
+            held_ = of;
+            return simple("list<" + of.name + ">", {'L', of.kind});
+        }
         auto const& child = element(depth);
         return store_.find("list " + identity_of(child), [&] {
             return field_form{"list<" + child.name + ">", store_.keep(make_list_ops(0, child.ops)), 0, &child};
@@ -165,19 +231,23 @@ private:
         auto const key = value();
         expect(',');
         auto const& child = element(depth);
-        return store_.find("map " + key + " " + identity_of(child), [&] {
-            auto const kind = value_letter(key);
-            return field_form{"map<" + key + ", " + child.name + ">", store_.keep(make_map_ops(kind, *child.ops)), kind,
-                              &child};
+        return store_.find("map " + key.name + " " + identity_of(child), [&] {
+            auto const kind = key.kind;
+            return field_form{"map<" + key.name + ", " + child.name + ">", store_.keep(make_map_ops(kind, *child.ops)),
+                              kind, &child};
         });
     }
 
     field_form const& field(unsigned depth) {
         if (depth == depth_max) fail("its type is nested too deeply");
+        auto const from = rest_;
         auto const name = word();
         if (auto const known = std::ranges::find(structs_, name, &dynamic_type::name); known != structs_.end())
             return known->form();
-        if (value_letter(name)) return a_register("latest", 'R', name);
+        if (value_letter(name)) {
+            rest_ = from;
+            return a_register("latest", 'R', value());
+        }
         if (auto const letter = letter_of(
                 name,
                 {{"counter", 'C'}, {"bounded_counter", 'B'}, {"flag", 'F'}, {"disable_wins_flag", 'D'}, {"text", 'A'}}))
@@ -207,7 +277,7 @@ unsigned depth_of(field_form const& form) {
 
 /// As in a C++ struct, the members of a nested struct become members of the outer one.
 std::vector<field_form::member> read_members(std::string const& type, std::vector<field_declaration> const& fields,
-                                             std::vector<dynamic_type> const& structs) {
+                                             std::vector<dynamic_type> const& structs, values_by_member& values) {
     constexpr std::size_t members_max = 1023;
     std::vector<field_form::member> all;
     std::set<std::string> names;
@@ -223,7 +293,10 @@ std::vector<field_form::member> read_members(std::string const& type, std::vecto
             all.push_back({std::move(name), offset, &form, is_indexed});
             offset += (form.ops->size() + 7) / 8 * 8;
         };
-        auto const [form, is_indexed] = form_reader(f.type, structs, where).read();
+        form_reader reader(f.type, structs, where);
+        auto const [form, is_indexed] = reader.read();
+        if (form.members.empty()) values[f.name] = reader.held();
+        for (auto const& m : form.members) values[f.name + "." + m.name] = form_store::one().values[&form][m.name];
         if (form.members.empty()) add(f.name, form, is_indexed);
         for (auto const& m : form.members) add(f.name + "." + m.name, *m.form, m.is_indexed);
         if (has_member(all, "B") && has_member(all, "Ei"))
@@ -232,7 +305,39 @@ std::vector<field_form::member> read_members(std::string const& type, std::vecto
     }
     return all;
 }
+
+/// Follows the path of an operation. With `to_leaf`, it goes on through all maps and lists.
+std::optional<declared_value> declared_at(type_ops const& type, std::vector<std::string> const& path, bool to_leaf) {
+    auto& store = form_store::one();
+    std::lock_guard const lock(store.mutex);
+    if (!store.structs.contains(&type)) return std::nullopt;
+    auto const* form = store.structs[&type];
+    std::string name;
+    std::optional<declared_value> found;
+    for (auto const& step : path) {
+        name += (name.empty() ? "" : ".") + step;
+        auto const member = std::ranges::find(form->members, name, &field_form::member::name);
+        if (!form->child && member == form->members.end()) continue;
+        if (!form->child) found = store.values[form][name];
+        form = form->child ? form->child : member->form;
+        name.clear();
+    }
+    return to_leaf || !form->child ? found : std::nullopt;
+}
 } // namespace
+
+std::optional<declared_value> declared_value_of(type_ops const& type, std::string const& member) {
+    return declared_at(type, {member}, true);
+}
+
+void apply_as_declared(type_ops const& type, void* value, operation const& what, kind_registry const* kinds) {
+    applying a(what, value, kinds);
+    a.declared_sample = [&] {
+        auto const declared = declared_at(type, what.path, false);
+        return declared ? declared->sample : std::string();
+    };
+    type.apply(a);
+}
 
 field_form::member const& field_form::at(std::string_view member_name) const {
     auto const found = std::ranges::find(members, member_name, &member::name);
@@ -251,7 +356,8 @@ dynamic_type::dynamic_type(std::string const& name, std::vector<field_declaratio
     if (fields.empty()) throw_bad_struct("the type '" + printable(name) + "' has no fields");
     auto& store = form_store::one();
     std::lock_guard const lock(store.mutex);
-    auto members = read_members(name, fields, structs);
+    values_by_member values;
+    auto members = read_members(name, fields, structs, values);
     encoder identity;
     identity.raw("{" + name + "}");
     for (auto const& m : members) identity.bytes(m.name + (m.is_indexed ? "+" : "-") + identity_of(*m.form));
@@ -264,6 +370,10 @@ dynamic_type::dynamic_type(std::string const& name, std::vector<field_declaratio
             store.keep(std::make_unique<struct_ops>(name, size, nullptr, nullptr, std::move(parts)));
         return field_form{name, ops, 0, nullptr, std::move(members)};
     });
+    store.structs[form_->ops] = form_;
+    // Declarations that differ only inside of a value are the same type. Then nobody knows which of them is meant.
+    for (auto const& [member, value] : values)
+        if (auto& known = store.values[form_].try_emplace(member, value).first->second; known != value) known = {};
 }
 
 std::vector<dynamic_type> read_types(std::string_view json) {

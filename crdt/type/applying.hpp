@@ -45,6 +45,8 @@ class applying {
 
 public:
     kind_registry const* const kinds; // the types of undeclared fields; null if there are no such fields
+    /// May return a sample of the value at the end of the path, if that has no C++ type (value_hint::like).
+    std::function<std::string()> declared_sample;
 
     applying(operation const& what, void* value, kind_registry const* k)
         : what_(what), reach_([value] { return value; }), kinds(k) {}

@@ -109,6 +109,10 @@ void apply(type_ops const& type, void* value, operation const& what, kind_regist
 
 // ---- applying
 
+static bool has_members(boost::json::value const& v) {
+    return v.is_object() || (v.is_array() && std::ranges::any_of(v.get_array(), has_members));
+}
+
 std::string applying::place(std::size_t names) const { return shown(path_text(std::span(what_.path).first(names))); }
 
 void applying::fail(std::string const& problem) const { refuse(place(what_.path.size()) + ": " + problem); }
@@ -136,7 +140,12 @@ bool applying::yes_or_no() const { return value('b')[0] != 0; }
 
 std::string applying::value(char kind, boost::json::value const& from, value_hint const& of) const {
     std::string problem;
-    auto bytes = value_from_json(kind, from, of, problem);
+    bool const needs_sample = (kind == 'a' || kind == 'v' || kind == 'y') && !of.holds && declared_sample;
+    value_hint const declared{needs_sample ? declared_sample() : std::string()};
+    auto bytes = value_from_json(kind, from, declared.like.empty() ? of : declared, problem);
+    // Another version of the program may have other members in its struct.
+    if (std::string ignored; !bytes && !declared.like.empty() && has_members(from))
+        bytes = value_from_json(kind, from, of, ignored);
     if (!bytes) fail(shown(what_.name) + ": " + problem);
     return std::move(*bytes);
 }

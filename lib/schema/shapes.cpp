@@ -1,6 +1,7 @@
 #include "shapes.hpp"
 #include "../../crdt/bytes/value.hpp"
 #include "../../crdt/json/json_text.hpp"
+#include "declared_value.hpp"
 #include <algorithm>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -8,6 +9,44 @@
 namespace dunlin {
 
 namespace {
+/// Finds what an optional of C++ holds, by trying values on a field that belongs to no object. A variant that takes
+/// values of several kinds gives 0.
+char kind_in_optional(type_ops const& ops) {
+    std::vector<std::max_align_t> field(ops.size() / sizeof(std::max_align_t) + 1);
+    ops.make(field.data());
+    auto const keeps = [&](boost::json::value const& tried) {
+        try {
+            apply(ops, field.data(), {{}, "set", tried});
+        } catch (boost::system::system_error const&) { return false; }
+        boost::json::value kept;
+        ops.to_json(field.data(), kept);
+        return kept.is_double() == tried.is_double();
+    };
+    std::pair<char, boost::json::value> const tries[] = {{'i', 0},
+                                                         {'d', 0.5},
+                                                         {'b', true},
+                                                         {'s', "x"},
+                                                         {'y', boost::json::array()},
+                                                         {'y', boost::json::object{{"$bytes", ""}}},
+                                                         {'v', boost::json::object()}};
+    std::string kinds;
+    for (auto const& [kind, tried] : tries) // a string takes bytes too
+        if (!kinds.ends_with(kind) && !(kind == 'y' && tried.is_object() && kinds.ends_with('s')) && keeps(tried))
+            kinds += kind;
+    ops.destroy(field.data());
+    return kinds.size() == 1 ? kinds[0] : '\0';
+}
+
+void describe_values(struct_ops const& type, struct_ops::member const& m, field_shape& shape) {
+    if (auto const declared = declared_value_of(type, m.name)) {
+        if (!declared->sample.empty() && declared->kind != 'v') shape.inner = declared->inner;
+        shape.has_times = declared->has_times && !shape.is_time;
+    } else if (m.type->kind() == "Ra") {
+        shape.inner = kind_in_optional(*m.type);
+        shape.has_times = m.type->is_time();
+    }
+}
+
 void add_shapes(kind_registry const& kinds, struct_ops const& type, struct_shapes& all) {
     auto const [it, is_new] = all.try_emplace(type.name());
     if (!is_new) return;
@@ -28,6 +67,7 @@ void add_shapes(kind_registry const& kinds, struct_ops const& type, struct_shape
         it->second.push_back({json_name(is_plain ? name : name + ":" + ops->kind()),
                               std::string(plain_kind(ops->kind())), ops->is_time() && ops->kind().ends_with('i')});
     }
+    for (std::size_t k = 0; k < declared.size(); ++k) describe_values(type, declared[k], it->second[k]);
     for (auto const& [name, ops] : fields)
         if (auto const* below = ops->nested()) add_shapes(kinds, *below, all);
 }
@@ -56,6 +96,8 @@ std::string shapes_json(struct_shapes const& all) {
             if (f.is_time) type.replace(type.rfind("int"), 3, "time");
             list.push_back(boost::json::object{
                 {"name", f.name}, {"kind", json_name(f.kind)}, {"type", json_name(type)}, {"time", f.is_time}});
+            if (f.inner) list.back().get_object()["inner"] = std::string(1, f.inner);
+            if (f.has_times) list.back().get_object()["times"] = true;
         }
     }
     return json_text(std::move(out));

@@ -8,12 +8,15 @@ struct field_shape {
     std::string name; // as operations name it
     std::string kind; // without the name of a later kind
     bool is_time = false;
+    char inner = 0;         // the kind of the value in an optional or a vector, if the program has declared it
+    bool has_times = false; // the values in an optional or a collection are times
 };
 /// By the name of the struct. The fields that the program declares come first, in its order.
 using struct_shapes = std::map<std::string, std::vector<field_shape>, std::less<>>;
 
 struct_shapes shapes_of(type_registry const& types, struct_ops const& type);
 /// {"player":[{"name":"bag","kind":"MsC","type":"map<string, counter>","time":false}]}
+/// If they are set, a field also has "inner":"i" and "times":true.
 std::string shapes_json(struct_shapes const& all);
 
 /// The kind as a C++ programmer knows it: "MsC" is "map<string, counter>".

@@ -186,7 +186,7 @@ def _form_of(hint: Any, structs: dict[str, type[Object]]) -> Form:
         codec = codec_of(UInt if "unsigned" in marks else base)
         form = ValueForm("flag" if "flag" in marks else f"{view}<{codec.name}>" if view else codec.name, codec)
     if "indexed" in marks:
-        if form.name == "vector":
+        if form.name.startswith("vector<"):
             warn(f"{hint!r}: the index finds equal tuples, but does not order them as Python does; index a str")
         form.name = f"indexed<{form.name}>"
     return form

@@ -183,7 +183,7 @@ class _Enum(Codec):
 
 class _Optional(_Compound):
     def __init__(self, of: Codec) -> None:
-        super().__init__("variant", "a")
+        super().__init__(f"variant<{of.name}>", "a")
         self.of = of
         self.structs = of.structs
 
@@ -201,7 +201,7 @@ class _Optional(_Compound):
 
 class _Tuple(_Compound):
     def __init__(self, of: Codec) -> None:
-        super().__init__("vector", "y")
+        super().__init__(f"vector<{of.name}>", "y")
         self.of = of
         self.head = b"\xff[\xff]" + of.kind.encode()
         self.structs = of.structs
@@ -232,6 +232,8 @@ class _Struct(_Compound):
         fields = sorted((f for f in dataclasses.fields(of) if f.init), key=lambda f: f.name.encode())
         self.of = of
         self.members = {f.name: codec_of(hints[f.name], (*outer, of)) for f in fields}
+        if self.members:
+            self.name += "<" + ", ".join(f"{name} {codec.name}" for name, codec in self.members.items()) + ">"
         self.needed = [f.name for f in fields if f.default is f.default_factory is dataclasses.MISSING]
         self.structs = [of, *(inner for codec in self.members.values() for inner in codec.structs)]
         self._heads = {name: _STRING.framed(name) + _STRING.framed(codec.kind) for name, codec in self.members.items()}
