@@ -1,9 +1,12 @@
 #include "tool_import.hpp"
+#include "../../crdt/bytes/digits.hpp"
 #include "../../crdt/json/json_text.hpp"
 #include "../../crdt/json/parse_json.hpp"
 #include "../../net/explain.hpp"
+#include "../schema/declared_value.hpp"
 #include "../schema/filling.hpp"
 #include "../space/space_body.hpp"
+#include "row_pieces.hpp"
 #include "tool_objects.hpp"
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -60,22 +63,52 @@ class importer : public std::enable_shared_from_this<importer> {
             {false, json_text(boost::json::object{{"created", created_}, {"skipped", skipped_}, {"empty", empty_}})});
     }
 
+    using trial_object = std::unique_ptr<object, void (*)(object*)>;
+
+    trial_object try_row(trial_host& host) {
+        trial_object trial(object::make(host, type_, key_of(next_)), object::destroy);
+        fill_row([&](operation const& one) {
+            apply_as_declared(trial->fields(), trial->value(), one, &space_.types().registry.kinds());
+        });
+        return trial;
+    }
+
+    /// A crash may keep only the first entries of a large turn. Such a part must not be skipped as if it were whole.
+    bool may_be_part_of(object& trial) const {
+        constexpr std::size_t atomic_bytes = 2 << 20; // an atomic has room for that, and the schema
+        return opened_[next_].exists() && trial.fields().weigh(trial.value()) > atomic_bytes &&
+               opened_[next_].json().size() < json_text(trial.fields(), trial.value()).size();
+    }
+
     /// Returns false after it has answered.
     bool check_row() {
-        constexpr std::size_t key_max = 512, object_max = 2 << 20; // an atomic has room for that, and the schema
+        constexpr std::size_t key_max = 512;
         auto const key = key_of(next_);
         if (key.empty() || key.size() > key_max) return refuse_row("a key has 1 to 512 bytes"), false;
         trial_host host(space_);
-        std::unique_ptr<object, void (*)(object*)> const trial(object::make(host, type_, key), object::destroy);
+        trial_object trial(nullptr, object::destroy);
         try {
-            fill_row([&](operation const& one) {
-                apply(trial->fields(), trial->value(), one, &space_.types().registry.kinds());
-            });
+            trial = try_row(host);
         } catch (boost::system::system_error const& e) { return refuse_row(tool_objects::text_of(e)), false; }
-        if (trial->fields().weigh(trial->value()) > object_max)
-            return refuse_row("the object is too large for one change; split it"), false;
+        if (may_be_part_of(*trial)) {
+            refuse_row("the large object '" + key +
+                       "' exists, but has less than this row. If its node crashed during an import, erase it; "
+                       "otherwise delete the row");
+            return false;
+        }
         ++(opened_[next_].exists() ? skipped_ : trial->live() ? created_ : empty_);
         return true;
+    }
+
+    void create(any_ref const& o) {
+        auto const fill = [&] { fill_row([&](operation const& one) { o.change(one); }); };
+        try {
+            in_.space().atomic(fill);
+        } catch (boost::system::system_error const& e) {
+            if (e.code() != node_errc::turn_too_large) throw;
+            fill(); // each change has just succeeded, so this does not stop halfway
+            space_.turns().seal();
+        }
     }
 
     /// Returns false after it has answered, or if it must wait.
@@ -83,7 +116,7 @@ class importer : public std::enable_shared_from_this<importer> {
         auto const& o = opened_[next_];
         if (o.exists()) return ++skipped_, true;
         try {
-            in_.space().atomic([&] { fill_row([&](operation const& one) { o.change(one); }); });
+            create(o);
         } catch (boost::system::system_error const& e) {
             if (e.code() != node_errc::overloaded) return refuse_row(tool_objects::text_of(e)), false;
             space_.waits().for_room([self = shared_from_this()](boost::system::error_code ec) {
@@ -123,6 +156,25 @@ public:
             });
     }
 };
+
+/// Stores a piece, and leaves a row without values. Or replaces the last part by the whole row. False if it is damaged.
+bool join_pieces(boost::json::value& values) {
+    auto const* const marked = values.get_object().if_contains("");
+    if (!marked) return true;
+    auto const* const part = marked->if_array();
+    if (!part || part->size() < 2 || !part->at(0).is_string() || !part->at(1).is_int64()) return false;
+    std::string const id(part->at(0).get_string());
+    auto const at = std::size_t(part->at(1).get_int64());
+    if (part->back().is_string()) {
+        add_row_piece(id, at, from_base64(part->back().get_string()).value_or(""));
+        values.emplace_object();
+        return true;
+    }
+    auto const text = take_row_pieces(id);
+    boost::system::error_code no_json;
+    values = parse_json(text, no_json);
+    return text.size() == at && values.is_object();
+}
 } // namespace
 
 void import_rows(any_objects const& in, object_type& type, bool writes, std::string const& rows,
@@ -139,6 +191,8 @@ void import_rows(any_objects const& in, object_type& type, bool writes, std::str
     };
     if (!all.is_array() || all.get_array().size() > rows_max || !std::ranges::all_of(all.get_array(), is_row))
         return reply({true, "an import takes up to 1,000 rows, each a key and an object of at most 30 levels"});
+    for (auto& row : all.get_array())
+        if (!join_pieces(row.at(1))) return reply({true, "a part of a large row was lost on its way; try again"});
     std::make_shared<importer>(in, type, std::move(all.get_array()), std::move(reply))->begin(writes);
 }
 

@@ -6,6 +6,9 @@
 //   {"created":8,"skipped":1,"empty":1}                `empty`: the row has no value, so it makes no object
 //   {"row":3,"field":"score","problem":"..."}          the first row that is wrong, counted from 0
 //
+// An object that is too large for an atomic is written in one turn. If its JSON is too large for a message, it comes as
+// rows [key, {"":[id, at, base64]}] (row_pieces.hpp), and then [key, {"":[id, size]}] stands for the whole row.
+//
 // Threads  Used only on the executor of the space.
 #pragma once
 #include "../../net/mesh/tool.hpp"

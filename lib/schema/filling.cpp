@@ -61,6 +61,16 @@ class filler {
         }
     }
 
+    /// A text may be longer than the value of one operation.
+    void fill_text(std::string_view text) const {
+        while (!text.empty()) {
+            auto size = std::min(text.size(), value_bytes_max / 2);
+            while (size < text.size() && (std::uint8_t(text[size]) & 0xC0) == 0x80) ++size; // to the end of a character
+            make("append", boost::json::string(text.substr(0, size)));
+            text.remove_prefix(size);
+        }
+    }
+
     void fill(std::string_view kind, boost::json::value const& value) {
         // In a map, an empty optional still makes its key exist.
         bool const is_value = !value.is_null() || (kind == "Ra" && path_.size() > 1);
@@ -73,6 +83,8 @@ class filler {
         case 'F':
         case 'D':
             return value == false ? void() : make("set", value);
+        case 'A':
+            return value.is_string() && value != "" ? fill_text(value.get_string()) : make("set", value);
         case 'V':
             return fill_siblings(kind[1], value);
         case 'X':
