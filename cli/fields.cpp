@@ -9,9 +9,13 @@ dunlin::struct_shapes ask_fields(connection& node, std::string const& space, std
     auto const answer = node.json({"fields", space, type});
     for (auto const& [name, fields] : answer.as_object()) {
         auto& of_struct = all[name];
-        for (auto const& f : fields.as_array())
+        for (auto const& f : fields.as_array()) {
             of_struct.push_back(
                 {std::string(f.at("name").as_string()), std::string(f.at("kind").as_string()), f.at("time").as_bool()});
+            if (auto const* const inner = f.as_object().if_contains("inner"))
+                of_struct.back().inner = inner->as_string().at(0);
+            of_struct.back().has_times = f.as_object().contains("times");
+        }
     }
     return all;
 }

@@ -6,6 +6,7 @@
 #include "table/rows.hpp"
 #include <boost/json.hpp>
 #include <boost/unordered/unordered_flat_map.hpp>
+#include <dunlin/crdt/bytes/digits.hpp>
 #include <dunlin/crdt/json/json_text.hpp>
 #include <dunlin/net/explain.hpp>
 #include <fstream>
@@ -19,8 +20,19 @@ namespace {
 namespace json = boost::json;
 
 file_hints hints_in(call const& c) {
-    file_hints hints{
-        c.choice("--format", {"jsonl", "csv", "copy"}), c.space(), c.option("--type"), c.option("--key"), {}, {}, {}};
+    file_hints hints;
+    hints.format = c.choice("--format", {"jsonl", "csv", "copy"});
+    hints.space = c.space();
+    hints.type = c.option("--type");
+    hints.key = c.option("--key");
+    hints.is_key_unnamed = c.has("--key") && hints.key.empty();
+    hints.escapes = c.choice("--escapes", {"export", "none"});
+    if (c.has("--null")) hints.null = c.option("--null");
+    std::map<std::string, char> separators{{"comma", ','}, {"semicolon", ';'}, {"tab", '\t'}, {"bar", '|'}};
+    hints.separator = separators[c.choice("--separator", {"comma", "semicolon", "tab", "bar"})];
+    std::map<std::string, std::int64_t> units{{"s", 1'000'000'000}, {"ms", 1'000'000}, {"us", 1000}, {"ns", 1}};
+    hints.spelling.epoch_unit = units[c.choice("--epoch", {"s", "ms", "us", "ns"})];
+    hints.spelling.rounds = c.has("--round");
     std::istringstream columns(c.option("--columns"));
     for (std::string name; std::getline(columns, name, ',');) hints.columns.push_back(name);
     for (auto [it, end] = c.options.equal_range("--ignore"); it != end; ++it) hints.ignored.push_back(it->second);
@@ -66,14 +78,14 @@ void copy_as_utf8(std::istream& in, std::string const& to) {
 }
 
 class importer {
-    static constexpr std::size_t rows_max = 500, bytes_max = 512 << 10; // of one question
+    static constexpr std::size_t rows_max = 500, bytes_max = 480 << 10; // a call to a shard has room for twice that
     connection node_;
     file_hints const hints_;
     std::map<std::pair<std::string, std::string>, std::vector<dunlin::field_shape>> fields_; // by space and type
     std::map<std::string, std::string> columns_;
     struct batch {
         std::string rows;
-        std::vector<std::uint64_t> lines;
+        std::vector<place> lines;
     };
     std::map<std::pair<std::string, std::string>, batch> batches_;
 
@@ -102,6 +114,18 @@ class importer {
         for (auto const& [to, b] : std::exchange(batches_, {})) send(to, b, how);
     }
 
+    /// Returns what stands for the values in their row. A node of 0.3 refuses pieces, so it gets the row as a whole.
+    std::string send_pieces(row const& r, std::string const& values, char const* how) {
+        auto const id = dunlin::to_hex(dunlin::view_of(dunlin::hash128(values)));
+        for (std::size_t at = 0; at < values.size(); at += bytes_max) {
+            json::object piece;
+            piece[""] = json::array{id, at, dunlin::to_base64(values.substr(at, bytes_max))};
+            auto const rows = "[" + dunlin::json_text(json::array{r.key, std::move(piece)}) + "]";
+            if (node_.json({"import", r.space, r.type, how, rows}).as_object().contains("row")) return values;
+        }
+        return R"({"":)" + dunlin::json_text(json::array{id, values.size()}) + "}";
+    }
+
 public:
     std::map<std::string, std::uint64_t> counts;
 
@@ -112,21 +136,26 @@ public:
         counts = {{"created", 0}, {"skipped", 0}, {"empty", 0}};
         std::ifstream in(file, std::ios::binary);
         auto const size = double(std::filesystem::file_size(file));
-        boost::unordered_flat_map<dunlin::octets<16>, std::uint64_t> lines; // by the hash of the object's name
+        boost::unordered_flat_map<dunlin::octets<16>, place> lines; // by the hash of the object's name
         progress shown;
         auto const take = [&](row&& r) {
             shown.show(writes ? "importing" : "checking", double(r.bytes_read) / size);
             if (!writes) {
                 auto const [first, is_new] =
-                    lines.emplace(dunlin::hash128(r.space + '\0' + r.type + '\0' + r.key), r.line);
-                if (!is_new)
-                    throw bad_row(r.line, "",
-                                  "the key '" + r.key + "' is also in line " + std::to_string(first->second));
+                    lines.emplace(dunlin::hash128(r.space + '\0' + r.type + '\0' + r.key), r.at);
+                if (!is_new) throw bad_row(r.at, "", "the key '" + r.key + "' is also in " + first->second.text());
+            }
+            auto values = dunlin::json_text(std::move(r.value));
+            bool const is_large = values.size() > bytes_max;
+            if (is_large) {
+                send_all(how);
+                values = send_pieces(r, values, how);
             }
             auto& b = batches_[{r.space, r.type}];
-            b.rows += (b.lines.empty() ? "" : ",") + dunlin::json_text(json::array{r.key, std::move(r.value)});
-            b.lines.push_back(r.line);
-            if (b.lines.size() == rows_max || b.rows.size() > bytes_max || batches_.size() > 100) send_all(how);
+            b.rows += (b.lines.empty() ? "[" : ",[") + dunlin::json_text(json::string(r.key)) + "," + values + "]";
+            b.lines.push_back(r.at);
+            if (is_large || b.lines.size() == rows_max || b.rows.size() > bytes_max || batches_.size() > 100)
+                send_all(how);
         };
         try {
             read_rows(

@@ -1,13 +1,12 @@
 #include "cells.hpp"
 #include "dates.hpp"
+#include "documents.hpp"
 #include "numbers.hpp"
 #include <algorithm>
 #include <boost/json/array.hpp>
-#include <cmath>
 #include <dunlin/crdt/bytes/digits.hpp>
 #include <dunlin/crdt/bytes/value.hpp>
 #include <dunlin/crdt/json/json_text.hpp>
-#include <dunlin/crdt/json/parse_json.hpp>
 #include <dunlin/crdt/json/value_from_json.hpp>
 
 namespace cli {
@@ -80,8 +79,11 @@ std::string cell_of(field_shape const& f, json::value const& v) {
 
 // ---- reading
 
-json::value whole_number(std::string const& text, spelling const& of_file) {
-    auto plain = plain_number(text, of_file.decimal);
+/// An optional is read like the value in it.
+char read_kind(field_shape const& f) { return f.kind == "Ra" && f.inner ? f.inner : single_kind(f); }
+
+json::value whole_number(std::string const& text, spelling const& of_column) {
+    auto plain = plain_number(text, of_column.decimal);
     if (plain.find_first_of("eE") != plain.npos)
         throw bad_cell(text, "was rounded by a spreadsheet; format that column as text, and save it again");
     auto const point = std::min(plain.find('.'), plain.size());
@@ -90,14 +92,11 @@ json::value whole_number(std::string const& text, spelling const& of_file) {
     return json::string(plain == "-0" ? "0" : plain); // as digits, so that the node checks the range
 }
 
-json::value real_number(std::string const& text, spelling const& of_file) {
+json::value real_number(std::string const& text, spelling const& of_column) {
     auto const word = lower_case(trimmed(text));
     if (word == "nan") return "NaN";
     if (is_one_of(word, " infinity inf -infinity -inf ")) return word[0] == '-' ? "-Infinity" : "Infinity";
-    auto const plain = plain_number(text, of_file.decimal);
-    auto const value = dunlin::number_of(plain.data(), plain.data() + plain.size());
-    if (!std::isfinite(value)) throw bad_cell(text, "is too large");
-    return value;
+    return double_of(plain_number(text, of_column.decimal), of_column.rounds);
 }
 
 bool truth(std::string const& text) {
@@ -107,20 +106,67 @@ bool truth(std::string const& text) {
     throw bad_cell(text, "is neither true nor false");
 }
 
-json::value time_value(std::string const& text, field_shape const& f, spelling const& of_file) {
-    bool const is_expiry = f.kind == "Ei";
+json::value time_value(std::string const& text, field_shape const& f, spelling const& of_column) {
+    auto const unit = time_unit(f);
     auto const digits = trimmed(text).substr(trimmed(text).starts_with('-') ? 1 : 0);
-    if (!std::ranges::all_of(digits, is_digit)) return read_date(text, of_file) / (is_expiry ? 1'000'000 : 1);
-    // Nanoseconds from 1970-05 on, or milliseconds from 1973 on. Smaller numbers are days, seconds or milliseconds.
-    if (digits == "0" || digits.size() >= (is_expiry ? 12u : 17u)) return json::string(trimmed(text));
-    throw bad_cell(text, "is a number, and its unit is not known; format that column as a date");
+    if (digits.find_first_not_of("0123456789.") != digits.npos || std::ranges::count(digits, '.') > 1)
+        return read_date(text, of_column) / unit;
+    if (of_column.epoch_unit) return read_epoch(text, of_column.epoch_unit, unit);
+    // An expiry of 12 or 13 digits would be over in a smaller unit, and beyond the year 5000 in seconds.
+    auto const size = std::min(digits.find('.'), digits.size());
+    bool const is_clear = unit == 1 ? can_only_be_nanoseconds(digits)
+                                    : size >= 12 && (size <= 13 || of_column.writer == written_by::exporter);
+    if (digits == "0" || is_clear) return read_epoch(text, unit, unit);
+    throw bad_cell(text,
+                   "is a number, and its unit is not known; format that column as a date, or say --epoch s, ms, us "
+                   "or ns if it counts from 1970. pandas writes ms");
+}
+
+void settle_whole_number(json::value& v, std::string const& digits) {
+    if (v.is_number()) return; // the node checks it
+    v = exact_integer(digits);
+    if (v.is_null()) throw bad_cell(digits, "is no whole number of 64 bits");
+}
+
+/// Reads all times and numbers in a value, which may be a collection of them.
+void read_inner(json::value& v, field_shape const& f, spelling const& of_column) {
+    bool const has_times = holds_time(f) || f.has_times;
+    if (auto const digits = digits_in(v)) {
+        if (has_times)
+            v = time_value(*digits, f, of_column);
+        else if (f.inner == 'd' || f.kind.ends_with('d'))
+            v = double_of(plain_number(*digits, '.'), of_column.rounds);
+        else if (read_kind(f) == 's' && !v.is_number())
+            v = *digits;
+        else if (std::string_view("iuCB").find(f.inner ? f.inner : f.kind.back()) != std::string::npos)
+            settle_whole_number(v, *digits);
+        else if (auto const whole = exact_integer(*digits); !v.is_number())
+            v = whole.is_null() ? json::value(double_of(plain_number(*digits, '.'), of_column.rounds)) : whole;
+    } else if (v.is_string() && has_times) {
+        v = trimmed(v.get_string()).empty() ? json::value() : time_value(std::string(v.get_string()), f, of_column);
+    } else if (v.is_array()) {
+        for (auto& element : v.get_array()) read_inner(element, f, of_column);
+    } else if (v.is_object()) {
+        for (auto& member : v.get_object()) read_inner(member.value(), f, of_column);
+    }
 }
 
 json::value json_in(std::string const& text, char const* wanted) {
     std::string problem;
-    auto value = dunlin::read_json(text, problem);
+    auto value = read_document(text, problem);
+    if (!std::exchange(problem, {}).empty()) value = read_document(json_of_python(text), problem);
     if (!problem.empty()) throw bad_cell(text, std::string("is not ") + wanted);
     return value;
+}
+
+/// Only the program knows whether 123 is a number or a text.
+json::value variant_in(std::string const& text, spelling const& of_column) {
+    std::string problem;
+    auto value = read_document(text, problem);
+    if (!problem.empty()) return json::string(text);
+    if (value.is_double() && of_column.writer != written_by::exporter)
+        value = read_document(plain_number(text, of_column.decimal), problem);
+    return json::object{{"$either", json::array{std::move(value), text}}};
 }
 
 /// PostgreSQL writes bytes as \x48656c6c6f.
@@ -132,14 +178,19 @@ json::value bytes_in_hex(std::string const& text) {
     return json::object{{"$bytes", dunlin::to_base64(bytes)}};
 }
 
-json::value single_value(std::string const& text, char kind, spelling const& of_file);
+json::value single_value(std::string const& text, char kind, spelling const& of_column);
 
 /// An array of PostgreSQL with one dimension: {red,"dark blue"}.
-json::value array_in(std::string const& text, char kind) {
+json::value array_in(std::string const& text, char kind, spelling of_column) {
+    if (of_column.writer == written_by::unknown && text.starts_with("{'") && text.ends_with("'}"))
+        throw bad_cell(text,
+                       "may be a set of Python; write it as a list, or say --escapes none to keep the apostrophes");
+    of_column.decimal = '.';
     json::array all;
     auto rest = std::string_view(text).substr(1);
     for (bool goes_on = rest != "}"; goes_on; rest.remove_prefix(1)) {
         std::string element;
+        rest = trimmed(rest);
         bool const is_quoted = rest.starts_with('"');
         for (rest.remove_prefix(is_quoted ? 1 : 0); rest.size() > 1 && (is_quoted ? rest[0] != '"' : rest[0] != ',');
              rest.remove_prefix(1)) {
@@ -147,44 +198,43 @@ json::value array_in(std::string const& text, char kind) {
             element += rest[0];
         }
         if (is_quoted && !rest.empty()) rest.remove_prefix(1);
+        if (!is_quoted) element = std::string(trimmed(element));
         goes_on = rest.starts_with(',');
         if ((!goes_on && rest != "}") ||
-            (!is_quoted && (element.empty() || element == "NULL" || element.starts_with('{'))))
+            (!is_quoted && (element.empty() || element == "NULL" || element.find_first_of("{\"") != element.npos)))
             throw bad_cell(text, "is no array of one dimension without NULL");
-        all.push_back(single_value(element, kind, {'.', 0, {}}));
+        all.push_back(single_value(element, kind, of_column));
     }
     return all;
 }
 
-json::value single_value(std::string const& text, char kind, spelling const& of_file) {
+json::value single_value(std::string const& text, char kind, spelling const& of_column) {
     switch (kind) {
     case 'i':
     case 'u':
-        return whole_number(text, of_file);
+        return whole_number(text, of_column);
     case 'd':
-        return real_number(text, of_file);
+        return real_number(text, of_column);
     case 'b':
         return truth(text);
     case 's':
         return json::string(text);
-    case 'a': { // only the program knows whether 123 is a number or a text
-        boost::system::error_code no_json;
-        auto value = dunlin::parse_json(text, no_json);
-        return no_json ? json::value(text) : json::object{{"$either", json::array{std::move(value), text}}};
-    }
+    case 'a':
+        return variant_in(text, of_column);
     case 'y':
         if (text.starts_with("\\x")) return bytes_in_hex(text);
-        if (text.starts_with('{') && !text.starts_with(R"({"$bytes":)")) return array_in(text, 's');
+        if (text.starts_with('{') && !text.starts_with(R"({"$bytes":)")) return array_in(text, 's', of_column);
         return json_in(text, R"(a list such as ["a","b"])");
     default:
         return json_in(text, R"(JSON such as {"name":"value"})");
     }
 }
 
-json::value several_values(std::string const& text, field_shape const& f, spelling const& of_file) {
+json::value several_values(std::string const& text, field_shape const& f, spelling const& of_column) {
     if (f.kind[0] == 'M') return json_in(text, R"(JSON such as {"key":"value"})");
-    if (f.kind[0] == 'V' && !text.starts_with('[')) return json::array(1, single_value(text, f.kind[1], of_file));
-    if (text.starts_with('{') && dunlin::child_kind(f.kind).empty()) return array_in(text, f.kind[1]);
+    if (f.kind[0] == 'V' && !text.starts_with('[')) return json::array(1, single_value(text, f.kind[1], of_column));
+    if (text.starts_with('{') && dunlin::child_kind(f.kind).empty())
+        return array_in(text, f.has_times ? 's' : f.kind[1], of_column);
     return json_in(text, R"(a list such as ["a","b"] or {a,b})");
 }
 } // namespace
@@ -212,25 +262,56 @@ bool names_a_sum(std::string_view text) {
     return text == "Grand Total" || is_one_of(std::string(text), " Total TOTAL Total: Totals Sum Summe Gesamt ");
 }
 
-bool holds_time(field_shape const& f) { return f.is_time || f.kind == "Ei"; }
+bool holds_time(field_shape const& f) { return f.is_time || f.kind == "Ei" || (f.has_times && read_kind(f) == 'i'); }
 
 bool holds_number(field_shape const& f) {
-    auto const kind = single_kind(f);
+    auto const kind = f.kind[0] == 'V' ? f.kind[1] : read_kind(f);
     return !holds_time(f) && (kind == 'i' || kind == 'u' || kind == 'd');
 }
 
-json::value value_of_cell(cell const& c, field_shape const& f, dialect const& d, spelling const& of_file) {
-    auto const kind = single_kind(f);
+bool holds_text(field_shape const& f) { return read_kind(f) == 's' || read_kind(f) == 'a' || f.kind == "Vs"; }
+
+bool holds_members(field_shape const& f) { return f.kind[0] == 'M' || read_kind(f) == 'v' || read_kind(f) == 'a'; }
+
+std::int64_t time_unit(field_shape const& f) { return f.kind == "Ei" ? 1'000'000 : 1; }
+
+bool is_escaped(std::string const& text, field_shape const& f) {
+    if (!holds_text(f)) return false;
+    bool const is_json = text == "null" || (text.starts_with('"') && text.ends_with('"'));
+    return unguarded(text) != text || text.starts_with("$bytes:") || (f.kind == "Ra" && f.inner && is_json);
+}
+
+json::value value_of_cell(cell const& c, field_shape const& f, spelling const& of_column) {
+    auto kind = read_kind(f);
+    bool const is_export = of_column.writer == written_by::exporter;
     if (c.is_null || (kind != 's' && kind != 'a' && trimmed(c.text).empty())) return nullptr;
-    auto const text = d.is_copy ? c.text : unguarded(c.text);
-    if (kind == 's' && !d.is_copy) {
+    auto const text = is_export || !holds_text(f) ? unguarded(c.text) : c.text;
+    if (f.kind == "Ra" && f.inner) { // an export has its optionals as JSON
+        bool const is_json = text == "null" || text.starts_with('"') || text.starts_with(R"({"$bytes":)");
+        if (is_json && kind != 's') return value_of_json(json_in(text, "JSON"), f, of_column);
+        if (is_json && is_export) kind = 'a';
+    }
+    if (kind == 's' && is_export) {
         auto const bytes = dunlin::bytes_of_name(text).value_or(text);
         return dunlin::is_utf8(bytes) ? json::value(bytes) : json::object{{"$bytes", dunlin::to_base64(bytes)}};
     }
-    if (kind == 'i' && holds_time(f)) return time_value(text, f, of_file);
+    if (kind == 'i' && holds_time(f)) return time_value(text, f, of_column);
     // A node without the program does not know which numbers are times. An export has them in this form.
     if (kind == 'i' && text.size() >= 20 && text[10] == 'T') return json::string(text);
-    return kind ? single_value(text, kind, of_file) : several_values(text, f, of_file);
+    // Nor does any node know that of a variant whose only value is a time.
+    if (kind == 'i' && f.kind == "Ra" && text.find(':') != text.npos) return read_date(text, of_column);
+    if (std::string_view("iudbs").find(kind) != text.npos) return single_value(text, kind, of_column);
+    auto inside = of_column;
+    if (is_export && !inside.epoch_unit) inside.epoch_unit = 1;
+    if (f.kind == "Ry" && f.inner && f.inner != 'a' && !f.has_times && text.starts_with('{') &&
+        !text.starts_with(R"({"$bytes":)"))
+        return value_of_json(array_in(text, f.inner, of_column), f, inside);
+    return value_of_json(kind ? single_value(text, kind, of_column) : several_values(text, f, of_column), f, inside);
+}
+
+json::value value_of_json(json::value v, field_shape const& f, spelling const& of_column) {
+    read_inner(v, f, of_column);
+    return v;
 }
 
 } // namespace cli

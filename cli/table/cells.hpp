@@ -1,7 +1,7 @@
 // Cells: turns the value of a field into the cell of a table, and back.
 //
 // A spreadsheet would take some texts for formulas, numbers or dates. These get an apostrophe in front, and lose it
-// again when they are read. Sets, maps, lists and structs are JSON in one cell.
+// again when an export is read. Sets, maps, lists and structs are JSON in one cell.
 #pragma once
 #include "records.hpp"
 #include "spelling.hpp"
@@ -21,8 +21,18 @@ std::string unguarded(std::string text);
 bool names_a_sum(std::string_view text);
 bool holds_number(dunlin::field_shape const& field);
 bool holds_time(dunlin::field_shape const& field);
+/// True also for a variant, which may hold a text.
+bool holds_text(dunlin::field_shape const& field);
+/// True if the value of the field may be a JSON object.
+bool holds_members(dunlin::field_shape const& field);
+/// The nanoseconds in which the field counts its time.
+std::int64_t time_unit(dunlin::field_shape const& field);
+/// True if the cell has another value in an export than in other files.
+bool is_escaped(std::string const& text, dunlin::field_shape const& field);
+
 /// Returns null for no value. Throws bad_cell. The node checks whether the value fits the field.
-boost::json::value value_of_cell(cell const& c, dunlin::field_shape const& field, dialect const& d,
-                                 spelling const& of_file);
+boost::json::value value_of_cell(cell const& c, dunlin::field_shape const& field, spelling const& of_column);
+/// The same for a value from read_document().
+boost::json::value value_of_json(boost::json::value v, dunlin::field_shape const& field, spelling const& of_column);
 
 } // namespace cli

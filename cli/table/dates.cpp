@@ -1,5 +1,7 @@
 #include "dates.hpp"
+#include "numbers.hpp"
 #include <algorithm>
+#include <charconv>
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
@@ -16,21 +18,20 @@ using namespace std::chrono;
 
 struct date_parts {
     std::vector<std::string> words; // of the date, without the day of the week
-    bool has_points = false;
-    std::string time; // in lower case
+    std::string time;               // in lower case
 };
 
 date_parts split_date(std::string_view text) {
     auto const all = lower_case(trimmed(text));
     auto end = std::min(all.find(':'), all.size());
     while (end < all.size() && end > 0 && is_digit(all[end - 1])) --end;
-    date_parts parts{{}, false, all.substr(end)};
+    date_parts parts{{}, all.substr(end)};
     for (std::size_t at = 0; at < end;) {
         auto const is_same = is_digit(all[at]) ? is_digit : is_letter;
         auto const from = at;
         while (at < end && is_same(all[at])) ++at;
         if (at == from)
-            parts.has_points |= all[at++] == '.';
+            ++at;
         else
             parts.words.push_back(all.substr(from, at - from));
     }
@@ -64,10 +65,11 @@ year_month_day day_of(std::string_view text, date_parts const& p, char order) {
         order = 'm';
     else if (month_number(second) || first == second)
         order = 'd';
-    else if (proven_order(p))
+    else if (!order)
         order = proven_order(p);
-    else if (!order && p.has_points)
-        order = 'd';
+    else if (proven_order(p) && proven_order(p) != order)
+        throw bad_cell(text, std::string("is no date with the ") + (order == 'd' ? "day" : "month") +
+                                 " first; correct it, or --dates");
     auto const &of_month = order == 'm' ? first : second, &of_day = order == 'm' ? second : first;
     auto const y = small_number(w[year_leads ? 0 : 2], 4), d = small_number(of_day, 2);
     auto const m = month_number(of_month) ? month_number(of_month) : small_number(of_month, 2);
@@ -81,7 +83,7 @@ year_month_day day_of(std::string_view text, date_parts const& p, char order) {
 
 struct time_of_day {
     nanoseconds since_midnight{};
-    std::optional<minutes> offset;
+    std::optional<seconds> offset;
 };
 
 time_of_day time_in(std::string_view text, std::string_view rest) {
@@ -113,8 +115,9 @@ time_of_day time_in(std::string_view text, std::string_view rest) {
         auto const h = small_number(digits(2), 2);
         take(":");
         auto const m = rest.empty() ? 0 : small_number(digits(2), 2);
-        is_right = is_right && h >= 0 && h < 24 && m >= 0 && m < 60;
-        found.offset = minutes((is_west ? -1 : 1) * (60 * h + m));
+        auto const s = take(":") ? small_number(digits(2), 2) : 0; // zones had such offsets before about 1900
+        is_right = is_right && h >= 0 && h < 24 && m >= 0 && m < 60 && s >= 0 && s < 60;
+        found.offset = (is_west ? -1 : 1) * (hours(h) + minutes(m) + seconds(s));
     }
     if (!is_right || !rest.empty()) throw bad_cell(text, "has no time such as 18:00, 6:00:30 PM or 18:00:30.5+01:00");
     found.since_midnight = hours(hour) + minutes(minute) + seconds(second) + nanoseconds(small_number(fraction, 9));
@@ -169,6 +172,20 @@ std::int64_t read_date(std::string_view text, spelling const& of_file) {
     if (!of_file.zone.empty()) return (local - offset_in_zone(text, floor<seconds>(local), of_file.zone)).count();
     if (parts.time.empty()) return local.count();
     throw bad_cell(text, "has no time zone; say --zone UTC, or a zone such as --zone Europe/Berlin");
+}
+
+std::int64_t read_epoch(std::string const& text, std::int64_t unit, std::int64_t to_unit) {
+    auto const digits =
+        whole_digits(plain_number(text, '.'), unit == to_unit ? 0 : int(std::to_string(unit).size()) - 1);
+    std::int64_t n = 0;
+    if (std::from_chars(digits.data(), digits.data() + digits.size(), n).ec != std::errc())
+        throw bad_cell(text, "is no time from 1678 to 2261 in whole nanoseconds; correct it, or --epoch");
+    return unit == to_unit ? n : n / to_unit;
+}
+
+bool can_only_be_nanoseconds(std::string_view text) {
+    text.remove_prefix(std::min(text.find_first_not_of("-0"), text.size()));
+    return text.size() >= 17 && std::ranges::all_of(text, is_digit);
 }
 
 std::string date_text(std::int64_t ns) {

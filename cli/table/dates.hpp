@@ -12,6 +12,10 @@ char day_order_of(std::string_view text);
 /// Returns nanoseconds since 1970. A date without a time begins at midnight, in UTC unless a zone is known. Throws
 /// bad_cell. For a zone with a name, it sets the variable TZ.
 std::int64_t read_date(std::string_view text, spelling const& of_file);
+/// Converts a number since 1970 from one unit to another, which are powers of ten in nanoseconds. Throws bad_cell.
+std::int64_t read_epoch(std::string const& text, std::int64_t unit, std::int64_t to_unit);
+/// True for a whole number that is beyond the year 2261 in all larger units.
+bool can_only_be_nanoseconds(std::string_view text);
 std::string date_text(std::int64_t ns);
 
 /// From 1 to 12 for the English name of a month, or for its beginning of at least three letters. Otherwise 0.

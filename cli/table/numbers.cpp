@@ -1,5 +1,10 @@
 #include "numbers.hpp"
 #include <algorithm>
+#include <cmath>
+#include <cstdio>
+#include <cstdlib>
+#include <dunlin/crdt/bytes/value.hpp>
+#include <dunlin/crdt/json/json_text.hpp>
 
 namespace cli {
 
@@ -45,6 +50,25 @@ std::string read_with(number_parts const& n, char decimal) {
     return is_number ? n.sign + (whole.empty() ? "0" : whole) + (fraction.empty() ? "" : "." + fraction) + n.exponent
                      : "";
 }
+
+/// The size of a number is digits times 10^power. The digits neither begin nor end with 0.
+struct magnitude {
+    std::string digits;
+    long power = 0;
+
+    explicit magnitude(std::string const& plain) {
+        constexpr long power_max = 100'000;
+        auto const end = std::min(plain.find_first_of("eE"), plain.size());
+        digits = plain.substr(0, end);
+        std::erase_if(digits, [](char c) { return !is_digit(c); });
+        digits.erase(0, digits.find_first_not_of('0'));
+        if (digits.empty()) return;
+        if (end < plain.size()) power = std::clamp(std::strtol(&plain[end + 1], nullptr, 10), -power_max, power_max);
+        if (auto const point = plain.find('.'); point < end) power -= long(end - point - 1);
+        for (; digits.ends_with('0'); ++power) digits.pop_back();
+    }
+    bool operator==(magnitude const&) const = default;
+};
 } // namespace
 
 char decimal_sign_of(std::string_view text) {
@@ -59,10 +83,36 @@ std::string plain_number(std::string_view text, char decimal) {
     auto const parts = parts_of(text);
     auto const with_point = read_with(parts, '.'), with_comma = read_with(parts, ',');
     if (with_point.empty() && with_comma.empty()) throw bad_cell(text, "is no number; leave out units and currencies");
+    if (decimal && (decimal == '.' ? with_point : with_comma).empty())
+        throw bad_cell(text, std::string("is no number with a decimal ") + (decimal == '.' ? "point" : "comma") +
+                                 "; correct it, or --decimal");
     if (with_point.empty() || with_comma.empty() || with_point == with_comma)
         return with_point.empty() ? with_comma : with_point;
     if (decimal) return decimal == '.' ? with_point : with_comma;
     throw bad_cell(text, "may be " + with_point + " or " + with_comma + "; say --decimal point or --decimal comma");
+}
+
+std::string whole_digits(std::string const& plain, int power) {
+    magnitude const n(plain);
+    if (n.digits.empty()) return "0";
+    auto const zeros = n.power + power;
+    if (zeros < 0 || std::ssize(n.digits) + zeros > 20) return {};
+    return (plain.starts_with('-') ? "-" : "") + n.digits + std::string(std::size_t(zeros), '0');
+}
+
+double double_of(std::string const& plain, bool rounds) {
+    auto const value = dunlin::number_of(plain.data(), plain.data() + plain.size());
+    if (!std::isfinite(value)) throw bad_cell(plain, "is too large");
+    magnitude const written(plain);
+    auto const shortest = dunlin::number_text(value);
+    if (rounds || written == magnitude(shortest)) return value;
+    // A format such as %.17g prints 0.1 as 0.10000000000000001. But all digits before the point count.
+    auto const count =
+        std::ssize(written.digits) + (plain.find_first_of("eE") == plain.npos ? std::max(written.power, 0L) : 0);
+    std::string printed(std::size_t(count) + 16, '\0');
+    std::snprintf(printed.data(), printed.size(), "%.*e", int(count) - 1, value);
+    if (written == magnitude(printed)) return value;
+    throw bad_cell(plain, "would become " + shortest + "; say --round, or use a field that holds a string");
 }
 
 } // namespace cli

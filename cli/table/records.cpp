@@ -12,22 +12,24 @@ int digit_value(int c) {
 }
 } // namespace
 
-record_reader::record_reader(std::istream& in, dialect d) : in_(*in.rdbuf()), dialect_(d) {
+record_reader::record_reader(std::istream& in, dialect d) : in_(*in.rdbuf()), dialect_(std::move(d)) {
     std::string first(3, '\0');
     in_.pubseekpos(0);
     in_.sgetn(first.data(), 3);
     in_.pubseekpos(first == "\xEF\xBB\xBF" ? 3 : 0);
 }
 
-bool record_reader::begin_row() {
+bool record_reader::begin_row(bool is_long) {
+    row_mib_max_ = is_long ? 512 : 8;
     row_line_ = line_;
     row_start_ = bytes_;
     return in_.sgetc() != end_of_file;
 }
 
 int record_reader::take() {
-    if (++bytes_ - row_start_ > bytes_max)
-        throw bad_row(row_line_, "", "the row has more than 8 MiB; is a quote not closed?");
+    if (++bytes_ - row_start_ > row_mib_max_ << 20)
+        throw bad_row(row_line_, "",
+                      "the row has more than " + std::to_string(row_mib_max_) + " MiB; is a quote not closed?");
     int const c = in_.sbumpc();
     if (c == '\n' || (c == '\r' && in_.sgetc() != '\n')) ++line_;
     return c;
@@ -40,7 +42,7 @@ bool record_reader::ends_line(int c) {
 
 bool record_reader::next_line(std::string& text) {
     text.clear();
-    if (!begin_row()) return false;
+    if (!begin_row(true)) return false;
     for (int c = take(); !ends_line(c); c = take()) text += char(c);
     return true;
 }
@@ -48,17 +50,20 @@ bool record_reader::next_line(std::string& text) {
 bool record_reader::next(std::vector<cell>& cells) {
     constexpr std::size_t cells_max = 16'384; // as in Excel
     cells.assign(1, cell());
-    if (!begin_row()) return false;
-    for (bool was_quoted = false;;) {
+    if (!begin_row(dialect_.has_long_rows)) return false;
+    for (bool has_escape = false;;) {
         auto& present = cells.back();
         int const c = take();
         if (bool const is_last = ends_line(c); is_last || c == dialect_.separator) {
-            if (!dialect_.is_copy) present.is_null = present.text.empty() && !was_quoted;
+            if (!present.is_quoted && !has_escape)
+                present.is_null =
+                    dialect_.null ? present.text == *dialect_.null : !dialect_.is_copy && present.text.empty();
+            present.ends_data = has_escape && present.is_null && present.text == ".";
             if (is_last) return true;
             if (cells.size() == cells_max) throw bad_row(row_line_, "", "the row has more than 16,384 cells");
             cells.emplace_back();
-            was_quoted = false;
-        } else if (was_quoted) {
+            has_escape = false;
+        } else if (present.is_quoted) {
             if (c == ' ') continue;
             throw bad_row(line_, std::to_string(cells.size()),
                           "text follows a closing quote; write a quote in a text twice");
@@ -66,9 +71,10 @@ bool record_reader::next(std::vector<cell>& cells) {
             present.is_null = present.text.empty() && in_.sgetc() == 'N';
             if (present.text.empty() && cells.size() == 1 && in_.sgetc() == '.') present.is_null = true;
             present.text += read_escape();
+            has_escape = true;
         } else if (!dialect_.is_copy && c == '"' && present.text.find_first_not_of(' ') == std::string::npos) {
             read_quoted(present.text, cells.size());
-            was_quoted = true;
+            present.is_quoted = true;
         } else if (!dialect_.is_padded || c != ' ' || !present.text.empty()) {
             present.text += char(c);
             present.is_null = false;

@@ -1,35 +1,46 @@
 // Records: reads the rows of a CSV file (RFC 4180, with any separator), or of the text format of PostgreSQL's COPY.
-// Bounds  A row has at most 8 MiB.
+// Bounds  A row has at most 8 MiB, which limits the harm of an open quote. A line, or a long row, has 512 MiB.
 #pragma once
+#include <cstdint>
 #include <istream>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <vector>
 
 namespace cli {
 
+/// Where a row is in its file. Both numbers count from 1.
+struct place {
+    std::uint64_t line, row; // `row` is 0 unless the line holds a whole table
+
+    place(std::uint64_t in_line = 0, std::uint64_t as_row = 0) : line(in_line), row(as_row) {}
+    std::string text() const { return "line " + std::to_string(line) + (row ? ", row " + std::to_string(row) : ""); }
+};
+
 /// Names the line of the file, and perhaps the column.
 struct bad_row : std::runtime_error {
-    bad_row(std::uint64_t line, std::string const& column, std::string const& problem)
-        : std::runtime_error("line " + std::to_string(line) + (column.empty() ? "" : ", column " + column) + ": " +
-                             problem) {}
+    bad_row(place at, std::string const& column, std::string const& problem)
+        : std::runtime_error(at.text() + (column.empty() ? "" : ", column " + column) + ": " + problem) {}
 };
 
 struct dialect {
     char separator = ',';
     bool is_copy = false;   // with backslashes, and without quotes
     bool is_padded = false; // spaces behind a separator belong to it
+    bool has_long_rows = false;
+    std::optional<std::string> null{}; // stands for no value, in place of the empty cell of CSV
 };
 
 struct cell {
     std::string text;
-    bool is_null = false; // in CSV: empty, and without quotes. In COPY: \N, or the \. that ends the data
+    bool is_null = false; // in CSV: empty, and without quotes. In COPY: \N or \.
+    bool is_quoted = false;
+    bool ends_data = false; // the \. of COPY
 };
 
 class record_reader {
 public:
-    static constexpr std::size_t bytes_max = 8 << 20;
-
     /// Begins at the start of the stream, behind a byte-order mark.
     record_reader(std::istream& in, dialect d);
     /// Returns false at the end. Throws bad_row.
@@ -43,9 +54,9 @@ public:
 private:
     std::streambuf& in_;
     dialect dialect_;
-    std::uint64_t line_ = 1, row_line_ = 0, bytes_ = 0, row_start_ = 0;
+    std::uint64_t line_ = 1, row_line_ = 0, bytes_ = 0, row_start_ = 0, row_mib_max_ = 0;
 
-    bool begin_row();
+    bool begin_row(bool is_long);
     int take();
     bool ends_line(int c);
     void read_quoted(std::string& text, std::size_t column);

@@ -18,14 +18,43 @@ dunlin::field_shape const* field_named(std::vector<dunlin::field_shape> const& f
 
 std::size_t key_position(std::vector<std::string> const& names, file_hints const& hints) {
     auto const position_of = [&](std::string const& wanted) {
-        return std::size_t(std::ranges::find(names, wanted, bare_name) - names.begin());
+        auto const exact = std::ranges::find(names, wanted);
+        return std::size_t((exact != names.end() ? exact : std::ranges::find(names, bare_name(wanted), bare_name)) -
+                           names.begin());
     };
-    if (!hints.key.empty()) return position_of(bare_name(hints.key));
+    if (!hints.key.empty()) return position_of(hints.key);
+    if (hints.is_key_unnamed && position_of("") < names.size()) return position_of("");
     return position_of("key") < names.size() ? position_of("key") : position_of("id");
 }
 
+std::size_t only_key_position(std::vector<std::string> const& names, file_hints const& hints, place at) {
+    auto const key = key_position(names, hints);
+    if (key == names.size() && !hints.key.empty())
+        throw bad_row(at, "", "there is no column '" + hints.key + "'; correct --key");
+    if (key == names.size())
+        throw bad_row(at, "",
+                      "there is no column 'key' or 'id'; name the one with the keys by --key. For the index of pandas, "
+                      "say --key ''");
+    for (auto const& other : names)
+        if (other != names[key] && hints.key.empty() && bare_name(other) == "id" && bare_name(names[key]) == "id")
+            throw bad_row(at, "", "the keys may be in '" + other + "' or in '" + names[key] + "'; name one by --key");
+    return key;
+}
+
+bool key_fills_field(std::vector<dunlin::field_shape> const& fields, std::vector<std::string> const& names,
+                     std::string const& key, file_hints const& hints) {
+    auto const* const field = field_named(fields, key);
+    auto const is_for_it = [&](auto const& name) {
+        return field_named(fields, name) == field && !is_ignored(name, hints);
+    };
+    return field && std::ranges::count_if(names, is_for_it) == 1;
+}
+
+/// The _id of MongoDB can be left out alone, while a column id stays.
 bool is_ignored(std::string_view name, file_hints const& hints) {
-    return std::ranges::count(hints.ignored, bare_name(name), bare_name) > 0;
+    return std::ranges::any_of(hints.ignored, [&](std::string const& ignored) {
+        return bare_name(ignored) == bare_name(name) && (!ignored.starts_with('_') || trimmed(name).starts_with('_'));
+    });
 }
 
 std::string no_such_field(std::string const& type, std::vector<dunlin::field_shape> const& fields,
@@ -45,10 +74,11 @@ void read_rows(std::istream& in, file_hints const& hints, fields_of_type const& 
     if (first.starts_with("dunlin-backup-"))
         throw std::runtime_error("this is a backup; use `dunlin restore` or `dunlin export`");
     if (first.starts_with("INSERT INTO")) throw std::runtime_error("this is SQL; dump the table with COPY, or as CSV");
+    if (first == "PGCOPY") throw std::runtime_error("this is the binary format of COPY; use its format text or csv");
     auto const begins = trimmed(first);
-    if (hints.format.empty() && (begins == "[" || begins.starts_with("[{")))
+    if (hints.format.empty() && (begins == "[" || (begins.starts_with("[{") && !begins.ends_with(']'))))
         throw std::runtime_error("this is a JSON list; write one object on each line, as `jq -c '.[]'` does");
-    if (hints.format.empty() ? begins.starts_with('{') : hints.format == "jsonl")
+    if (hints.format.empty() ? begins.starts_with('{') || begins.starts_with("[{") : hints.format == "jsonl")
         return read_json_lines(in, hints, fields, take);
     if (hints.type.empty())
         throw std::runtime_error("a table does not say the type of its objects; name it with --type");

@@ -13,10 +13,15 @@ struct file_hints {
     std::string space, type, key;
     std::vector<std::string> columns, ignored;
     cli::spelling spelling;
+    std::string escapes; // export or none
+    std::optional<std::string> null;
+    char separator = 0;
+    bool is_key_unnamed = false; // the keys are in the column without a name, if there is one
 };
 
 struct row {
-    std::uint64_t line = 0, bytes_read = 0;
+    place at;
+    std::uint64_t bytes_read = 0;
     std::string space, type, key;
     boost::json::object value;
 };

@@ -1,5 +1,6 @@
-// Spelling: how a file writes its numbers and dates. Each file has one spelling, which one cell alone may not show.
+// Spelling: how a file writes its numbers and dates. Each column has one spelling, which one cell alone may not show.
 #pragma once
+#include <cstdint>
 #include <stdexcept>
 #include <string>
 
@@ -11,10 +12,16 @@ struct bad_cell : std::runtime_error {
         : std::runtime_error("'" + std::string(text.substr(0, 100)) + "' " + problem) {}
 };
 
+/// The program that has written a file, if its form or an option shows that.
+enum class written_by : std::uint8_t { unknown, exporter, postgresql, other };
+
 struct spelling {
-    char decimal = 0;   // '.' or ','; 0: not known
-    char day_order = 0; // 'd' if the day comes before the month, 'm' if it comes after it; 0: not known
-    std::string zone;   // for times without an offset; empty: not known
+    char decimal = 0;            // '.' or ','; 0: not known
+    char day_order = 0;          // 'd' if the day comes before the month, 'm' if it comes after it; 0: not known
+    std::string zone;            // for times without an offset; empty: not known
+    std::int64_t epoch_unit = 0; // of times that are numbers, in nanoseconds; 0: not known
+    bool rounds = false;         // a number may become the nearest double
+    written_by writer = written_by::unknown;
 };
 
 inline bool is_digit(char c) { return c >= '0' && c <= '9'; }

@@ -69,7 +69,8 @@ TEST(table, is_read_as_postgresql_writes_it) {
         "1=a\tb\\,true,1990-05-01T10:00:00.25Z,[\"red\",\"dark, blue\"];2=null,false,null,[];");
     cli::file_hints hints;
     hints.columns = {"key", "name"};
-    EXPECT_EQ(shown("1\tline\\nbreak\n", hints), "1=line\nbreak;");
+    EXPECT_ERROR(shown("1\tline\\nbreak\n", hints), "--format copy");
+    EXPECT_EQ(shown("1\tline\\nbreak\n\\.\n", hints), "1=line\nbreak;");
     EXPECT_EQ(shown("Key,Name\n1,Ada\n", hints), "1=Ada;");
     EXPECT_ERROR(shown("1\tAda\n"), "--columns");
     EXPECT_ERROR(shown("id\tname\n1\tC:\\new\n"), "line 2: a backslash may be");
@@ -120,7 +121,7 @@ TEST(table, names_the_line_the_column_and_the_cause) {
         {"key,name,visits\n1,a", "is the file complete?"},
         {"key,name\n1,\"a", "never closed"},
         {"key,name\n1,Ren\xE9", "not UTF-8"},
-        {"[{\"key\":1}]", "a JSON list"},
+        {"[\n{\"key\":1}\n]", "a JSON list"},
         {"COPY guest (id, name) FROM stdin;\n1\tAda\n2\tB", "is the file complete?"},
         {"id,name\n1.23457E+15,a", "rounded by a spreadsheet"},
         {"id,visits\n1,2\nTotal,2", "line 3, column 1 (id): 'Total' seems to be a row of sums"},

@@ -7,8 +7,19 @@
 #include <sstream>
 
 namespace {
-std::vector<dunlin::field_shape> const table_fields{{"name", "Rs"}, {"n", "C"},  {"x", "Rd"}, {"at", "Ri", true},
-                                                    {"tags", "Ss"}, {"b", "Ry"}, {"f", "F"},  {"m", "MsC"}};
+std::vector<dunlin::field_shape> const table_fields{{"name", "Rs"},
+                                                    {"n", "C"},
+                                                    {"x", "Rd"},
+                                                    {"at", "Ri", true},
+                                                    {"tags", "Ss"},
+                                                    {"b", "Ry"},
+                                                    {"f", "F"},
+                                                    {"m", "MsC"},
+                                                    {"o", "Ra", false, 's'},
+                                                    {"v", "Ra"},
+                                                    {"h.e", "Ei"},
+                                                    {"value", "Rv"},
+                                                    {"days", "Si", false, 0, true}};
 
 std::vector<cli::row> table_rows(std::string const& file, cli::file_hints const& hints) {
     std::istringstream in(file);
@@ -34,6 +45,11 @@ int fuzz_one(std::uint8_t const* data, std::size_t size) {
     }
     if (mode & 1) hints.spelling = {',', 'd', "UTC"};
     if (mode & 2) hints.columns = {"key", "name", "at"};
+    if (mode & 8) hints.spelling.epoch_unit = 1'000'000;
+    if (mode & 16) hints.format = "copy";
+    if (mode & 32) hints.escapes = mode & 4 ? "export" : "none";
+    if (mode & 64) hints.null = "NULL";
+    hints.is_key_unnamed = hints.spelling.rounds = mode & 128;
     try {
         table_rows(file, hints);
     } catch (std::runtime_error const& e) {
@@ -47,6 +63,9 @@ std::vector<std::string> fuzz_samples() {
     return {"\1Title\r\n\r\nKey;Name;N;X;At;F\r\n1;\"a;\"\"b\";1.000;2,5e3;24.12.2026 6:00 PM;yes\r\n",
             "\4COPY t (id, name, at) FROM stdin;\n1\t\\x41\\101\t2026-01-02 03:04:05.6+01\n\\.\n",
             "\4id\ttags\tb\n1\t{a,\"b\"}\t\\\\x00\n\\.\n",
+            "\4,id,tags,o,v,x\n0,7,\"['a\\x00', None]\",null,1.5,0.10000000000000001\n",
+            "\10{\"id\":{\"0\":7},\"days\":{\"0\":[1609459200000.25]},\"n\":{\"0\":9007199254740993.0}}",
+            "\4[{\"_id\":{\"$oid\":\"0a\"},\"h\":{\"e\":{\"$date\":{\"$numberLong\":\"-5\"}}},\"x\":1e-7}]",
             "\3k\t\\N\tMay 1st, 2026\n",
             "\4key,m,tags\n'=1,\"{\"\"a\"\":1}\",[]\n",
             "\4{\"key\":\"k\",\"value\":{\"at\":\"2026-01-02\"}}\n{\"id\":7,\"n\":1}\n"};
