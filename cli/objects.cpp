@@ -27,7 +27,7 @@ std::vector<std::string> in_space(call const& c, std::vector<std::string> questi
     return question;
 }
 
-/// Parses the word as JSON. If it is not valid JSON, it is taken as a string.
+/// Parses the word as JSON. If that fails, also for a number that would change, it is taken as a string.
 boost::json::value value_of(std::string const& word) {
     boost::system::error_code no_json;
     auto value = dunlin::parse_json(word, no_json);

@@ -1,10 +1,10 @@
 #include "parse_json.hpp"
 #include "../bytes/value.hpp"
+#include "exact_number.hpp"
 #include "value_from_json.hpp"
 #include <algorithm>
 #include <boost/json/basic_parser_impl.hpp>
 #include <boost/json/value_stack.hpp>
-#include <cmath>
 
 namespace dunlin {
 
@@ -12,7 +12,7 @@ namespace {
 using boost::json::string_view;
 using boost::system::error_code;
 
-/// Builds the JSON value. All functions return true, which tells the parser to continue.
+/// Builds the JSON value. A function returns true to let the parser continue.
 struct builder {
     static constexpr std::size_t max_object_size = std::size_t(-1), max_array_size = std::size_t(-1),
                                  max_key_size = std::size_t(-1), max_string_size = std::size_t(-1);
@@ -33,10 +33,16 @@ struct builder {
     bool on_number_part(string_view s, error_code&) { return digits.append(s.data(), s.size()), true; }
     bool on_int64(std::int64_t n, string_view, error_code&) { return digits.clear(), made.push_int64(n), true; }
     bool on_uint64(std::uint64_t n, string_view, error_code&) { return digits.clear(), made.push_uint64(n), true; }
-    bool on_double(double near, string_view s, error_code&) {
+    bool on_double(double, string_view s, error_code& ec) {
         digits.append(s.data(), s.size());
-        bool is_usual = near != 0 && std::isfinite(near);
-        made.push_double(is_usual ? number_of(digits.data(), digits.data() + digits.size()) : near);
+        auto const number = exact_number(digits);
+        if (number.is_null()) {
+            ec = boost::json::error::not_exact;
+            return false;
+        }
+        if (number.is_double()) made.push_double(number.get_double());
+        if (number.is_int64()) made.push_int64(number.get_int64());
+        if (number.is_uint64()) made.push_uint64(number.get_uint64());
         digits.clear();
         return true;
     }
@@ -49,6 +55,7 @@ struct builder {
 struct parsed_json {
     boost::json::value value;
     std::size_t read, members;
+    std::string inexact; // the number that has caused not_exact
 };
 
 parsed_json parse_counting(std::string_view text, error_code& ec) {
@@ -57,7 +64,7 @@ parsed_json parse_counting(std::string_view text, error_code& ec) {
     made.reset();
     auto read = parser.write_some(false, text.data(), text.size(), ec);
     if (!ec && read < text.size()) ec = boost::json::error::extra_data;
-    return {ec ? boost::json::value() : made.release(), read, parser.handler().members};
+    return {ec ? boost::json::value() : made.release(), read, parser.handler().members, parser.handler().digits};
 }
 
 std::size_t members_in(boost::json::value const& v) {
@@ -97,7 +104,10 @@ boost::json::value read_json(std::string_view text, std::string& problem) {
     if (text.starts_with(byte_order_mark)) text.remove_prefix(byte_order_mark.size());
     error_code ec;
     auto found = parse_counting(text, ec);
-    if (ec)
+    if (ec == boost::json::error::not_exact)
+        problem = "the number " + found.inexact.substr(0, 100) +
+                  " is out of range or has too many digits: round it, or store it in a string";
+    else if (ec)
         problem = cause_of(text, std::min(found.read, text.size()), ec);
     else if (found.members != members_in(found.value))
         problem = "an object has the same name twice: " + short_json(string_view(text));

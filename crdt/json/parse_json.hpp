@@ -1,5 +1,5 @@
 // Parse JSON: like boost::json::parse, but doubles are rounded exactly. So a number that dunlin has printed is read
-// back as the same value.
+// back as the same value. A number that would turn into another whole number is refused (exact_number.hpp).
 #pragma once
 #include <boost/json/value.hpp>
 #include <boost/system/error_code.hpp>

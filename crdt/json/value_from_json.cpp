@@ -1,6 +1,7 @@
 #include "value_from_json.hpp"
 #include "../bytes/digits.hpp"
 #include "../type/ops_context.hpp"
+#include "exact_number.hpp"
 #include "json_text.hpp"
 #include "time_text.hpp"
 #include <boost/json/object.hpp>
@@ -165,6 +166,9 @@ class reader {
             d = (*text)[0] == '-' ? -HUGE_VAL : HUGE_VAL;
         else
             return wrong(from, R"(a number, "NaN", "Infinity" or "-Infinity")");
+        if (from.is_number() && !from.is_double() && std::abs(d) >= 0x1p53 && !denotes(json_text(from), d))
+            return wrong(short_json(from) + " would become " + number_text(d) +
+                         " in a double: round it, or store it in an integer");
         out.u64(double_bits(d));
         return out.take();
     }

@@ -1,5 +1,8 @@
 // Numbers, times and JSON as clients write them: each is stored as it was meant, or refused with the reason.
 #include "everything.hpp"
+#include <charconv>
+#include <cmath>
+#include <dunlin/crdt/json/json_text.hpp>
 #include <dunlin/crdt/list.hpp>
 #include <gtest/gtest.h>
 
@@ -34,6 +37,38 @@ TEST(operation_values, a_float_takes_the_nearest_value) {
     EXPECT_EQ(result("set", "path", "[0.3333333333333333,1]"), "[0.33333334,1]");
     EXPECT_EQ(result("set", "angle", "1e39"), "refused");
     EXPECT_EQ(result("set", "ratio", "1e999"), "refused");
+}
+
+TEST(operation_values, a_number_never_becomes_another_whole_number) {
+    for (auto const* exact :
+         {"9007199254740993.0", "9.007199254740993e15", "90071992547409930E-1", "0.09007199254740993e+17"})
+        for (auto const* field : {"time", "id"}) EXPECT_EQ(result("set", field, exact), "9007199254740993") << exact;
+    EXPECT_EQ(result("set", "id", "1.8446744073709551615e19"), "18446744073709551615");
+    EXPECT_EQ(result("add", "hits", "-1.2345678901234568e18"), "-1234567890123456800");
+    EXPECT_EQ(result("add", "hits", "2.50e1"), "25");
+    for (auto const* other : {"1.00000000000000000001", "4503599627370496.5", "1e-999", "12e34567",
+                              "-9223372036854775809", "18446744073709551617"})
+        for (auto const* field : {"time", "id", "ratio", "either"})
+            EXPECT_EQ(result("set", field, other), "refused") << other;
+    EXPECT_EQ(result("set", "ratio", "9007199254740993"), "refused");
+    named_replica<measures> r(true);
+    EXPECT_NE(r.refusal(R"({"op":"add","path":"/hits","value":-1.5e-999})").find("-1.5e-999"), std::string::npos);
+}
+
+TEST(operation_values, a_double_is_read_back_however_it_was_printed) {
+    for (int power = -1074; power <= 1023; power += power > 40 && power < 80 ? 1 : 9)
+        for (double const mantissa : {1.0, -1.2345678901234567, 1.9999999999999998}) {
+            double const d = std::ldexp(mantissa, power);
+            auto const shown = dunlin::number_text(d);
+            ASSERT_EQ(result("set", "ratio", shown), shown);
+            for (int const precision : {-1, 16, 18, 30}) { // -1: as few as possible
+                char text[64] = {};
+                auto const format = std::chars_format::scientific;
+                precision < 0 ? std::to_chars(text, std::end(text), d, format)
+                              : std::to_chars(text, std::end(text), d, format, precision);
+                ASSERT_EQ(result("set", "ratio", text), shown) << text;
+            }
+        }
 }
 
 TEST(operation_values, a_whole_number_may_be_a_string_but_must_fit) {
