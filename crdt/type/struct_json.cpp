@@ -2,6 +2,7 @@
 #include "../bytes/value.hpp"
 #include "applying.hpp"
 #include "struct.hpp"
+#include <algorithm>
 #include <boost/json/value.hpp>
 #include <map>
 #include <set>
@@ -43,6 +44,14 @@ void struct_ops::apply(applying& a) const {
             undeclared[named[l.name] == 1 ? l.name : l.name + ":" + l.type->kind()] = {id, &l};
         });
     };
+    // to_json gives the plain name to the first field that has content in this object.
+    auto shown_as = [&](std::string const& name) {
+        auto const has_name = [&](auto const& field) { return field.second.second->name == name; };
+        if (auto* const present = std::ranges::any_of(undeclared, has_name) ? unknown(a.reach()) : nullptr)
+            for (auto& i : *present)
+                if (*i.name == name && i.type->live(i.value)) return undeclared.find(name + ":" + i.type->kind());
+        return undeclared.end();
+    };
     for (std::string name; !a.at_end();) {
         name += (name.empty() ? "" : ".") + bytes_of_name(a.next()).value_or("");
         for (auto& m : members_) {
@@ -52,6 +61,7 @@ void struct_ops::apply(applying& a) const {
         }
         if (undeclared.empty()) list_undeclared();
         auto it = undeclared.find(name);
+        if (it == undeclared.end()) it = shown_as(name);
         if (it == undeclared.end()) continue;
         auto [id, line] = it->second;
         a.go_on([id = id, line = line](void* v) { return unknown(v, true)->make(id, line->name, *line->type); });
