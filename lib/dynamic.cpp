@@ -98,7 +98,7 @@ dynamic_query dynamic_query::skip(std::size_t n) const {
 
 dynamic_query dynamic_query::limit(std::size_t n) const {
     auto other = *this;
-    other.range_.limit = std::min(n, key_query::limit_max);
+    other.range_.limit = n;
     return other;
 }
 

@@ -69,7 +69,7 @@ key_query key_query::after(std::string_view key) const {
 
 key_query key_query::limit(std::size_t n) const {
     auto other = *this;
-    other.limit_ = std::clamp<std::size_t>(n, 1, limit_max);
+    other.limit_ = std::clamp<std::size_t>(n, 1, SIZE_MAX - 1); // a page looks at one more
     return other;
 }
 
@@ -102,7 +102,7 @@ call_start<std::size_t> key_query::counting() const {
     auto count = [range = key_range{prefix_, after_}](auto const& body, object_type& type, auto const& answer) {
         auto const one_by_one = [=, &type] {
             auto const n = std::make_shared<std::size_t>();
-            walk_keys({body, &type, range, limit_max, [n](object const&) { return ++*n != 0; },
+            walk_keys({body, &type, range, page_objects_max, [n](object const&) { return ++*n != 0; },
                        [=](error_code ec) { answer(ec, *n); }});
         };
         if (!range.least().empty()) return one_by_one();

@@ -43,6 +43,7 @@ struct key_page {
 
 class key_query {
 public:
+    /// Deprecated: limit() takes any number.
     static constexpr std::size_t limit_max = 10'000;
 
     ///@{
@@ -55,7 +56,7 @@ public:
     key_query prefix(std::string_view bytes) const;
     /// Begins behind this key, which need not exist.
     key_query after(std::string_view key) const;
-    /// At most `n` keys, from 1 to 10,000. The default is 100.
+    /// At most `n` keys; 0 counts as 1. The default is 100.
     key_query limit(std::size_t n) const;
     /// Also returns the objects. A page then ends early if they have more than 4 MiB.
     key_query with_objects() const;

@@ -18,7 +18,7 @@
 // Concurrent  A query shows what this node has seen. Nodes that have seen the same changes give the same answer.
 // Cost        With n objects, reading a page takes O(log n + rows). Finding a rank takes O(log n), and so does updating
 //             the index after a change of an object.
-// Bounds      A page has at most 10,000 rows, and 100 if you set no limit.
+// Bounds      A page has 100 rows if you set no limit. ranking::has_more() says whether more follow.
 // Errors      A query fails with memory_full if the index needs more than half of options().memory.
 // Shards      In a sharded space, a query merges the rows of all shards. local() and rank() return nothing there.
 // Threads     Use it on the executor of the space.
@@ -68,6 +68,8 @@ public:
     std::size_t first() const { return first_; }
     /// How many rows there would be without after, skip and limit.
     std::size_t total() const { return total_; }
+    /// True if the limit has left out rows behind the last one.
+    bool has_more() const { return first_ + rows_.size() < total_; }
     /// False if this node's file is damaged. Then objects may be missing, or be sorted by an old value, until the node
     /// has fetched them from peers.
     bool is_exact() const { return exact_; }
@@ -138,13 +140,14 @@ template <class T, class F> class query {
 public:
     using value_type = typename indexed<F>::value_type;
     using rows = ranking<value_type>;
+    /// Deprecated: limit() takes any number.
     static constexpr std::size_t limit_max = 10'000;
 
     explicit query(query_body what) : what_(std::move(what)) {}
 
     /// Returns at most `n` rows. The default is 100.
     query limit(std::size_t n) const {
-        return with([&](index_range& r) { r.limit = std::min(n, limit_max); });
+        return with([&](index_range& r) { r.limit = n; });
     }
     /// Leaves out the first `n` rows.
     query skip(std::size_t n) const {

@@ -18,7 +18,10 @@ namespace {
 using answers = std::vector<std::optional<std::string>>;
 
 constexpr std::chrono::seconds query_time{10}; // so long a query waits for a shard without a holder
-constexpr std::size_t skip_max = 100'000, asked_at_once = 32;
+constexpr std::size_t skip_max = 100'000, asked_at_once = 32, batch_rows_max = 10'000;
+
+/// The rows that a page skips or returns.
+std::size_t rows_needed(index_range const& range) { return range.skip + std::min(range.limit, SIZE_MAX - range.skip); }
 
 awaitable<std::string> read_shard(address in, std::uint32_t shard, std::string function, std::string arguments) {
     constexpr int tries_max = 3;
@@ -95,7 +98,7 @@ public:
     /// `may_lack_type`: a shard that does not know the type has no objects of it.
     awaitable<void> begin(std::size_t wanted, bool may_lack_type) {
         constexpr std::size_t spare = 4;
-        auto const count = std::min(wanted, 2 * wanted / in_.shards + spare);
+        auto const count = std::min(wanted, 2 * std::min(wanted / in_.shards, batch_rows_max / 2) + spare);
         auto asking = ask_each(in_, function_, for_all_shards(in_, ask_(nullptr, count)));
         answers const found = co_await std::move(asking);
         for (std::uint32_t k = 0; k < in_.shards; ++k) {
@@ -115,7 +118,7 @@ public:
     awaitable<std::optional<index_row>> next() {
         if (used_up_) {
             auto s = std::move(*std::exchange(used_up_, std::nullopt));
-            s.asked = std::min(2 * s.asked, key_query::limit_max);
+            s.asked = std::min(2 * s.asked, batch_rows_max);
             auto asking = read_shard(in_, s.shard, function_, ask_(&s.rows.page.rows.back(), s.asked));
             std::string const bytes = co_await std::move(asking);
             add({s.shard, batch::read(bytes), 0, s.asked});
@@ -205,7 +208,7 @@ awaitable<index_page> read_rows(address in, index_name index, index_range range)
         return index.bytes(part);
     };
     merger rows(in, "dunlin.rows", ask, index_order(range.descending));
-    co_await rows.begin(std::max<std::size_t>(range.skip + range.limit, 1), false);
+    co_await rows.begin(std::max<std::size_t>(rows_needed(range), 1), false);
     index_page page = rows.sums;
     for (std::size_t skipped = 0; skipped < range.skip || page.rows.size() < range.limit;) {
         auto row = co_await rows.next();
@@ -308,7 +311,8 @@ awaitable<void> reach(address in, std::string token, std::chrono::milliseconds d
 page_watch::page_watch(address const& in, index_name const& index, index_range range)
     : executor_(in.executor), range_(std::move(range)), pages_(in.shards) {
     auto of_shard = range_;
-    of_shard.limit += std::min(range_.skip, skip_max);
+    of_shard.skip = std::min(range_.skip, skip_max);
+    of_shard.limit = rows_needed(of_shard);
     from_ = subscription::begin(in, std::nullopt, "dunlin.pages", index.bytes(of_shard), query_time);
 }
 
@@ -320,7 +324,7 @@ index_page page_watch::merged() const {
         all.exact = all.exact && one->exact;
         all.rows.insert(all.rows.end(), one->rows.begin(), one->rows.end());
     }
-    auto const skip = std::min(range_.skip, all.rows.size()), end = std::min(skip + range_.limit, all.rows.size());
+    auto const skip = std::min(range_.skip, all.rows.size()), end = std::min(rows_needed(range_), all.rows.size());
     std::ranges::partial_sort(all.rows, all.rows.begin() + std::ptrdiff_t(end), index_order(range_.descending));
     all.rows.resize(end);
     all.rows.erase(all.rows.begin(), all.rows.begin() + std::ptrdiff_t(skip));

@@ -7,6 +7,7 @@ from typing import NamedTuple, TypeVar
 from . import _native
 from ._dispatcher import Dispatcher, Handler
 from ._life import Life, Part
+from ._limits import cut, to_ask
 from ._receipt import Receipt
 from ._values import Duration, require, seconds
 from ._waiting import Steps, twins
@@ -73,9 +74,10 @@ class Queue:
     def _cancel(self, id: str) -> Steps[Receipt]:
         return Receipt((yield (yield from self._part.get()).cancel(id)))
 
-    def _failed(self, limit: int = 1000) -> Steps[list[Job]]:
-        """The jobs that have used up their attempts."""
-        return list(map(_job_of, (yield (yield from self._part.get()).failed(limit))))
+    def _failed(self, limit: int | None = None) -> Steps[list[Job]]:
+        """The jobs that have used up their attempts. Without a limit the first 1,000, with a warning if more exist."""
+        found = yield (yield from self._part.get()).failed(to_ask(limit))
+        return cut(list(map(_job_of, found)), limit, "pass a limit to failed()")
 
     def _retry(self, id: str) -> Steps[Receipt]:
         return Receipt((yield (yield from self._part.get()).retry(id)))

@@ -1,0 +1,34 @@
+"""Default limits: a result that one has cut comes with a warning."""
+
+import inspect
+import warnings
+from typing import TypeVar
+
+T = TypeVar("T")
+
+LIST_LIMIT = 1000
+
+
+def checked(count: int, name: str) -> int:
+    if count < 0:
+        raise ValueError(f"{name} is {count}, and must be 0 or more")
+    return min(count, 1 << 60)
+
+
+def warn_of_cut(shown: int, advice: str) -> None:
+    """The warning names the line of the caller's own code."""
+    level, frame = 1, inspect.currentframe()
+    while frame and frame.f_globals.get("__package__") == __package__:
+        level, frame = level + 1, frame.f_back
+    warnings.warn(f"dunlin returns only the first {shown} results here; {advice}", RuntimeWarning, stacklevel=level)
+
+
+def to_ask(limit: int | None) -> int:
+    """One more than the default shows whether there are more."""
+    return LIST_LIMIT + 1 if limit is None else checked(limit, "limit")
+
+
+def cut(found: list[T], limit: int | None, advice: str) -> list[T]:
+    if limit is None and len(found) > LIST_LIMIT:
+        warn_of_cut(LIST_LIMIT, advice)
+    return found[: LIST_LIMIT if limit is None else limit]
