@@ -7,6 +7,7 @@
 #include "../crdt/type/shown_value.hpp"
 #include "../net/explain.hpp"
 #include "object/object.hpp"
+#include "space/space_body.hpp"
 
 namespace dunlin {
 
@@ -49,6 +50,7 @@ std::string const& dynamic_value::bytes_of_kind(char kind) const {
 // ---- the way to the field
 
 void const* dynamic_field::find() const {
+    if (space_ && space_->is_shut_out()) throw boost::system::system_error(space_->context().ended());
     auto const* v = static_cast<char const*>(user_struct(held().fields().may_end()));
     for (auto const& s : path_) {
         if (auto const* const key = std::get_if<std::string>(&s.element)) {

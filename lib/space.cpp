@@ -31,6 +31,7 @@ dot space::atomic_scope::commit() {
 
 void space::declare(struct_ops const& type) const { body()->type_of(type); }
 pinned space::find(struct_ops const& type, std::string_view key) const {
+    if (body()->is_shut_out()) return {body_, nullptr};
     return {body_, body()->objects().local(body()->type_of(type), key)};
 }
 std::unique_ptr<object_watch> space::watching(struct_ops const& type, object_watch::when w) const {
@@ -72,7 +73,7 @@ call_start<pinned> space::opening(struct_ops const& type, std::string key, std::
 call_start<listed_keys> space::listing(struct_ops const& type, page_cursor cursor, std::size_t limit) const {
     return [s = *this, &t = body()->type_of(type), cursor, limit](auto who) {
         auto h = std::make_shared<any_handler_of<listed_keys>::type>(handler_of(std::move(who)));
-        s.when_started([body = s.body_, &t, cursor, limit, h](boost::system::error_code failed) {
+        s.when_synced([body = s.body_, &t, cursor, limit, h](boost::system::error_code failed) {
             if (failed) return std::move(*h)(failed, listed_keys({}, cursor));
             list_keys(*body, t, cursor.after, limit,
                       [h](auto ec, std::vector<std::string> keys, std::int64_t last, bool end) {
@@ -146,7 +147,10 @@ void space::when_synced(std::function<void(boost::system::error_code)> then) con
     when_started([body = body(), wait, then = std::move(then)](boost::system::error_code failed) {
         if (failed) return then(failed);
         if (body->synced()) return then({});
-        body->waits().for_sync(wait, [then](boost::system::error_code) { then({}); });
+        body->waits().for_sync(wait, [then, weak = std::weak_ptr(body)](boost::system::error_code) {
+            auto const alive = weak.lock();
+            then(alive && alive->is_shut_out() ? alive->context().ended() : boost::system::error_code());
+        });
     });
 }
 

@@ -50,11 +50,11 @@ public:
     template <class T, class... A> auto open(key<T> const& k, A&&... a) const {
         return open<T>(k.name, std::forward<A>(a)...);
     }
-    /// The object, without waiting. A null ref if the object is not in memory and would have to be read from the file.
+    /// The object, without waiting. A null ref if open() would have to read the file, or if this copy is not valid.
     template <class T> ref<T> local(std::string_view key) const { return ref<T>(find(struct_of<T>(), key)); }
 
     /// One page of the keys of the live objects of a type, in an order that is the same on every node. The cost depends
-    /// only on the size of the page. Starts the node if it has not started.
+    /// only on the size of the page. Starts the node, and waits for the cluster, as open() does.
     template <class T, class Token = default_token>
     auto list(page_cursor cursor, std::size_t limit, Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, listed_keys)>(std::forward<Token>(token),

@@ -62,6 +62,7 @@ public:
     void changes_ended() override {
         if (moved_) notify();
     }
+    void shut_out() override { stopped(); }
     void stopped() override;
 
 private:

@@ -8,6 +8,7 @@
 namespace dunlin {
 
 bool indexes::is_exact(field_index const& x) const {
+    if (context_.state.is(run_stage::shut_out)) return false;
     return x.is == field_index::whole && x.of.loads.empty() && !context_.state.is_rebuilding();
 }
 
@@ -60,7 +61,7 @@ void indexes::read(field_index& x, index_range const& range, std::uint64_t versi
             }));
     x.waiting.push_back(std::move(q));
     x.wanted = true;
-    if (context_.is_stopped()) return refuse(x, context_.stop_reason, true);
+    if (auto why = context_.ended()) return refuse(x, why, true);
     if (x.is == field_index::none) begin(x);
     x.of.loads.resume();
     load_more(x.of);
@@ -113,7 +114,7 @@ void indexes::stopped() {
     timer_->cancel();
     hold_ = false;
     for (auto& t : all_)
-        for (auto& x : t->all) refuse(*x, context_.stop_reason, true);
+        for (auto& x : t->all) refuse(*x, context_.ended(), true);
 }
 
 void indexes::notify() {

@@ -33,6 +33,7 @@ public:
         noted_.clear();
     }
     void entries_saved() override;
+    void shut_out() override { stopped(); }
     void stopped() override;
 
 private:

@@ -69,7 +69,9 @@ public:
     any_io_executor executor() const { return context_.setup.executor; }
     std::uint32_t self() const { return context_.self; } // the slot of this run in table()
     bool stopped() const { return context_.is_stopped(); }
-    bool synced() const { return gossip_.synced(); }
+    bool synced() const { return gossip_.synced() && !is_shut_out(); }
+    /// The copy is not valid then, so the program's reads fail with space_context::ended().
+    bool is_shut_out() const { return context_.state.is(run_stage::shut_out); }
     bool overloaded() const { return turns_.overloaded(); }
     replication& machine() { return gossip_.machine(); }
     space_waits& waits() { return features_.waits; }

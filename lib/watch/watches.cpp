@@ -27,6 +27,12 @@ std::string change_json(struct_ops const& type, change_record const& c) {
     return json_text(std::move(out));
 }
 
+/// A repair ends the watches as a stop does, without an error.
+static boost::system::error_code failure_of_watches(space_body& of) {
+    bool const has_failed = of.is_shut_out() && of.context().ended() != node_errc::stopped;
+    return has_failed ? of.context().ended() : boost::system::error_code();
+}
+
 object_watch::object_watch(std::shared_ptr<space_body> space, object* of, object_type* type, when w)
     : space_(std::move(space)), object_(of), type_(type), when_(w), first_(of) {
     if (first_ && when_ == when::saved) {
@@ -35,7 +41,7 @@ object_watch::object_watch(std::shared_ptr<space_body> space, object* of, object
         if (held_) space_->log().hurry();
     }
     group_ = space_->features().watches.add(*this, of, type);
-    stopped_ = space_->stopped();
+    stopped_ = space_->stopped() || space_->is_shut_out();
 }
 
 object_watch::~object_watch() {
@@ -46,6 +52,7 @@ object_watch::~object_watch() {
 void object_watch::next(change_handler handler) {
     thread_check::scope inside(space_->context().threads());
     if (waiting_) return refuse_call(space_->executor(), std::move(handler), second_next());
+    if (auto why = failure_of_watches(*space_)) return refuse_call(space_->executor(), std::move(handler), why);
     waiting_ = std::make_shared<change_handler>(std::move(handler));
     auto slot = boost::asio::get_associated_cancellation_slot(*waiting_);
     if (slot.is_connected())
@@ -100,6 +107,7 @@ void object_watch::stop() {
     auto h = std::make_shared<change_handler>(std::move(*waiting_));
     waiting_.reset();
     if (waits.is_linked()) waits.unlink();
+    if (auto why = failure_of_watches(*space_)) return refuse_call(space_->executor(), std::move(*h), why);
     boost::asio::post(space_->executor(),
                       [h, c = take()]() mutable { std::move (*h)(boost::system::error_code(), std::move(c)); });
 }

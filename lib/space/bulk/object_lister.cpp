@@ -22,7 +22,7 @@ void object_lister::list(object_type& type, key_range range, std::size_t limit, 
 void object_lister::begin(request r, page_taker done) {
     thread_check::scope inside(context_.threads());
     auto& executor = context_.setup.executor;
-    // A space that is shut out can still be read.
+    // The node itself can still read a space that is shut out. space::when_synced() refuses the program.
     if (auto why = context_.ended(); why == node_errc::forked || context_.is_stopped())
         return boost::asio::post(executor, [done = std::move(done), why] { done(why, last_page(-1)); });
     if (turns_.in_atomic()) { // a page begins with the end of the running turn
