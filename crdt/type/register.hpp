@@ -182,6 +182,7 @@ protected:
             [](void* v, bytes_view b) { return value_codec<T>::get(b, static_cast<Face*>(v)->value_); },
             [](void* v) { static_cast<Face*>(v)->reset(); }};
         all.is_time = requires(T const& t) { t.time_since_epoch(); };
+        all.is_time |= requires(T const& t) { t->time_since_epoch(); }; // in an optional
         return all;
     }
 };

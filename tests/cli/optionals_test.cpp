@@ -22,6 +22,8 @@ TEST(optionals, are_described_with_the_kind_of_their_value) {
     std::string kinds;
     for (auto const& f : fields) kinds += f.inner ? f.inner : '?';
     EXPECT_EQ(kinds, "iidbsy?");
+    EXPECT_TRUE(fields[0].has_times);
+    EXPECT_FALSE(fields[1].has_times);
 }
 
 } // namespace optionals_test
