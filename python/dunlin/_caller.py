@@ -17,8 +17,8 @@ def _caller() -> tuple[FrameType, int]:
     return frame, level
 
 
-def warn(text: str) -> None:
-    warnings.warn(text, stacklevel=_caller()[1])
+def warn(text: str, category: type[Warning] = UserWarning) -> None:
+    warnings.warn(text, category, stacklevel=_caller()[1])
 
 
 def is_adding() -> bool:

@@ -3,6 +3,7 @@
 import asyncio
 import atexit
 import contextlib
+import json
 import os
 import threading
 from collections.abc import Callable
@@ -20,6 +21,7 @@ from ._workers import Folder
 N = TypeVar("N")
 _CHECK_SLOTS_AFTER = 30
 _CONFIRM_WITHIN = 5
+_WAIT_FOR_SERVER = 30
 # By process. A child must neither stop nor drop what it shares with its parent, such as the epoll of a loop.
 _running: dict[int, list["Life"]] = {}
 
@@ -35,12 +37,26 @@ def running_loop() -> asyncio.AbstractEventLoop | None:
         return None
 
 
+def _meet_server(node: _native.Node, join: str, seconds: float) -> Steps[None]:
+    """Without this wait, a script would read every object as empty."""
+    until = steady_time() + seconds
+    while not json.loads(node.status())["spaces"]["main"]["synced"]:
+        if steady_time() > until:
+            raise error(
+                "timed_out",
+                f"the server at '{join}' has not sent its data, and with workers=0 this process has none of its own; "
+                f"start the server, check `join` and the key, or raise `sync_deadline` above {seconds:g}",
+            )
+        yield Pause(0.01)
+
+
 class Life:
     def __init__(self, texts: dict[str, str], numbers: dict[str, float], workers: int | None) -> None:
         self.node: _native.Node | None = None
         self.spaces = {"main"}
         self._texts = texts
         self._numbers = numbers
+        self._is_script = workers == 0
         data = texts.get("data", ":memory:")
         self._folder = None if data == ":memory:" else Folder(Path(data).absolute(), workers)
         self._dispatcher: Dispatcher | None = None
@@ -130,11 +146,13 @@ class Life:
             wait(only(node.start()))
             if self._folder:
                 gather(node, self._folder.ended_slots(self._texts, node.address()), self._numbers)
+                self._folder.publish(node.address())
+            if self._is_script and (join := texts.get("join", "").strip()):
+                wait(_meet_server(node, join, max(_WAIT_FOR_SERVER, self._numbers.get("sync_deadline", 0))))
         except BaseException:
             node.stop()  # parts still hold the node, which must let go of its file and port
             raise
         if self._folder:
-            self._folder.publish(node.address())
             self._dispatcher.call_later(_CHECK_SLOTS_AFTER, self._folder.warn_of_empty_slots)
         self.node = node
         _running_here().append(self)

@@ -1,8 +1,8 @@
 """Default limits: a result that one has cut comes with a warning."""
 
-import inspect
-import warnings
 from typing import TypeVar
+
+from ._caller import warn
 
 T = TypeVar("T")
 
@@ -16,11 +16,7 @@ def checked(count: int, name: str) -> int:
 
 
 def warn_of_cut(shown: int, advice: str) -> None:
-    """The warning names the line of the caller's own code."""
-    level, frame = 1, inspect.currentframe()
-    while frame and frame.f_globals.get("__package__") == __package__:
-        level, frame = level + 1, frame.f_back
-    warnings.warn(f"dunlin returns only the first {shown} results here; {advice}", RuntimeWarning, stacklevel=level)
+    warn(f"dunlin returns only the first {shown} results here; {advice}", RuntimeWarning)
 
 
 def to_ask(limit: int | None) -> int:

@@ -3,6 +3,7 @@
 import asyncio
 import hashlib
 import json
+import socket
 import subprocess
 from pathlib import Path
 
@@ -124,3 +125,12 @@ def test_a_script_waits_for_its_server():
             return await reading
 
     assert asyncio.run(both()) == 100
+
+
+@pytest.mark.parametrize("data", ["live", ":memory:"])
+def test_a_script_whose_join_does_not_answer_raises(data, monkeypatch):
+    monkeypatch.setattr("dunlin._life._WAIT_FOR_SERVER", 0.1)
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        address = f"127.0.0.1:{silent.getsockname()[1]}"
+        with pytest.raises(dunlin.TimedOut, match=address):
+            dunlin.Node(data=data, workers=0, join=address).start()
