@@ -32,9 +32,15 @@ def _call_before(owner: object, name: str, hook: Callable[..., object]) -> None:
 class Hosts:
     """`stop_all` logs what has failed, and returns it."""
 
-    def __init__(self, stop_all: Callable[[], Error | None]) -> None:
+    def __init__(self, stop_all: Callable[[], Error | None], catch_sigterm: Callable[[], None]) -> None:
         self._stop_all = stop_all
-        self._unhooked = {"celery.worker": self._hook_celery, "rq": self._hook_rq, "uvicorn": self._hook_uvicorn}
+        self._catch_sigterm = catch_sigterm
+        self._unhooked: dict[str, Callable[[ModuleType], None]] = {
+            "_signal": self._hook_signal,
+            "celery.worker": self._hook_celery,
+            "rq": self._hook_rq,
+            "uvicorn": self._hook_uvicorn,
+        }
 
     def hook(self) -> None:
         for name in list(self._unhooked):
@@ -52,6 +58,19 @@ class Hosts:
         while others := [t for t in threading.enumerate() if t.is_alive() and not t.daemon and t.name != _LAST]:
             others[0].join()
         self._stop_all()
+
+    def _hook_signal(self, module: Any) -> None:
+        """Python takes the handler of the C++ half for SIG_DFL, and restores that. signal.signal calls this module."""
+        original = module.signal
+
+        @functools.wraps(original)
+        def set_and_catch(number: int, handler: object) -> object:
+            before = original(number, handler)
+            if number == signal.SIGTERM and handler == signal.SIG_DFL:
+                self._catch_sigterm()
+            return before
+
+        module.signal = set_and_catch
 
     def _hook_celery(self, _: ModuleType) -> None:
         """A child of the pool ends with os._exit. At SIGHUP, the main process replaces itself."""

@@ -15,7 +15,7 @@ from ._dispatcher import Dispatcher, log
 from ._errors import Error, Stopped, error
 from ._gathering import gather
 from ._hosts import Hosts
-from ._waiting import Pause, Steps, only, steady_time, wait
+from ._waiting import Lasting, Pause, Steps, only, steady_time, wait
 from ._workers import Folder
 
 N = TypeVar("N")
@@ -101,37 +101,65 @@ class Life:
                         self._clean_up()
             return self.node
 
-    def stop(self) -> Steps[None]:
+    def stop(self, *, undoes_atomic: bool = False) -> Steps[None]:
+        """It stops in any case, and then raises if changes may be lost."""
         with self._lock:
             self._was_stopped = True
             node = self.node
-            stopping = node and node.stop()
-        if not stopping:
+        if not node:
             return
+        stopping = None
         try:
+            try:
+                unsaved = yield from self._confirm(node)
+            finally:  # also if the caller gives up
+                if undoes_atomic:
+                    _native.undo_atomic()
+                stopping = node.stop()
             yield stopping
         finally:
             with self._lock:
-                if self.node is node:
+                if stopping and self.node is node:
                     self._clean_up()
+        if unsaved:
+            raise unsaved
 
     def stop_at_the_end(self) -> None:
         dispatcher = self._dispatcher
         _native.undo_atomic()
         try:
-            with contextlib.suppress(Stopped):
-                wait(self._confirm())
+            wait(self.stop(undoes_atomic=True))
         finally:
-            _native.undo_atomic()
-            wait(self.stop())
-            if dispatcher:
+            if dispatcher and not self.node:
                 dispatcher.join()
 
-    def _confirm(self) -> Steps[None]:
-        """A stop succeeds also with a full disk, or if a worker without a file has lost its server."""
-        if self._folder and (node := self.node):
-            for name in self.spaces.copy():
-                yield node.space(name).seal().copies(1, _CONFIRM_WITHIN)
+    def catch_sigterm(self) -> None:
+        """Each start catches the signal if it has no handler. To a node that runs, it does nothing else."""
+        if (node := self.node) and not self._was_stopped:
+            with contextlib.suppress(Error):
+                node.start()
+
+    def _expects_disk(self, node: _native.Node) -> bool:
+        """A script may have joined servers that have no file either."""
+        if self._folder or not (self._is_script and self._texts.get("join", "").strip()):
+            return self._folder is not None
+        status = json.loads(node.status())
+        return not status["links"] or any(peer["member"] for peer in status["roster"])
+
+    def _confirm(self, node: _native.Node) -> Steps[Error | None]:
+        """The C++ node stops without an error also with a full disk, or if it has no file and has lost its server."""
+        try:
+            for name in self.spaces.copy() if self._expects_disk(node) else ():
+                saving = node.space(name).seal().copies(1, _CONFIRM_WITHIN)
+                yield Lasting(saving, None)
+                saving.result()
+        except Stopped:
+            pass  # another caller was first
+        except Error as failure:
+            advice = "check that the server runs" if self._is_script else "check the disk"
+            why = f"no disk had them after {_CONFIRM_WITHIN} s" if isinstance(failure, TimeoutError) else failure
+            return error(failure.code, f"the node has stopped, and its last changes may be lost: {why}; {advice}")
+        return None
 
     def _start(self, waited: float) -> None:
         texts = self._folder.enter(self._texts, waited) if self._folder else self._texts
@@ -203,4 +231,9 @@ def _at_exit() -> None:
     _stop_all()
 
 
-_hosts = Hosts(_stop_all)
+def _catch_sigterm() -> None:
+    for life in _running_here().copy():
+        life.catch_sigterm()
+
+
+_hosts = Hosts(_stop_all, _catch_sigterm)

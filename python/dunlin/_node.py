@@ -68,7 +68,10 @@ class Node(Space, Decisions):
         yield from self._life.started()
 
     def _stop(self) -> Steps[None]:
-        """Saves everything, and sends the peers the last changes. The end of the program does that too."""
+        """Saves everything, and sends the peers the last changes. The end of the program does that too.
+
+        If its changes have reached no disk, it stops and then raises.
+        """
         return self._life.stop()
 
     start, astart = twins(_start)

@@ -1,8 +1,9 @@
 """Receipts, and the atomics that give them."""
 
+import sys
 import threading
-from types import TracebackType
-from typing import Self
+from types import FrameType, TracebackType
+from typing import Any, Self
 
 from . import _native
 from ._errors import error
@@ -42,6 +43,16 @@ class Receipt:
     copies, acopies = twins(_copies)
 
 
+def _scope_of_dependency() -> Any:
+    """The ASGI scope of the request, if FastAPI has called this code as a dependency."""
+    frame: FrameType | None = sys._getframe(1)
+    while frame and (module := frame.f_globals.get("__name__")) != "fastapi.routing":
+        if module == "fastapi.dependencies.utils" and "request" in frame.f_locals:
+            return getattr(frame.f_locals["request"], "scope", None)
+        frame = frame.f_back
+    return None
+
+
 class Atomic(Receipt):
     """Makes all changes of a with block at once, or none if it raises. After the block, it is their receipt."""
 
@@ -59,7 +70,20 @@ class Atomic(Receipt):
         # FastAPI runs a dependency and its route as two tasks. The route must not go on as if it were in the atomic.
         if not loop and type(threading.current_thread()).__module__.startswith("anyio."):
             _native.refuse_other_tasks()
+        if loop and "fastapi" in sys.modules and (scope := _scope_of_dependency()):
+            self._end_before_answer(scope)
         return self
+
+    def _end_before_answer(self, scope: dict[str, Any]) -> None:
+        """FastAPI ends dependencies after its answer. The client would not learn that the atomic was undone."""
+        before, after = scope.get("fastapi_function_astack"), scope.get("fastapi_inner_astack")
+        if not (before and after):
+            return
+
+        async def end_dependencies(*failure: object) -> bool:
+            return self._open is not None and bool(await after.__aexit__(*failure))
+
+        before.push_async_exit(end_dependencies)
 
     def __exit__(self, kind: type[BaseException] | None, _: BaseException | None, __: TracebackType | None) -> None:
         begun, self._open = self._open, None

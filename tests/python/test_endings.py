@@ -1,12 +1,15 @@
 """Exits, signals and forks. hosts/ has the same with real servers."""
 
+import asyncio
+import contextlib
 import signal
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import dunlin
 import pytest
-from conftest import run_script
+from conftest import eventually, run_script
+from fastapi import Depends, FastAPI
 
 
 class Page(dunlin.Object):
@@ -40,6 +43,78 @@ def test_the_end_of_a_script_says_so_if_its_changes_have_reached_no_file():
         page.visits += 1
     """)
     assert "could not save" in printed
+
+
+async def live(node):
+    async with node.lifespan():
+        pass
+
+
+@pytest.mark.parametrize("stop", [dunlin.Node.stop, lambda node: asyncio.run(live(node))])
+@pytest.mark.parametrize("joins", [False, True])
+def test_a_script_whose_server_is_gone_stops_and_raises_if_changes_are_lost(monkeypatch, stop, joins):
+    with dunlin.Node(data="state", listen="127.0.0.1:0" if joins else None) as server:
+        options = {"join": server.address} if joins else {"data": "state"}
+        reader, early, late = (dunlin.Node(workers=0, **options) for _ in range(3))
+        pages = [node.open(Page, "home") for node in (reader, early, late)]
+        pages[1].visits += 1
+        eventually(lambda: server.open(Page, "home").visits)
+    monkeypatch.setattr(dunlin._life, "_CONFIRM_WITHIN", 0.2)
+    stop(reader)
+    stop(early)
+    pages[2].visits += 1
+    with pytest.raises(dunlin.TimedOut, match="may be lost"):
+        stop(late)
+    with pytest.raises(dunlin.Stopped):
+        pages[2].visits += 1
+    late.stop()
+
+
+def test_a_script_whose_server_has_no_file_stops_without_an_error():
+    with dunlin.Node(listen="127.0.0.1:0") as server, dunlin.Node(workers=0, join=server.address) as script:
+        script.open(Page, "home").visits += 1
+
+
+def test_a_stop_with_a_full_disk_raises():
+    printed = run_script("""
+        import logging, resource
+        logging.disable()
+        dunlin._life._CONFIRM_WITHIN = 0.2
+        try:
+            with dunlin.Node(data="state") as node:
+                page = node.open(Page, "home")
+                resource.setrlimit(resource.RLIMIT_FSIZE, (0, 0))
+                page.visits += 1
+        except dunlin.Error:
+            print("raised", node.is_ready)
+    """)
+    assert printed == "raised False"
+
+
+@pytest.mark.parametrize(("then", "wanted"), [("return", (200, 11)), ("await", (500, 0)), ("raise", (500, 0))])
+def test_the_answer_of_fastapi_tells_what_became_of_the_atomic_of_an_async_dependency(node, then, wanted):
+    app, page, sent = FastAPI(), node.open(Page, "home"), []
+
+    async def around():
+        with node.atomic():
+            yield
+            if then == "raise":
+                raise RuntimeError
+            page.visits += 10
+
+    @app.get("/", dependencies=[Depends(around)])
+    async def add():
+        page.visits += 1
+        if then == "await":
+            await asyncio.sleep(0)
+
+    async def send(message):
+        sent.append(message)
+        await asyncio.sleep(0)
+
+    with contextlib.suppress(RuntimeError):
+        asyncio.run(app({"type": "http", "method": "GET", "path": "/", "query_string": b"", "headers": []}, None, send))
+    assert (sent[0]["status"], page.visits) == wanted
 
 
 def test_an_atomic_that_ends_on_another_thread_is_undone_and_both_go_on(node):
@@ -118,6 +193,28 @@ def test_sigterm_saves_and_still_ends_a_process_that_keeps_the_gil(start):
     process.stdout.readline()
     process.terminate()
     assert (process.wait(60), saved()) == (-signal.SIGTERM, 1)
+
+
+@pytest.mark.parametrize(
+    "meanwhile",
+    [
+        "node.start(); signal(SIGTERM, signal(SIGTERM, print))",
+        "loop = asyncio.new_event_loop(); loop.add_signal_handler(SIGTERM, print); node.start(); loop.close()",
+    ],
+)
+def test_sigterm_saves_after_a_handler_was_removed(start, meanwhile):
+    program = f"""if True:
+        from signal import SIGTERM, pause, raise_signal, signal
+        import asyncio, dunlin
+        class Page(dunlin.Object):
+            visits: dunlin.Counter
+        node = dunlin.Node(data="state", save_delay=10)
+        {meanwhile}
+        node.open(Page, "home").visits += 1
+        raise_signal(SIGTERM)
+        pause()
+    """
+    assert (start(sys.executable, "-c", program).wait(60), saved()) == (-signal.SIGTERM, 1)
 
 
 def test_a_handler_for_sigterm_stays():
