@@ -4,6 +4,7 @@ Each method is one step at its node: it converts its arguments, and then one cal
 these classes replace all methods of collections.abc, which take several steps.
 """
 
+import contextlib
 import functools
 import itertools
 import operator
@@ -35,14 +36,20 @@ from typing import (
 from . import _native
 from ._fields import position
 from ._keys import Keys
+from ._origins import note_removal, one_step, read_from
 from ._plain import View, plain, popped
-from ._snapshot import is_of, snapshot
+from ._snapshot import is_of, snapshot, stored
 from ._values import Codec, Watched
 
 T = TypeVar("T")
 K = TypeVar("K")
 _MISSING: Any = object()
 _SORT_ATTEMPTS = 8
+_ASKS_FOR_BUILT_IN = {
+    "fastapi.encoders": (set, dict, list),
+    "pandas.core.frame": (dict,),
+    "pandas.core.internals.construction": (dict,),
+}
 
 
 class Access(Protocol):
@@ -51,6 +58,7 @@ class Access(Protocol):
     name: str
     is_value: bool
     is_view: bool
+    has_origin: bool
 
     def read(self, field: _native.Field) -> Any: ...
     def read_state(self, field: Callable[[], _native.Field], state: Any) -> Any: ...
@@ -70,6 +78,9 @@ class _Collection(View):
     def _plain_copy(self) -> Any:
         return plain(self.copy())
 
+    def _part(self, form: Access, field: _native.Field) -> Any:
+        return read_from(self, form.read(field)) if form.has_origin else form.read(field)
+
     def __bool__(self) -> bool:
         return self._field.size() > 0
 
@@ -87,10 +98,11 @@ class _Collection(View):
         @property
         def __class__(self) -> type:
             """FastAPI asks isinstance(), and takes every other iterable for pairs. Its table of encoders would drop
-            options such as `exclude`. Others get the truth, because they may pass a "list" on to C."""
+            options such as `exclude`. pandas takes every other mapping for a list of its keys.
+            Others get the truth, because they may pass a "list" on to C."""
             caller = sys._getframe().f_back
-            is_fastapi = caller and caller.f_globals.get("__name__") == "fastapi.encoders"
-            return self._built_in if is_fastapi else type(self)
+            asked = _ASKS_FOR_BUILT_IN.get(caller and caller.f_globals.get("__name__"), ())
+            return self._built_in if self._built_in in asked else type(self)
 
 
 def _on_copy(operation: Callable[[Any, Any], Any], accepted: type, convert: Callable[[Any], Any]) -> Any:
@@ -285,16 +297,28 @@ class Map(_Collection, MutableMapping[K, T]):
 
     def _read(self, native: object, state: object) -> Any:
         if self._element.is_view:
-            return self._element.read(self._field.at(native))
-        return self._element.read_state(lambda: self._field.at(native), state)
+            return self._part(self._element, self._field.at(native))
+        value = self._element.read_state(lambda: self._field.at(native), state)
+        return read_from(self, value) if self._element.has_origin else value
+
+    def _note_removals(self, natives: Iterable[object]) -> None:
+        if self._element.has_origin:
+            for native in natives:
+                note_removal(self._field.at(native))
+
+    def _put(self, states: list[tuple[object, Any]]) -> None:
+        self._field.put(states)
+        if self._element.has_origin:
+            self._note_removals(native for native, _ in states)
 
     def _copied(self, native: object, state: object) -> Any:
         if not self._element.is_view:
             return self._read(native, state)
-        return self._element.read(snapshot(self._field.at(native), state, lambda: self._field.contains(native)))
+        return self._part(self._element, snapshot(self._field.at(native), state, lambda: self._field.contains(native)))
 
     def _take(self, natives: list[object]) -> Any:
         for state in self._field.take(natives):
+            self._note_removals(natives)
             was = snapshot(self._field.at(natives[0]), state)
             value = plain(self._element.read(was))
             return value if self._element.is_value else popped(value, self._element, was)
@@ -314,20 +338,22 @@ class Map(_Collection, MutableMapping[K, T]):
 
     def __getitem__(self, key: K) -> T:
         is_needed = self._element.is_value and self._element.name != "flag"  # a false flag is not stored
-        value: T = self.get(key, _MISSING) if is_needed else self._element.read(self._at(key))
+        value: T = self.get(key, _MISSING) if is_needed else self._part(self._element, self._at(key))
         if value is _MISSING:
             raise KeyError(key)
         return value
 
     def __setitem__(self, key: K, value: T) -> None:
         if self._element.replaces(value):
-            self._field.put([(self._keys.stored(self._field, key)[0], self._element.state_of(value))])
+            self._put([(self._keys.stored(self._field, key)[0], self._element.state_of(value))])
         else:
             self._element.assign(self._at(key), value)
 
     def __delitem__(self, key: K) -> None:
-        if not self._field.remove_all(self._keys.sought(self._field, key)):
+        natives = self._keys.sought(self._field, key)
+        if not self._field.remove_all(natives):
             raise KeyError(key)
+        self._note_removals(natives)
 
     __eq__ = _on_copy(operator.eq, Mapping, _as_dict)
 
@@ -368,9 +394,10 @@ class Map(_Collection, MutableMapping[K, T]):
                 states.append((self._keys.stored(self._field, key)[0], self._element.state_of(value)))
             else:
                 sums.append((self._at(key), value))
-        for field, value in sums:  # these raise, unless += or |= has made them from this very element
-            self._element.assign(field, value)
-        self._field.put(states)
+        with one_step(self) if sums and not self._element.is_view else contextlib.nullcontext():
+            for field, value in sums:  # these raise, unless += or |= has made them from this very element
+                self._element.assign(field, value)
+            self._put(states)
 
     def pop(self, key: K, default: Any = _MISSING) -> Any:
         """Returns a plain copy, because the element itself becomes empty. It can be assigned to any key."""
@@ -389,6 +416,7 @@ class Map(_Collection, MutableMapping[K, T]):
 
     def clear(self) -> None:
         self._field.erase()
+        note_removal(self._field, only_parts=True)
 
     def copy(self) -> dict[K, T]:
         """Its elements keep what they hold now. As in a dict's copy, a change inside one changes the stored one."""
@@ -421,6 +449,12 @@ class List(_Collection, MutableSequence[T]):
     __slots__ = ("_element", "_field")
     _built_in = list
 
+    if not TYPE_CHECKING:
+
+        def __new__(cls, *arguments: Any) -> Any:
+            """pydantic copies a Sequence by calling its type with the elements."""
+            return list(*arguments) if cls is List and len(arguments) == 1 else object.__new__(cls)
+
     def __init__(self, field: _native.Field, element: Watched | Access) -> None:
         self._field = field
         self._element = element
@@ -436,7 +470,8 @@ class List(_Collection, MutableSequence[T]):
     def _copied(self, state: list[Any]) -> list[T]:
         if isinstance(self._element, Watched):
             return list(map(self._element.from_native, state))
-        return [self._element.read(snapshot(field, part, functools.partial(self._has, field))) for field, part in state]
+        copies = (snapshot(field, part, functools.partial(self._has, field)) for field, part in state)
+        return [self._part(self._element, field) for field in copies]
 
     def _names(self, state: list[Any]) -> list[object]:
         """The C++ half finds elements by these, wherever they are by then."""
@@ -454,7 +489,12 @@ class List(_Collection, MutableSequence[T]):
         return reversed(self[:])
 
     def __contains__(self, value: object) -> bool:
-        return value in self._compared()
+        return self._sought(value) in self._compared()
+
+    def _sought(self, value: Any) -> Any:
+        """A stored list finds an object by its copy, also if it has changed since."""
+        is_object = hasattr(type(value), "_forms")
+        return value._of(stored(value._field)) if is_object and isinstance(self._field, _native.Field) else value
 
     def _compared(self) -> Iterable[Any]:
         """The elements at one moment. Objects are compared by identity, so they need no copy."""
@@ -468,10 +508,10 @@ class List(_Collection, MutableSequence[T]):
     __ge__ = _on_copy(operator.ge, list, _as_list)
 
     def __add__(self, other: "list[T] | List[T]") -> list[T]:
-        return self[:] + (other[:] if isinstance(other, List) else other)
+        return self.copy() + (other.copy() if isinstance(other, List) else other)
 
     def __mul__(self, count: SupportsIndex) -> list[T]:
-        return self[:] * count
+        return self.copy() * count
 
     __rmul__ = __mul__  # There is no __radd__: with it, `own_list += field` would leave the old list unchanged.
 
@@ -491,8 +531,8 @@ class List(_Collection, MutableSequence[T]):
         element = self._element
         if not isinstance(element, Watched) and element.is_view:
             if isinstance(index, slice):
-                return list(map(element.read, self._field.fields()[index]))
-            return element.read(self._field.field_at(_index(index)))
+                return [self._part(element, field) for field in self._field.fields()[index]]
+            return self._part(element, self._field.field_at(_index(index)))
         if isinstance(index, slice):
             return self._copied((self._field.state() or [])[index])
         if isinstance(element, Watched):
@@ -521,10 +561,20 @@ class List(_Collection, MutableSequence[T]):
             self._field.change_slice(slice(start, stop, step), natives)
 
     def index(self, value: Any, start: int = 0, stop: int | None = None) -> int:
-        return list(self._compared()).index(value, start, sys.maxsize if stop is None else stop)
+        if not isinstance(self._element, Watched):
+            return list(self._compared()).index(self._sought(value), start, sys.maxsize if stop is None else stop)
+        with contextlib.suppress(IndexError):  # only a hit at the head needs no other element of the same moment
+            if start == 0 and stop is None and self[0] == value:
+                return 0
+        natives = self._field.values()
+        for at in range(len(natives))[start:stop]:
+            element = self._element.from_native(natives[at])
+            if element is value or element == value:
+                return at
+        raise ValueError(f"{value!r} is not in list")
 
     def count(self, value: Any) -> int:
-        return list(self._compared()).count(value)
+        return list(self._compared()).count(self._sought(value))
 
     def insert(self, index: int, value: T) -> None:
         at = position(index)
@@ -554,7 +604,7 @@ class List(_Collection, MutableSequence[T]):
             return natives[operator.indexOf(map(self._element.from_native, natives), value)], None
         if hasattr(type(value), "_forms"):  # an Object
             fields = self._field.fields()
-            return fields[operator.indexOf(map(self._element.read, fields), value)].identity(), None
+            return fields[operator.indexOf(map(self._element.read, fields), self._sought(value))].identity(), None
         state = self._field.state() or []
         field, part = state[self._copied(state).index(value)]  # type: ignore[arg-type]
         return field.identity(), part
@@ -570,7 +620,7 @@ class List(_Collection, MutableSequence[T]):
         """Inserts an empty element into a list of fields, and returns it."""
         if isinstance(self._element, Watched):
             raise TypeError("this list holds values; use append() or insert()")
-        element: T = self._element.read(self._field.insert_field(position(index)))
+        element: T = self._part(self._element, self._field.insert_field(position(index)))
         return element
 
     def move(self, old: int, new: int) -> None:

@@ -6,9 +6,11 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Self, SupportsIndex
 
 from . import _native
+from ._caller import is_adding
+from ._origins import origin, was_removed
 from ._plain import Marked, View
 from ._receipt import Receipt
-from ._snapshot import snapshot
+from ._snapshot import are_equal, snapshot
 from ._values import Duration, seconds
 from ._waiting import Steps, twins
 
@@ -21,6 +23,7 @@ class Text(Marked, str):
     """The text at the time of reading. Its methods change the field, and keep the edits of all nodes."""
 
     _field: _native.Field
+    _read_from: tuple[object, int]
     _is_sum = False  # made by +=, and not yet assigned
     _assigned: list[str] | None = None  # the text that the field has got already; a chain of += shares it
 
@@ -33,6 +36,7 @@ class Text(Marked, str):
     def __iadd__(self, more: str) -> Self:
         longer = self._of(self._field, self + more)
         longer._is_sum = True
+        longer._read_from = origin(self)
         longer._assigned = self._assigned or [str(self)]
         return longer
 
@@ -41,7 +45,7 @@ class Text(Marked, str):
         if not self._assigned:
             return False
         before = self._assigned[0]
-        appends = self._is_sum and self.startswith(before)
+        appends = self._is_sum and self.startswith(before) and (not was_removed(self) or is_adding())
         if appends:
             field.edit_text(sys.maxsize, 0, self[len(before) :])
         self._is_sum = False
@@ -104,6 +108,12 @@ class Expiry(View):
 
     def __repr__(self) -> str:
         return f"Expiry({self.deadline})"
+
+    def __eq__(self, other: object) -> bool:
+        return are_equal(self._field, other._field) if isinstance(other, Expiry) else self.deadline == other
+
+    def __hash__(self) -> int:
+        return self._field.identity()
 
     @property
     def deadline(self) -> datetime | None:

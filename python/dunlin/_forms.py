@@ -9,6 +9,7 @@ from . import _native
 from ._collections import List, Map, Set
 from ._fields import BoundedCounter, Expiry, Text
 from ._keys import keys_of
+from ._origins import note_removal, origin, read_from, was_removed
 from ._plain import Popped, plain
 from ._snapshot import is_of, snapshot
 from ._values import Codec, Watched, codec_of, require
@@ -19,6 +20,7 @@ class Form:
 
     is_value = False
     is_view = True  # what `read` gives follows the field
+    has_origin = True  # it knows where it was read from; see _origins.py
     codec: Codec | None = None  # of the value that an index orders by
 
     def __init__(self, name: str, read: Callable[[_native.Field], Any], advice: str = "") -> None:
@@ -33,6 +35,11 @@ class Form:
     def assign(self, field: _native.Field, value: Any) -> None:
         if not is_of(field, value):
             raise TypeError(f"assigning to a {self.name} would lose the changes of others; {self.advice}")
+        if was_removed(value) and not field.exists():
+            raise TypeError(
+                f"this {self.name} follows its field, and has been empty since that was removed; "
+                "remove only what you do not keep, or take an element out with pop() and assign that"
+            )
 
     def replaces(self, value: Any) -> bool:
         """True if this value may take the place of an element of a map."""
@@ -118,6 +125,7 @@ class ExpiryForm(Form):
 
 class CounterForm(Form):
     is_view = False
+    has_origin = False
     codec = Codec("int", "i")
 
     def __init__(self) -> None:
@@ -135,6 +143,7 @@ class CounterForm(Form):
 
 class BoundedCounterForm(Form):
     is_view = False
+    has_origin = False
     codec = CounterForm.codec
 
     def __init__(self) -> None:
@@ -149,8 +158,12 @@ class TextForm(Form):
 
     def assign(self, field: _native.Field, value: Any) -> None:
         text = self._state_of(value)
-        if not (isinstance(value, Text) and is_of(field, value) and value._append_to(field)):
+        is_own = isinstance(value, Text) and is_of(field, value)
+        if not (is_own and value._append_to(field)):
             field.set_text(text)
+            note_removal(field)
+            if is_own:  # it is up to date again
+                read_from(origin(value)[0], value)
 
     def replaces(self, value: Any) -> bool:
         return not (isinstance(value, Text) and value._is_sum)
@@ -166,6 +179,7 @@ class ValueForm(Form):
 
     is_value = True
     is_view = False
+    has_origin = False
 
     def __init__(self, name: str, codec: Codec) -> None:
         self.codec = codec

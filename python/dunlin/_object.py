@@ -23,7 +23,9 @@ from ._forms import (
     TextForm,
     ValueForm,
 )
+from ._origins import note_removal, read_from
 from ._plain import View, plain
+from ._snapshot import are_equal
 from ._values import UInt, codec_of, warn_of_marks
 
 T = TypeVar("T")
@@ -46,7 +48,10 @@ class _Member:
         self.form = form
 
     def __get__(self, instance: "Object | None", owner: type | None = None) -> Any:
-        return self if instance is None else self.form.read(instance._field.member(self.name))
+        if instance is None:
+            return self
+        value = self.form.read(instance._field.member(self.name))
+        return read_from(instance, value) if self.form.has_origin else value
 
     def __set__(self, instance: "Object", value: object) -> None:
         try:
@@ -55,7 +60,9 @@ class _Member:
             raise type(problem)(f"{type(instance).__name__}.{self.name} = {reprlib.repr(value)}: {problem}") from None
 
     def __delete__(self, instance: "Object") -> None:
-        instance._field.member(self.name).erase()
+        field = instance._field.member(self.name)
+        field.erase()
+        note_removal(field)
 
 
 class _WithoutDict(type):
@@ -101,7 +108,9 @@ class Object(View, metaclass=_WithoutDict):
         return made
 
     def __eq__(self, other: object) -> bool:
-        return isinstance(other, Object) and self._field.identity() == other._field.identity()
+        if isinstance(other, dict):
+            return self._plain_copy() == other
+        return isinstance(other, Object) and are_equal(self._field, other._field)
 
     def __hash__(self) -> int:
         return self._field.identity()
@@ -251,3 +260,4 @@ def exists(of: Object) -> bool:
 def erase(of: Object) -> None:
     """Empties all fields. Changes that this node has not seen yet stay."""
     of._field.erase()
+    note_removal(of._field, only_parts=True)

@@ -32,7 +32,7 @@ def _pydantic_serializer() -> object:
 class View:
     """Something that follows its field: an object, a collection or an expiry."""
 
-    __slots__ = ()
+    __slots__ = ("_read_from",)  # see _origins.py
 
     def _plain_copy(self) -> Any:
         raise NotImplementedError

@@ -141,6 +141,19 @@ def snapshot(field: _native.Field, state: object, is_stored: Callable[[], bool] 
     return cast(_native.Field, Snapshot(field, state, _Moment(is_stored)))
 
 
+def stored(field: Any) -> Any:
+    """The Field that a snapshot was taken of."""
+    return stored(field._field) if isinstance(field, Snapshot) else field
+
+
+def are_equal(one: Any, other: Any) -> bool:
+    """True for the same field with the same content."""
+    if one.identity() != other.identity():
+        return False
+    has_copy = isinstance(one, Snapshot) or isinstance(other, Snapshot)
+    return one is other or not has_copy or _content(one.state()) == _content(other.state())
+
+
 def is_of(field: _native.Field, value: object) -> bool:
     """True if the value shows this very field."""
     own = getattr(value, "_field", None)

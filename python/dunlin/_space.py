@@ -5,6 +5,7 @@ from typing import TypeVar
 from . import _native
 from ._life import Part
 from ._object import Object, type_of
+from ._origins import read_from
 from ._query import Objects
 from ._receipt import Atomic, Receipt
 from ._values import Duration, require, seconds
@@ -94,10 +95,12 @@ class Space:
             field = of.local(cls._type, key)  # type: ignore[arg-type]
         except (TypeError, AttributeError):
             return None
-        return cls._of(field) if field else None
+        return read_from(of, cls._of(field)) if field else None
 
     def _open(self, cls: type[T], key: str) -> Steps[T]:
         kind = type_of(cls)
         require(key, str)
         key.encode()  # names a lone surrogate
-        return cls._of((yield (yield from self._get()).open(kind, key)))
+        space = yield from self._get()
+        opened: T = read_from(space, cls._of((yield space.open(kind, key))))
+        return opened

@@ -181,6 +181,10 @@ class _Enum(Codec):
             return native or next(iter(self.of))
 
 
+def _warn_of_other_type(what: str) -> None:
+    warn(f"{what} was stored with another type, and reads as empty; keep the old type, and give the new one a new name")
+
+
 class _Optional(_Compound):
     def __init__(self, of: Codec) -> None:
         super().__init__(f"variant<{of.name}>", "a")
@@ -195,8 +199,12 @@ class _Optional(_Compound):
 
     def from_native(self, native: bytes) -> object:
         reader = Reader(native)
-        is_held = reader.has_more() and reader.read(_COUNT) == 1 and reader.letter() == self.of.kind
-        return reader.read(self.of) if is_held else None
+        choice = reader.read(_COUNT) if reader.has_more() else 0
+        if choice == 1 and reader.letter() == self.of.kind:
+            return reader.read(self.of)
+        if choice:
+            _warn_of_other_type(f"an optional {self.of.name}")
+        return None
 
 
 class _Tuple(_Compound):
@@ -215,6 +223,8 @@ class _Tuple(_Compound):
 
     def from_native(self, native: bytes) -> tuple[object, ...]:
         reader = Reader(native, len(self.head))
+        if reader.has_more() and not native.startswith(self.head):
+            _warn_of_other_type(f"a tuple of {self.of.name}")
         found = []
         while native.startswith(self.head) and reader.has_more():
             found.append(reader.read(self.of))
@@ -279,6 +289,8 @@ class _Struct(_Compound):
             name, kind = reader.read(_STRING), reader.read(_STRING)
             data = reader.cut(kind)
             if name in self.members:
+                if kind != self.members[name].kind:
+                    _warn_of_other_type(f"'{self.of.__name__}.{name}'")
                 found[name] = self.members[name].decode(data, kind)
         return self.of(**found)
 

@@ -7,6 +7,7 @@ import json
 import math
 import pickle
 import re
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
@@ -15,6 +16,7 @@ from typing import Annotated, Any
 
 import dunlin
 import orjson
+import pandas as pd
 import pydantic
 import pytest
 import yaml
@@ -142,7 +144,110 @@ def test_a_popped_element_may_be_changed_before_it_is_put_back(shop):
     assert dunlin.plain(shop.cart) == {"b": item}
 
 
+REMOVALS = [
+    lambda shop, name: getattr(shop, name).clear(),
+    lambda shop, name: getattr(shop, name).pop("a"),
+    lambda shop, name: getattr(shop, name).__delitem__("a"),
+    lambda shop, _: dunlin.erase(shop),
+    delattr,
+]
+
+
+@pytest.mark.parametrize("remove", REMOVALS)
+@pytest.mark.parametrize("name", ["cart", "groups"])
+def test_putting_back_a_view_of_a_removed_element_raises(shop, name, remove):
+    fill(shop.cart["a"])
+    shop.groups["a"].add(1)
+    field = getattr(shop, name)
+    kept, one = dict(field.items()), field["a"]
+    remove(shop, name)
+    with pytest.raises(TypeError, match="pop"):
+        field.update(kept)
+    with pytest.raises(TypeError, match="pop"):
+        field["a"] = one
+
+
+def test_a_view_that_was_emptied_may_be_assigned_back(shop):
+    groups = shop.groups
+    groups.clear()
+    shop.groups = groups
+    groups["a"] |= set()
+    groups["a"] |= {1}
+    groups["b"] |= {2}
+    group = groups["a"]
+    group.remove(1)
+    del groups["b"]
+    groups["a"] = group
+    assert groups == {}
+
+
+def test_the_operators_of_a_list_give_copies(shop):
+    wanted = fill(shop.rows.new())
+    made = [shop.rows + shop.rows, shop.rows * 2]
+    shop.rows.clear()
+    assert dunlin.plain(made) == [[wanted] * 2] * 2
+
+
+@pytest.mark.parametrize("duplicate", [copy.copy, copy.deepcopy])
+def test_a_copy_is_equal_until_the_content_differs(shop, duplicate):
+    fill(shop.cart["a"])
+    fill(shop.rows.new())
+    shop.online["a"].after(1000)
+    pairs = [(field, duplicate(field)) for field in (shop.cart, shop.rows, shop.online)]
+    row = shop.rows.copy()[0]
+    assert all(field == made == field.copy() for field, made in pairs)
+    shop.cart["a"].count += 1
+    shop.rows[0].tags.clear()
+    shop.online["a"].after(2000)
+    assert all(field != made != field.copy() for field, made in pairs)
+    shop.rows.remove(row)
+
+
 # ---- values and keys
+
+
+@pytest.mark.parametrize("replace", [*REMOVALS, lambda one, _: one.texts.update(a="zzz")])
+def test_a_longer_text_is_restored_whole_after_its_field_was_replaced(node, replace):
+    one = node.open(declared(texts=Map[str, dunlin.Text], body=dunlin.Text), "one")
+    one.body = one.texts["a"] = "abc"
+    body, text = one.body, one.texts["a"]
+    body += "d"
+    text += "d"
+    one.body = "zzz"
+    replace(one, "texts")
+    one.body, one.texts["a"] = body, text
+    assert one.body == one.texts["a"] == "abcd"
+    one.body.insert(0, ">")
+    body += "e"
+    one.body = body
+    assert one.body == ">abcde"
+
+
+@pytest.mark.parametrize(("kind", "more", "bad"), [(Counter, 1, 5), (dunlin.Text, "x", None)])
+def test_an_update_with_sums_is_one_step(node, kind, more, bad):
+    field = node.space("other").open(declared(maps=List[Map[str, kind]]), "one").maps.new()
+
+    def sums():
+        return {key: field[key].__iadd__(more) for key in "ab"}
+
+    with pytest.raises((TypeError, ValueError)):
+        field.update(sums(), c=bad or field["c"].__iadd__("\ud800"))
+    assert field == {}
+    field.update(sums())
+    with node.space("other").atomic():
+        field.update(sums())
+    assert field == {"a": more * 2, "b": more * 2}
+
+
+def test_index_converts_no_element_after_the_one_that_it_finds(node):
+    made = []
+    kind = dataclasses.make_dataclass(
+        "Seen", [("x", int)], frozen=True, namespace={"__post_init__": lambda self: made.append(self.x)}
+    )
+    field = node.open(declared(values=List[kind]), "one").values
+    field.extend(map(kind, range(10)))
+    made.clear()
+    assert (field.index(kind(1)), max(made)) == (1, 1)
 
 
 @pytest.mark.parametrize("bad", [5, "a" * (2**20 + 1)], ids=["type", "size"])
@@ -292,6 +397,17 @@ def test_keys_that_another_program_has_written_are_found_and_removed(old, writte
         assert not dunlin.exists(one)
 
 
+@pytest.mark.parametrize(
+    ("old", "value", "new"), [(int, 1, str), (int | None, 1, str | None), (tuple[int, ...], (1,), tuple[str, ...])]
+)
+def test_a_member_that_was_stored_with_another_type_gives_a_warning(old, value, new):
+    before, after = sku(("size", old)), sku(("size", new))
+    with dunlin.Node(data="state") as node:
+        node.open(declared(sku=before), "one").sku = before("a", value)
+    with dunlin.Node(data="state") as node, pytest.warns(UserWarning, match="another type"):
+        assert not node.open(declared(sku=after), "one").sku.size
+
+
 def test_two_forms_of_a_value_are_one_element(pair):
     new, old = (node.open(declared(skus=Set[kind]), "one").skus for node, kind in zip(pair, (Long, Short), strict=True))
     new.update([Long("a", 1), Long("a", 2)])
@@ -389,6 +505,23 @@ def test_models_and_options_apply_to_fields(shop):
     assert Answer.model_validate(shop, from_attributes=True) == Answer(tags={"go"}, words=["go"], likes={"a": 1})
     assert jsonable_encoder(shop.rows, include={"name"}) == [{"name": "nails"}]
     assert ANY.dump_python(shop.rows, include={0: {"name"}}) == [{"name": "nails"}]
+
+
+def test_pydantic_takes_a_list_as_a_sequence(shop):
+    shop.words.append("go")
+    words = pydantic.TypeAdapter(Sequence[str]).validate_python(shop.words)
+    assert (type(words), words) == (list, ["go"])
+
+
+def test_pandas_treats_a_field_like_its_plain_copy(node):
+    row = Map[str, int]
+    one = node.open(declared(a=Map[str, List[int]], b=Map[str, row], c=List[row], d=List[List[int]]), "one")
+    one.a["a"].extend([1, 2])
+    one.b["a"].update(x=1, y=2)
+    one.c.new().update(x=1, y=2)
+    one.d.new().extend([1, 2])
+    for name, value in one:
+        assert pd.DataFrame(getattr(one, name)).to_dict() == pd.DataFrame(value).to_dict(), name
 
 
 def test_the_examples_of_the_manual_run():

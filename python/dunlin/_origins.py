@@ -1,0 +1,79 @@
+"""Origins: tells whether this thread has removed or replaced a field since it has read a view or a text of it.
+
+Assigning such a value back means "restore it". Otherwise, the assignment only ends a += or |=, and must keep what
+other threads and nodes have done meanwhile.
+
+`_read_from` of a value has its parent and the time of reading. The parent of an opened object is its space.
+"""
+
+import contextlib
+import itertools
+import threading
+from collections import OrderedDict
+from collections.abc import Iterator
+from typing import Any
+
+from . import _native
+from ._errors import BadCall
+
+_REMEMBERED_MAX = 1024
+_UNKNOWN = (None, 0)
+_now = itertools.count(1).__next__
+
+
+class _Removals(threading.local):
+    def __init__(self) -> None:
+        self.times: OrderedDict[tuple[int, bool], int] = OrderedDict()
+        self.last = 0
+
+
+_removals = _Removals()
+
+
+def read_from(parent: object, value: Any) -> Any:
+    value._read_from = parent, _now()
+    return value
+
+
+def origin(value: object) -> tuple[Any, int]:
+    return getattr(value, "_read_from", _UNKNOWN)
+
+
+def note_removal(field: _native.Field, *, only_parts: bool = False) -> None:
+    """`only_parts` is for clear(), after which a built-in collection is empty too."""
+    times, name = _removals.times, (field.identity(), only_parts)
+    times[name] = _removals.last = _now()
+    times.move_to_end(name)
+    if len(times) > _REMEMBERED_MAX:
+        times.popitem(last=False)
+
+
+def _parents(value: object) -> Iterator[Any]:
+    while (value := origin(value)[0]) is not None:
+        yield value
+
+
+def was_removed(value: Any) -> bool:
+    read_at = origin(value)[1]
+    if not 0 < read_at < _removals.last:
+        return False
+    above = [parent._field.identity() for parent in _parents(value) if not isinstance(parent, _native.Space)]
+    names = [(value._field.identity(), False), *itertools.product(above, (False, True))]
+    return any(_removals.times.get(name, 0) > read_at for name in names)
+
+
+@contextlib.contextmanager
+def one_step(view: object) -> Iterator[None]:
+    """An atomic in the space of the view, unless the program has begun one."""
+    atomic = None
+    for parent in _parents(view):
+        if isinstance(parent, _native.Space):
+            with contextlib.suppress(BadCall):
+                atomic = _native.Atomic(parent)
+    try:
+        yield
+        if atomic:
+            atomic.commit()
+    finally:
+        if atomic:
+            atomic.undo()
