@@ -138,6 +138,7 @@ std::set<node_id> backup_source::other_holders(std::string const& space) const {
 
 /// Files of 0.3 and before have no mark. But a node becomes a member only when it has met its cluster.
 bool backup_source::has_never_caught_up(std::string const& space) const {
+    if (node_.links() && node_.links()->joins_only_itself()) return false;
     bool const is_marked = node_.first_syncs().is_awaited(space) && !node_.is_shard(space);
     if (space != "main") return is_marked && result_.unreached.contains(space);
     return is_marked || (node_.links() && !node_.links()->is_member(node_.id()));

@@ -83,6 +83,8 @@ public:
         return a.empty() ? address() : a;
     }
     std::vector<link_status> links() const { return mesh_.links(); }
+    /// True for a cluster of one node whose `join` names that node.
+    bool joins_only_itself() const { return roster_.empty() && mesh_.knows_only_itself(); }
     std::vector<known_peer> roster() const { return roster_; }
     cluster_view const& cluster() const { return view_; }
     bool is_member(node_id const& n) const { return members_.contains(n); }

@@ -284,6 +284,7 @@ void mesh::learn(known_peer const& p, peers::source from) {
 }
 void mesh::forget(node_id const& n) { in_->whom.forget(n); }
 std::vector<known_peer> mesh::known() const { return in_->whom.known(); }
+bool mesh::knows_only_itself() const { return in_->whom.knows_only_itself(); }
 
 std::vector<link_status> mesh::links() const {
     std::vector<link_status> list;

@@ -167,6 +167,8 @@ public:
     void learn(known_peer const& p, peers::source from);
     void forget(node_id const& n);
     std::vector<known_peer> known() const;
+    /// True if each address that this node joins or has learned leads to itself.
+    bool knows_only_itself() const;
     std::vector<link_status> links() const;
 
     void on_tool(std::function<void(tool_question)> handler);

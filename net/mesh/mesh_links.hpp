@@ -125,6 +125,7 @@ public:
             whom.failed(address, now(), world.chance,
                         failed == net_error::not_dunlin || failed == net_error::wrong_key ||
                             failed == net_error::other_cluster);
+            if (own) whom.led_here(address);
             // Report only if no address of the host name works, or if a known node was lost at this address.
             auto name = whom.name_of(address);
             if (own)

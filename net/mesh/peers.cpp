@@ -167,11 +167,23 @@ bool peers::has_lost(std::string const& address) const {
     return it != places_.end() && it->second.node && it->second.node != own_ && !links_.contains(*it->second.node);
 }
 
+void peers::led_here(std::string const& address) {
+    if (auto const it = places_.find(address); it != places_.end()) it->second.led_here = true;
+}
+
+bool peers::knows_only_itself() const {
+    return links_.empty() && std::ranges::all_of(places_, [](auto const& one) {
+               auto const& p = one.second;
+               return p.own || p.leads_on || (p.led_here && !p.node);
+           });
+}
+
 void peers::failed(std::string const& address, nanoseconds now, chance& random, bool hopeless) {
     auto it = places_.find(address);
     if (it == places_.end()) return;
     auto& p = it->second;
     ended(p);
+    p.led_here = false;
     if (hopeless) p.failures = 20;
     rest(p, now, random);
     ++p.failures;

@@ -83,6 +83,10 @@ public:
     bool is_reached(std::string const& name) const;
     /// Whether this address belongs to another known node that is not linked now.
     bool has_lost(std::string const& address) const;
+    /// Call it after failed(), if the dial has reached this very node.
+    void led_here(std::string const& address);
+    /// True if each known address has turned out to be this node.
+    bool knows_only_itself() const;
 
     /// Reports a new link. `dialled` is the address that we dialled, or empty if the other node dialled. Returns
     /// whether to keep the link. If it is kept, `replaced` may name an older link to the same node, which the caller
@@ -106,6 +110,7 @@ private:
         std::string found_by{};  // the host name that resolved to this address
         bool is_its_own = false; // `node` announces this address itself; otherwise several nodes may share it
         unsigned tries = 0;      // successful dials of an address that may be shared; each doubles the next pause
+        bool led_here = false;   // the last dial has reached this node; a shared address may lead elsewhere later
         unsigned failures = 0;
         std::chrono::nanoseconds due{};
     };

@@ -156,6 +156,15 @@ TEST(backup, is_refused_until_the_node_has_caught_up_once) {
     EXPECT_EQ(score(c, open_backup(c, folder.file()), "ada"), 3);
 }
 
+TEST(backup, is_made_of_a_single_node_that_joins_itself) {
+    dunlin::test::temporary_folder const folder;
+    cluster c(1, seed(12), [](std::size_t, dunlin::options& o) { o.join("n0:1"); });
+    change(c, 0, "ada", [](player& p) { p.score += 3; });
+    ASSERT_FALSE(back_up(c, 0, folder.file()));
+    c.stop(0);
+    EXPECT_EQ(score(c, open_backup(c, folder.file()), "ada"), 3);
+}
+
 TEST(backup, is_refused_while_a_space_was_never_filled) {
     dunlin::test::temporary_folder const folder;
     cluster c(2, seed(7));
