@@ -41,7 +41,12 @@ token_file::content token_file::read() const {
     if (text.size() > bytes_max) return unusable("has more than 16 MiB");
     std::istringstream words(text);
     content found;
-    found.tokens.assign(std::istream_iterator<std::string>(words), {});
+    for (std::string word; words >> word;) {
+        if (word.starts_with('#'))
+            std::getline(words, word);
+        else
+            found.tokens.push_back(word);
+    }
     bool const has_wrong = std::erase_if(found.tokens, [](auto const& one) { return !is_valid_token(one); }) > 0;
     if (has_wrong || found.tokens.empty())
         found.problem =

@@ -41,6 +41,11 @@ TEST_F(gateway_token_files, a_removed_token_loses_its_open_connections_and_other
     EXPECT_TRUE(answer{other.read("}\n\n")}.has(R"("visits":1)"));
 }
 
+TEST_F(gateway_token_files, a_comment_is_no_token) {
+    write("####################\n# " + first + "\n#" + first + "\n" + second + " # for the shop\n");
+    EXPECT_EQ(dunlin::web::token_file(path, true).tokens(), std::vector{second});
+}
+
 TEST_F(gateway_token_files, no_content_opens_the_gateway_or_keeps_a_removed_token) {
     write(first);
     running g(dunlin::gateway_options().read_token_file(path));
