@@ -206,6 +206,8 @@ void node_links::answer(link_number tool, std::vector<std::string> const& words,
         });
     if (is("repair", 0)) return text(node_.repair().status());
     if (is("repair", 1)) return reply(repair(words[1]));
+    if (is("verify", 1) && node_.readiness() == readiness::removed)
+        return reply({true, make_error_code(node_errc::removed).message()});
     if (is("verify", 1) && (words[1] == "begin" || words[1] == "report"))
         return verify_report(node_, words[1] == "begin", text);
     if (is("remove", 1))

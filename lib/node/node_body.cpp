@@ -179,6 +179,7 @@ space node_body::space_named(std::string const& name, any_io_executor executor) 
     // The thread check comes only here, because any thread may look up a space that already exists.
     thread_check::scope inside(*threads_);
     if (stopped_ || repair_.has_ended_changes()) return {ended_space(name, executor), weak_from_this()};
+    if (removed_) return {ended_space(name, executor, removed_error()), weak_from_this()};
     return {begun_ ? open_while_running(name, executor) : make_space(name, executor), weak_from_this()};
 }
 

@@ -280,6 +280,7 @@ void call_router::route(std::uint64_t id) {
         if (!l.answers || l.is_suspected) continue;
         return l.bytes > bytes_max ? finish(id, node_errc::shard_busy, {}) : hand_over(c, p->second);
     }
+    if (node_.readiness() == readiness::removed) return finish(id, node_errc::removed, {});
     c.refused.clear();
     waiting_.insert(id);
     c.next->expires_after(std::min<std::chrono::nanoseconds>(pause, c.deadline - now()), [this, id] { route(id); });

@@ -328,6 +328,7 @@ void shard_keeper::end_call(std::uint32_t number) {
 void shard_keeper::visit(std::uint32_t number, std::function<void(error_code, space)> done) {
     constexpr std::size_t visitors_max = 100'000;
     if (refusal_) return done(refusal_, {});
+    if (node_.readiness() == readiness::removed) return done(node_errc::removed, {});
     auto& s = shards_.at(number);
     if (s.visitors.size() >= visitors_max) return done(node_errc::no_holder, {});
     s.visitors.push_back({now() + visitor_patience, std::move(done)});

@@ -30,7 +30,11 @@ awaitable<void> fill(dunlin::node& n, int count) {
 TEST(true_reads, a_removed_node_refuses_every_kind_of_read) {
     dunlin::sim::cluster c(3, dunlin::sim::world::seed_from_env(1));
     c.run(2, [](dunlin::node& n) { return fill(n, 3); });
-    c.advance(5s);
+    auto const shards_at = [&](std::size_t i) {
+        return c.node(i).sharded("items", dunlin::shard_options().shards(8).copies(2));
+    };
+    for (std::size_t i = 0; i < 3; ++i) shards_at(i).declare<item>();
+    c.advance(30s);
     auto& removed = c.node(2);
     std::map<std::string, error_code> ends;
     auto const note = [&](char const* call) {
@@ -63,6 +67,8 @@ TEST(true_reads, a_removed_node_refuses_every_kind_of_read) {
     removed.list<item>(dunlin::page_cursor(), 10U, note("list"));
     by_name.list("item", {}, 10, note("list by name"));
     by_name.open("item", "0", note("open by name"));
+    removed.space("new").all<item>().keys().count(note("count in a new space"));
+    shards_at(2).all<item>().keys().count(note("count in shards"));
     by_name.types(note("types"));
     c.advance(1s);
     for (auto const& [call, ec] : ends) EXPECT_EQ(ec, dunlin::node_errc::removed) << call;
