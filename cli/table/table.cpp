@@ -43,13 +43,18 @@ class table_reader {
         }
     }
 
+    /// It has a key and a value. A title fills one cell.
+    bool looks_like_row(std::vector<cell> const& cells) const {
+        return cells.size() == columns_.size() && !is_blank(cells[key_]) &&
+               std::ssize(cells) - std::ranges::count_if(cells, is_blank) > 1;
+    }
+
     template <class F> void each_record(F f) const {
         record_reader records(in_, header_.dialect);
         std::vector<cell> cells;
         bool has_ended = false;
         while (records.next(cells)) {
-            if (records.line() < header_.line && !header_.is_dump && cells.size() > 2 &&
-                cells.size() == columns_.size() && std::ranges::none_of(cells, is_blank))
+            if (records.line() < header_.line && !header_.is_dump && looks_like_row(cells))
                 throw bad_row(records.line(), "",
                               "this is above the header, but looks like a row; move it down, or delete it");
             if (has_ended && cells[0].text.starts_with("COPY "))

@@ -126,6 +126,8 @@ TEST(table, names_the_line_the_column_and_the_cause) {
         {"id,name\n1.23457E+15,a", "rounded by a spreadsheet"},
         {"id,visits\n1,2\nTotal,2", "line 3, column 1 (id): 'Total' seems to be a row of sums"},
         {"1,Ada,2\nid,name,visits\n2,Bob,3", "line 1: this is above the header"},
+        {"ada,A\nid,name\nzoe,Z", "line 1: this is above the header"},
+        {"1,,2\nid,name,visits\n2,Bob,3", "line 1: this is above the header"},
         {"PK\3\4", "a workbook"},
         {"{\"key\":1}\n{\"key\":", "line 2: each line must be one JSON object"}};
     for (auto const& [file, cause] : cases) EXPECT_ERROR(shown(file), cause);
