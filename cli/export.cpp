@@ -69,8 +69,12 @@ class exporter {
             it->second = ask_fields(*source_, space, type.name);
         auto all = dunlin::shapes_of(in.body()->types().registry, *type.ops);
         for (auto [name, fields] : it->second.value_or(dunlin::struct_shapes())) {
-            for (auto const& f : all[name]) // one shard may have a field that the others lack
-                if (!std::ranges::count(fields, f.name, &field_shape::name)) fields.push_back(f);
+            for (auto const& f : all[name]) { // one shard may have a field that the others lack
+                auto const is_same = [&](auto const& known) {
+                    return f.name == known.name || f.name == known.name + ":" + known.kind;
+                };
+                if (std::ranges::none_of(fields, is_same)) fields.push_back(f);
+            }
             all[name] = std::move(fields);
         }
         return all;

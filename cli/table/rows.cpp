@@ -12,6 +12,9 @@ std::string bare_name(std::string_view name) {
 dunlin::field_shape const* field_named(std::vector<dunlin::field_shape> const& fields, std::string_view name) {
     if (auto const exact = std::ranges::find(fields, name, &dunlin::field_shape::name); exact != fields.end())
         return &*exact;
+    // An export adds the kind if the type of the field has changed.
+    for (auto const& f : fields)
+        if (name.starts_with(f.name) && name.substr(f.name.size()) == ":" + f.kind) return &f;
     auto const is_alike = [bare = bare_name(name)](auto const& f) { return bare_name(f.name) == bare; };
     return std::ranges::count_if(fields, is_alike) == 1 ? &*std::ranges::find_if(fields, is_alike) : nullptr;
 }

@@ -78,3 +78,21 @@ def test_an_object_may_be_larger_than_an_atomic(empty):
     assert json.loads(tool("import", empty.address, "-", text=line))["skipped"] == 1
     del parcel.labels["2"]
     assert "has less than this row" in tool("import", empty.address, "-", text=line, status=1)
+
+
+@pytest.mark.parametrize("form", ["csv", "jsonl"])
+def test_an_export_comes_back_after_the_type_of_a_field_has_changed(form):
+    class Before(dunlin.Object, name="Parcel"):
+        stock: int
+
+    class After(dunlin.Object, name="Parcel"):
+        stock: dunlin.Counter
+
+    with dunlin.Node(data="state") as node:
+        node.open(Before, "old").stock = 5
+    with dunlin.Node(data="state", listen="127.0.0.1:0") as node:
+        node.open(After, "new").stock += 7
+        exported = tool("export", node.address, "-", "--format", form)
+        tool("import", node.address, "-", text=exported.replace("new", "copy"))
+        tool("import", node.address, "-", text="key,stock:C\nnamed,7\n")
+        assert node.open(After, "copy").stock == node.open(After, "named").stock == 7
