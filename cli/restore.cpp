@@ -189,6 +189,7 @@ int restore(call const& c) {
             "or --new-cluster, for the first node of a cluster of its own"};
     catch_interrupts();
     std::filesystem::path const named = c.words[1];
+    if (c.words[1].ends_with('/')) std::filesystem::create_directories(named);
     auto const target = (std::filesystem::is_directory(named) ? named / "data.db" : named).string();
     require_free(target);
     require_use_by_workers(target, is_new_cluster);

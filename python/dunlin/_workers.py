@@ -220,7 +220,8 @@ class Folder:
         assert self._starting
         disk = _text_made_once(self._starting, secrets.token_hex(8))
         own = {"disk": disk, "zone": disk, **texts}
-        if not {"listen", "join", "key_file"} & texts.keys():
+        server_has_no_key = number is None and not (self._path / "cluster.key").exists()
+        if not {"listen", "join", "key_file"} & texts.keys() and not server_has_no_key:
             own["key_file"] = str(self._path / "cluster.key")
             with _open_private(self._path / "cluster.key") as file:
                 _text_made_once(file, _native.new_key() + "\n")

@@ -134,3 +134,10 @@ def test_a_script_whose_join_does_not_answer_raises(data, monkeypatch):
         address = f"127.0.0.1:{silent.getsockname()[1]}"
         with pytest.raises(dunlin.TimedOut, match=address):
             dunlin.Node(data=data, workers=0, join=address).start()
+
+
+@pytest.mark.usefixtures("_nightly")
+def test_a_script_reaches_a_restored_server_without_a_key():
+    assert tool("restore", "nightly", "absent/", "--new-cluster").returncode == 0
+    with dunlin.Node(data="absent", listen="127.0.0.1:0"), dunlin.Node(data="absent", workers=0) as script:
+        assert script.open(Account, "ada").cents == 100
