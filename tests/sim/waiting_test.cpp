@@ -14,7 +14,8 @@ TEST(waiting, that_is_given_up_ends_at_once_and_once) {
         a.c.advance(0s);
         EXPECT_EQ(a.one.ends, 1);
         EXPECT_EQ(a.one.error, asio::error::operation_aborted);
-        EXPECT_EQ(a.waits(), w.name == "open" ? 1u : 0u) << "nothing of it is kept; of an open until its deadline";
+        EXPECT_EQ(a.waits(), w.name == "open" || w.name == "list" ? 1u : 0u)
+            << "nothing of it is kept; of a wait for the cluster until its deadline";
         a.one.give_up();
         a.c.heal();
         a.c.advance(60s); // now the event happens for which the cancelled call was waiting
