@@ -8,6 +8,7 @@ from collections.abc import AsyncIterator, Callable
 from typing import Any, Self, TypeVar
 
 from . import _native
+from ._caller import warn
 from ._decisions import Decisions
 from ._dispatcher import Dispatcher, Handler, log
 from ._errors import Error, error
@@ -56,6 +57,8 @@ class Node(Space, Decisions):
         numbers = {option: _number_of(option, value) for option, value in amounts.items() if value is not None}
         if workers is not None and workers < 0:
             raise error("bad_option", f"workers={workers}: it is 0 or more")
+        if workers == 0 and texts.get("data", ":memory:") == ":memory:" and not texts.get("join", "").strip():
+            warn("workers=0 without `data` or `join` makes an empty cluster; name the folder or address of your server")
         self._life = Life(texts, numbers, workers)
         self._handles: dict[tuple[object, ...], Any] = {}
         super().__init__(Part(self._life, lambda node: node.space("main")))

@@ -141,3 +141,8 @@ def test_a_script_reaches_a_restored_server_without_a_key():
     assert tool("restore", "nightly", "absent/", "--new-cluster").returncode == 0
     with dunlin.Node(data="absent", listen="127.0.0.1:0"), dunlin.Node(data="absent", workers=0) as script:
         assert script.open(Account, "ada").cents == 100
+
+
+def test_a_script_that_names_no_server_is_warned():
+    with pytest.warns(UserWarning, match="empty cluster"):
+        dunlin.Node(data=None, workers=0)
