@@ -121,6 +121,10 @@ void call_router::peer_suspected(peer p, bool is) {
 void call_router::beat() {
     constexpr std::chrono::milliseconds beat_every{250}, probe_every{10'000};
     if (is_stopped_ || links_.empty()) return;
+    if (node_.readiness() == readiness::removed) { // it hears nothing more, not even that a link has ended
+        for (auto const& [p, l] : links_) give_up_on(p, "this node was removed");
+        return;
+    }
     notice_pause();
     for (auto const& [p, l] : links_)
         if (l.answers && awake_at_ - l.probe_sent >= probe_every) probe(p);
@@ -267,6 +271,7 @@ void call_router::route(std::uint64_t id) {
     auto& c = calls_.at(id);
     auto const& keeper = *host_.keeper(c.request.sharded);
     if (keeper.refusal()) return finish(id, keeper.refusal(), {});
+    if (node_.readiness() == readiness::removed) return finish(id, node_errc::removed, {});
     if (now() >= c.deadline)
         return finish(id, node_errc::no_holder,
                       space_of_shard(c.request.sharded, c.request.shard) + (c.reason.empty() ? "" : ": " + c.reason));
@@ -280,7 +285,6 @@ void call_router::route(std::uint64_t id) {
         if (!l.answers || l.is_suspected) continue;
         return l.bytes > bytes_max ? finish(id, node_errc::shard_busy, {}) : hand_over(c, p->second);
     }
-    if (node_.readiness() == readiness::removed) return finish(id, node_errc::removed, {});
     c.refused.clear();
     waiting_.insert(id);
     c.next->expires_after(std::min<std::chrono::nanoseconds>(pause, c.deadline - now()), [this, id] { route(id); });
