@@ -26,7 +26,7 @@ error_code check_text(std::string_view text, char const* advice) {
 
 /// A call that asks the decider, unless it is `refused`. read(result, error) returns the value, or sets the error.
 template <class Value, class Read> call_start<Value>
-asking(shared_decisions body, error_code refused, deciding::request r, std::chrono::nanoseconds deadline, Read read) {
+asking(shared_decisions body, owned_error refused, deciding::request r, std::chrono::nanoseconds deadline, Read read) {
     return [body = std::move(body), refused, r = std::move(r), deadline, read](auto who) {
         auto done = [to = body->context().setup.executor, handler = handler_of(std::move(who)),
                      read](error_code ec, decision_result answer) mutable {
@@ -58,10 +58,8 @@ error_code check_stock(std::string_view name, std::string_view id, std::int64_t 
     bool const is_bad = n < 1 || std::uint64_t(n) > deciding::amount_max;
     return first_of({check_name("the stock", name),
                      check_text(id, "the id of an order or a delivery is empty; pass a unique one"),
-                     is_bad ? reworded_for_others(crdt_errc::bad_amount,
-                                                  "the amount " + std::to_string(n) +
-                                                      " is not between 1 and 2^62; nothing was changed",
-                                                  "the amount is not between 1 and 2^62; nothing was changed")
+                     is_bad ? reworded(crdt_errc::bad_amount, "the amount " + std::to_string(n) +
+                                                                  " is not between 1 and 2^62; nothing was changed")
                             : error_code()});
 }
 
@@ -75,12 +73,10 @@ deciding::request stock_request(decision what, std::string const& name, std::str
 
 bool stock_outcome(decision_result const& r, error_code& ec) {
     if (r.outcome == deciding::outcome::invalid)
-        ec = r.number
-                 ? reworded_for_others(node_errc::bad_call,
-                                       "this id was used before, with the amount " + std::to_string(r.number) +
-                                           "; repeat that amount, or pass a new id",
-                                       "this id was used before, with another amount; repeat that, or pass a new id")
-                 : reworded(crdt_errc::out_of_bound, "all deliveries of a stock together may be at most 2^62");
+        ec = r.number ? reworded(node_errc::bad_call, "this id was used before, with the amount " +
+                                                          std::to_string(r.number) +
+                                                          "; repeat that amount, or pass a new id")
+                      : reworded(crdt_errc::out_of_bound, "all deliveries of a stock together may be at most 2^62");
     return r.is_yes();
 }
 } // namespace

@@ -27,8 +27,8 @@ template <class Change> call_start<receipt> changing_job(space const& main, std:
                                                          std::string const& id, boost::system::error_code refused,
                                                          Change change) {
     if (!refused) refused = deciding::check_name("the job", id);
-    return [main, key = queue + "/" + id, refused, change](auto who) {
-        auto const h = std::make_shared<any_handler_of<receipt>::type>(handler_of(std::move(who)));
+    return [main, key = queue + "/" + id, refused = owned_error(refused), change](auto who) {
+        auto const h = shared_handler_of(std::move(who));
         if (refused) return refuse_call(main.executor(), std::move(*h), refused);
         auto opened = [main, h, change](boost::system::error_code failed, object* o) {
             ref<job_entry> const job(main.body(), o);
@@ -39,7 +39,9 @@ template <class Change> call_start<receipt> changing_job(space const& main, std:
             std::move (*h)(failed, made);
         };
         main.when_synced([body = main.body(), key, opened](boost::system::error_code failed) {
-            if (failed) return boost::asio::post(body->executor(), [opened, failed] { opened(failed, nullptr); });
+            if (failed)
+                return boost::asio::post(body->executor(),
+                                         [opened, failed = owned_error(failed)] { opened(failed, nullptr); });
             body->open(body->type_of(struct_of<job_entry>(), true), key, opened);
         });
     };
@@ -62,8 +64,7 @@ job_queue::job_queue(dunlin::space main, std::weak_ptr<node_body> node, std::str
     deciding::require_name("the queue", name_);
     if (name_.find('/') != std::string::npos)
         throw boost::system::system_error(
-            reworded(node_errc::bad_name, "the queue '" + printable(name_) + "' has a slash; choose another name",
-                     explained_by_others));
+            reworded(node_errc::bad_name, "the queue '" + printable(name_) + "' has a slash; choose another name"));
     // A type cannot be declared inside an atomic if peers have used it. This fails in all cases, so tests find it.
     if (main_.body()->turns().in_atomic())
         throw_bad_call("queue() was called inside an atomic: get the queue before it");
@@ -122,7 +123,7 @@ call_start<receipt> job_queue::retrying(std::string id) const {
 
 call_start<std::vector<queued_job>> job_queue::listing_failed(std::size_t limit) const {
     return [main = main_, prefix = name_ + "/", limit](auto who) {
-        auto const h = std::make_shared<any_handler_of<std::vector<queued_job>>::type>(handler_of(std::move(who)));
+        auto const h = shared_handler_of(std::move(who));
         auto listed = [to = main.executor(), h, prefix, limit](boost::system::error_code ec, auto all) {
             std::vector<queued_job> jobs;
             for (auto& [key, job] : all)

@@ -29,9 +29,9 @@ indexed_field indexed_field_named(struct_ops const& type, std::string_view name)
     for (auto const& m : type.members())
         if (m.name == name && std::string_view("iubdsy").find(shown_kind(*m.type)) != std::string_view::npos)
             return {m.offset, m.number, m.type, nullptr};
-    throw boost::system::system_error(reworded_for_others(
-        node_errc::not_indexed, "'" + printable(type.name()) + "' has no field '" + printable(name) + "' with an order",
-        "this field cannot have an index"));
+    throw boost::system::system_error(
+        reworded(node_errc::not_indexed,
+                 "'" + printable(type.name()) + "' has no field '" + printable(name) + "' with an order"));
 }
 
 query_body::query_body(query_scope in, struct_ops const& type, indexed_fields const& fields) : scope_(std::move(in)) {

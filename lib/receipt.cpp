@@ -7,7 +7,8 @@ namespace dunlin {
 
 namespace {
 call_start<nothing> refused_wait(space_body const& space, boost::system::error_code why) {
-    return [to = space.executor(), why](auto who) { refuse_call(to, handler_of(std::move(who)), why); };
+    return
+        [to = space.executor(), why = owned_error(why)](auto who) { refuse_call(to, handler_of(std::move(who)), why); };
 }
 boost::system::error_code nothing_to_wait_for() {
     return bad_call("the changes of this receipt were undone or never made; check the receipt with `if` first");

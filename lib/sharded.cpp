@@ -23,10 +23,11 @@ sharding::shard_keeper& keeper_at(sharding::address const& in) {
 template <class Value, class F>
 call_start<Value> call_on_node(sharding::address const& in, any_io_executor const& to, F f) {
     return [&in, to, f](auto who) {
-        auto const h = std::make_shared<typename any_handler_of<Value>::type>(handler_of(std::move(who)));
+        auto const h = shared_handler_of(std::move(who));
         auto const answer = [h, to](boost::system::error_code ec, Value value) {
-            boost::asio::post(to,
-                              [h, ec, value = std::move(value)]() mutable { std::move (*h)(ec, std::move(value)); });
+            boost::asio::post(to, [h, ec = owned_error(ec), value = std::move(value)]() mutable {
+                std::move (*h)(ec, std::move(value));
+            });
         };
         boost::asio::dispatch(in.executor, [weak = in.node, f, answer] {
             auto const alive = weak.lock();

@@ -48,7 +48,7 @@ static std::chrono::nanoseconds left_of(std::chrono::nanoseconds deadline, std::
 /// Starts the node, waits for the cluster, then opens the object. The deadline limits only the wait for the cluster.
 call_start<pinned> space::opening(struct_ops const& type, std::string key, std::chrono::nanoseconds deadline) const {
     return [s = *this, &t = body()->type_of(type), key = std::move(key), deadline](auto who) {
-        auto h = std::make_shared<any_handler_of<pinned>::type>(handler_of(std::move(who)));
+        auto h = shared_handler_of(std::move(who));
         auto node = s.node_.lock();
         // A deadline of min() stands for options.sync_deadline. Other negative values mean 0.
         bool usual = deadline == std::chrono::nanoseconds::min();
@@ -72,7 +72,7 @@ call_start<pinned> space::opening(struct_ops const& type, std::string key, std::
 
 call_start<listed_keys> space::listing(struct_ops const& type, page_cursor cursor, std::size_t limit) const {
     return [s = *this, &t = body()->type_of(type), cursor, limit](auto who) {
-        auto h = std::make_shared<any_handler_of<listed_keys>::type>(handler_of(std::move(who)));
+        auto h = shared_handler_of(std::move(who));
         s.when_synced([body = s.body_, &t, cursor, limit, h](boost::system::error_code failed) {
             if (failed) return std::move(*h)(failed, listed_keys({}, cursor));
             list_keys(*body, t, cursor.after, limit,
@@ -91,7 +91,7 @@ call_start<nothing> space::reaching(std::string token, std::chrono::nanoseconds 
     auto change = token.empty() ? change_token() : change_token::read(token, name());
     return [s = *this, to = executor(), change, deadline](auto who) {
         if (!change) return refuse_call(to, handler_of(std::move(who)), node_errc::bad_token);
-        auto h = std::make_shared<done_handler>(handler_of(std::move(who)));
+        auto h = shared_handler_of(std::move(who));
         s.when_started([body = s.body_, to, change = *change, deadline, h](boost::system::error_code failed) {
             if (failed) return refuse_call(to, std::move(*h), failed);
             auto has_it = [&known = body->known(), change] { return known.covers(change.writer, change.number); };
@@ -103,7 +103,7 @@ call_start<nothing> space::reaching(std::string token, std::chrono::nanoseconds 
 call_start<std::string> space::digesting() const {
     body();
     return [s = *this](auto who) {
-        auto h = std::make_shared<any_handler_of<std::string>::type>(handler_of(std::move(who)));
+        auto h = shared_handler_of(std::move(who));
         s.when_started([body = s.body_, h](boost::system::error_code failed) {
             if (failed) return std::move(*h)(failed, std::string());
             digest_objects(body, [h](auto ec, std::string d) { std::move (*h)(ec, std::move(d)); });
@@ -115,9 +115,9 @@ call_start<nothing> space::ending(std::optional<drop_options> drop) const {
     if (name() == "main" || name() == "dunlin")
         throw_bad_call("the space " + name() + " cannot be closed or dropped, because every node holds it");
     return [s = *this, drop](auto who) {
-        auto h = std::make_shared<done_handler>(handler_of(std::move(who)));
+        auto h = shared_handler_of(std::move(who));
         auto answer = [h, to = s.executor()](boost::system::error_code ec) {
-            boost::asio::post(to, [h, ec] { std::move (*h)(ec); });
+            boost::asio::post(to, [h, ec = owned_error(ec)] { std::move (*h)(ec); });
         };
         s.when_started([s, drop, answer](boost::system::error_code failed) {
             auto node = s.node_.lock();
@@ -137,7 +137,9 @@ void space::when_started(std::function<void(boost::system::error_code)> then) co
     if (node->started() && body_->context().state.is(start_stage::done)) return then({});
     if (node->started()) return body_->waits().for_start(std::move(then));
     boost::asio::post(node->executor(), [node, then = std::move(then), to] {
-        node->start([then, to](boost::system::error_code ec) { boost::asio::post(to, [then, ec] { then(ec); }); });
+        node->start([then, to](boost::system::error_code ec) {
+            boost::asio::post(to, [then, ec = owned_error(ec)] { then(ec); });
+        });
     });
 }
 

@@ -5,8 +5,11 @@
 #include <filesystem>
 #include <map>
 #include <mutex>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <utility>
+#include <vector>
 
 namespace dunlin {
 
@@ -28,27 +31,106 @@ std::uint64_t id_of(system::error_category const& c) {
     return id;
 }
 
-/// Equals the category of `ec`, but has another message for that code.
-class explained_category final : public system::error_category {
-    system::error_category const& plain_;
-    int value_;
-    std::string text_;
+/// Stands for one text. A code is a number and a category, and the number must stay, so only the category's address
+/// can tell texts apart. It has the id of the plain category, which makes the two equal for Boost.
+struct explained_category final : system::error_category {
+    system::error_category const& plain;
 
-public:
-    explained_category(system::error_code ec, std::string text)
-        : error_category(id_of(ec.category())), plain_(ec.category()), value_(ec.value()), text_(std::move(text)) {}
-    char const* name() const noexcept override { return plain_.name(); }
-    std::string message(int code) const override { return code == value_ ? text_ : plain_.message(code); }
+    explicit explained_category(system::error_category const& of) : error_category(id_of(of)), plain(of) {}
+    char const* name() const noexcept override { return plain.name(); }
+    std::string message(int code) const override;
     system::error_condition default_error_condition(int code) const noexcept override {
-        return plain_.default_error_condition(code);
+        return plain.default_error_condition(code);
     }
 };
 
-/// True for an error of dunlin or of the operating system that is not explained yet, if its category has an id.
-bool can_be_explained(system::error_code const& ec) {
-    auto& c = ec.category();
-    bool is_known = c == system::system_category() || std::string_view(c.name()).starts_with("dunlin.");
-    return ec && is_known && id_of(c) && !dynamic_cast<explained_category const*>(&c);
+/// Makes the explained categories for one plain category. A copy of a code may live for ever, so a category is neither
+/// freed nor used for a second text. But those whose texts are gone are all alike, so their blocks share one memory.
+class category_arena {
+    using category = explained_category;
+    std::vector<category*> blocks_;
+    category* blank_ = nullptr; // a block that never has texts
+    std::size_t made_ = 0;
+
+    static category* map_block(int sharing) {
+        void* const at = ::mmap(nullptr, block_bytes, PROT_READ | PROT_WRITE, sharing | MAP_ANONYMOUS, -1, 0);
+        return at == MAP_FAILED ? nullptr : static_cast<category*>(at);
+    }
+    void retire(category* block) {
+        if (!blank_) {
+            blank_ = map_block(MAP_SHARED);
+            if (!blank_) return;
+            // The conversion sets up the part of a category to which a std::error_code points.
+            for (std::size_t k = 0; k < per_block; ++k)
+                (void)std::error_code(0, *new (blank_ + k) category(block->plain));
+        }
+#ifdef __linux__
+        ::mremap(blank_, 0, block_bytes, MREMAP_MAYMOVE | MREMAP_FIXED, block); // old size 0: map the same pages again
+#endif
+    }
+
+public:
+    static constexpr std::size_t per_block = 32'768, block_bytes = per_block * sizeof(category);
+
+    /// Returns null if no addresses are left.
+    category const* make(system::error_category const& plain) {
+        constexpr std::size_t blocks_max = 16'384; // a quarter of the mappings that Linux allows by default
+        if (made_ % per_block == 0) {
+            auto* const block = blocks_.size() < blocks_max ? map_block(MAP_PRIVATE) : nullptr;
+            if (!block) return nullptr;
+            if (blocks_.size() >= 2) retire(blocks_[blocks_.size() - 2]);
+            blocks_.push_back(block);
+        }
+        return new (blocks_.back() + made_++ % per_block) category(plain);
+    }
+};
+
+/// The texts of bare codes, in two generations. When the young one is full, it replaces the old one.
+class recent_texts {
+    static constexpr std::size_t texts_max = 8192, bytes_max = 4 << 20;
+    static_assert(2 * texts_max <= category_arena::per_block, "a retired block must have no texts");
+    struct generation {
+        std::map<std::pair<std::uintptr_t, int>, std::shared_ptr<std::string const>> texts; // by category and number
+        std::map<std::string_view, system::error_code> codes;
+        std::size_t bytes = 0;
+    };
+    std::mutex mutex_;
+    generation young_, old_;
+    std::map<system::error_category const*, category_arena> arenas_;
+
+public:
+    static recent_texts& of_process() {
+        static auto& all = *new recent_texts; // never destroyed: a code may still be used while the program ends
+        return all;
+    }
+    system::error_code add(system::error_code plain, std::string const& text) {
+        std::lock_guard const lock(mutex_);
+        if (auto it = young_.codes.find(text); it != young_.codes.end() && it->second == plain) return it->second;
+        auto const* const category = arenas_[&plain.category()].make(plain.category());
+        if (!category) return plain;
+        if (young_.texts.size() >= texts_max || young_.bytes >= bytes_max) old_ = std::exchange(young_, {});
+        auto const kept = std::make_shared<std::string const>(text);
+        young_.texts[{std::uintptr_t(category), plain.value()}] = kept;
+        young_.bytes += text.size();
+        return young_.codes[*kept] = {plain.value(), *category};
+    }
+    std::shared_ptr<std::string const> find(system::error_category const& category, int code) {
+        std::lock_guard const lock(mutex_);
+        for (auto const* one : {&young_, &old_})
+            if (auto it = one->texts.find({std::uintptr_t(&category), code}); it != one->texts.end()) return it->second;
+        return nullptr;
+    }
+};
+
+std::string explained_category::message(int code) const {
+    auto const text = recent_texts::of_process().find(*this, code);
+    return text ? *text : plain.message(code);
+}
+
+bool is_explained(system::error_code const& ec) { return dynamic_cast<explained_category const*>(&ec.category()); }
+
+system::error_code plain_code(system::error_code const& explained) {
+    return {explained.value(), static_cast<explained_category const&>(explained.category()).plain};
 }
 
 /// Inserts `subject` into the message of `ec`. In an error of dunlin it goes after the error's name. A system error has
@@ -78,33 +160,43 @@ bool controls(std::string_view from) {
     return (second == 0x80 && third >= 0xA8 && third <= 0xAE) || (second == 0x81 && third >= 0xA6 && third <= 0xA9);
 }
 
-system::error_code with_text(system::error_code ec, std::string const& text, std::size_t most) {
-    if (!can_be_explained(ec)) return ec;
-    static std::mutex one_at_a_time;
-    // Never destroyed: a code may still be used while the program ends.
-    static auto& known = *new std::map<std::string, explained_category const*>;
-    std::lock_guard lock(one_at_a_time);
-    auto it = known.find(text);
-    if (it == known.end()) {
-        if (known.size() >= most) return ec;
-        it = known.emplace(text, new explained_category(ec, text)).first;
-    }
-    return {ec.value(), *it->second};
+/// Only errors of dunlin and of the operating system get a text, and only once.
+system::error_code with_text(system::error_code ec, std::string const& text) {
+    auto& c = ec.category();
+    bool const is_known = c == system::system_category() || std::string_view(c.name()).starts_with("dunlin.");
+    return ec && is_known && id_of(c) && !is_explained(ec) ? recent_texts::of_process().add(ec, text) : ec;
+}
+
+/// Such as "dunlin.net.bad_address: ".
+std::string name_prefix(system::error_code const& ec) {
+    auto const usual = ec.message();
+    return usual.substr(0, usual.find(": ")) + ": ";
 }
 
 } // namespace
 
-system::error_code reworded_for_others(system::error_code ec, std::string const& text, char const* general) {
-    return reworded(reworded(ec, text, explained_by_others), general);
+std::shared_ptr<std::string const> owned_error::details_of(system::error_code const& ec) {
+    return is_explained(ec) ? recent_texts::of_process().find(ec.category(), ec.value()) : nullptr;
 }
 
-system::error_code explained(system::error_code ec, std::string const& subject, std::size_t most) {
-    return with_text(ec, with_subject(ec, subject), most);
+system::error_code owned_error::renewed() const { return recent_texts::of_process().add(plain_code(code_), *text_); }
+
+system::error_code explained(system::error_code ec, std::string const& subject, std::size_t) {
+    return with_text(ec, with_subject(ec, subject));
 }
 
-system::error_code reworded(system::error_code ec, std::string const& text, std::size_t most) {
-    auto usual = ec.message();
-    return with_text(ec, usual.substr(0, usual.find(": ")) + ": " + text, most);
+system::error_code reworded(system::error_code ec, std::string const& text, std::size_t) {
+    return with_text(ec, name_prefix(ec) + text);
+}
+
+system::error_code code_of(system::system_error const& e) {
+    if (!is_explained(e.code())) return e.code();
+    auto const plain = plain_code(e.code());
+    if (auto const text = e.code().message(); text != plain.message()) return with_text(plain, text);
+    std::string text = e.what(); // "SUBJECT: MESSAGE [CATEGORY:NUMBER]", or the same without a subject
+    text = text.substr(0, text.rfind(" [" + plain.to_string()));
+    auto const begin = text.find(name_prefix(plain));
+    return with_text(plain, begin == text.npos ? text : text.substr(begin));
 }
 
 std::string subject_of(system::error_code const& ec, std::string_view what) {

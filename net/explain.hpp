@@ -4,15 +4,12 @@
 //   plain      dunlin.net.bad_address: an address is host:port, ...
 //   explained  dunlin.net.bad_address: DUNLIN_LISTEN 'foo': an address is host:port, ...
 //
-// An explained code equals the plain one, so `ec == net_error::bad_address` still holds, thrown or with as_tuple. Codes
-// are copied freely and may outlive everything, so their texts are never freed. There is room for 256 texts. After
-// that, codes stay plain. Explain only values that the user has set, not values that peers send.
-//
-// Each text needs an error category of its own. A code consists of a number and a category, and message() sees nothing
-// else. The number must stay the same, or the code would not equal the plain one. So only the category can hold the
-// text. It has the id of the plain category, because Boost treats categories with the same id as equal.
+// An explained code equals the plain one, so `ec == net_error::bad_address` still holds, thrown or with as_tuple. A
+// code cannot own a text. It keeps its details while at least 8,192 further texts, or 4 MiB of them, are made. Later it
+// has the plain message. An owned_error and an exception keep theirs.
 // Threads Any thread may use it.
 #pragma once
+#include "owned_error.hpp"
 #include <boost/system/error_code.hpp>
 #include <boost/system/system_error.hpp>
 #include <cstdint>
@@ -21,27 +18,21 @@
 
 namespace dunlin {
 
-constexpr std::size_t explained_most = 256;
-// Pass this as `most` if the subject may come from a client, such as the key of an object. Such subjects then cannot
-// use up the room for all 256 texts.
+/// The third argument of the next two functions has no effect.
 constexpr std::size_t explained_by_others = 128;
 
-/// Puts `subject` between the name of the error and its text. A code that is explained already stays as it is. If
-/// `most` texts are stored already, no new one is added, and the code stays plain.
-boost::system::error_code explained(boost::system::error_code ec, std::string const& subject,
-                                    std::size_t most = explained_most);
+/// Puts `subject` between the name of the error and its text. A code that is explained already stays as it is.
+boost::system::error_code explained(boost::system::error_code ec, std::string const& subject, std::size_t = 0);
 
 /// Returns the same code and name with another text. Use it where the usual text would be wrong.
-boost::system::error_code reworded(boost::system::error_code ec, std::string const& text,
-                                   std::size_t most = explained_most);
+boost::system::error_code reworded(boost::system::error_code ec, std::string const& text, std::size_t = 0);
 
-/// Like reworded(), for a text that names a client's value. If there is no room for it, the text is `general`.
-boost::system::error_code reworded_for_others(boost::system::error_code ec, std::string const& text,
-                                              char const* general);
+/// e.code(), with the details that it had when it was thrown.
+boost::system::error_code code_of(boost::system::system_error const& e);
 
 /// The text that was thrown together with the code, usually an address or a path.
 std::string subject_of(boost::system::error_code const& ec, std::string_view what);
-inline std::string subject_of(boost::system::system_error const& e) { return subject_of(e.code(), e.what()); }
+inline std::string subject_of(boost::system::system_error const& e) { return subject_of(code_of(e), e.what()); }
 
 /// What to do about an error of the operating system, such as a port that is taken; empty if that is not known.
 std::string advice_for(boost::system::error_code const& ec);

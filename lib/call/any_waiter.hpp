@@ -59,4 +59,9 @@ template <class Value> typename any_handler_of<Value>::type handler_of(std::uniq
     return handler;
 }
 
+/// For callbacks that must be copyable.
+template <class Value> auto shared_handler_of(std::unique_ptr<waiter_for<Value>> who) {
+    return std::make_shared<typename any_handler_of<Value>::type>(handler_of(std::move(who)));
+}
+
 } // namespace dunlin

@@ -17,7 +17,7 @@ inline boost::system::error_code second_next() {
 template <class... Values>
 void refuse_call(boost::asio::any_io_executor const& executor,
                  boost::asio::any_completion_handler<void(boost::system::error_code, Values...)> handler,
-                 boost::system::error_code why) {
+                 owned_error why) {
     boost::asio::post(executor, [h = std::move(handler), why]() mutable { std::move(h)(why, Values()...); });
 }
 

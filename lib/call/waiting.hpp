@@ -12,6 +12,7 @@
 // while_alive.hpp for handlers whose owner may be gone.
 #pragma once
 #include "../../crdt/bytes/boost_version.hpp"
+#include "../../net/owned_error.hpp"
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/associated_cancellation_slot.hpp>
 #include <boost/asio/associated_executor.hpp>
@@ -33,7 +34,7 @@ struct answered_waiter;
 /// A handler that waits for the answer of a call. This base class hides the type of the handler.
 class waiter {
 public:
-    boost::system::error_code error; // the error that call() passes to the handler
+    owned_error error; // the error that call() passes to the handler
     boost::asio::cancellation_slot slot;
 
     waiter() = default;
@@ -79,7 +80,7 @@ public:
         : executor_(boost::asio::get_associated_executor(h, fallback())), handler_(std::move(h)) {
         this->slot = boost::asio::get_associated_cancellation_slot(handler_);
     }
-    void call() override { std::move(handler_)(std::move(this->error), Result(std::move(this->value))...); }
+    void call() override { std::move(handler_)(this->error.code(), Result(std::move(this->value))...); }
     void finish(answered_waiter who, bool now) override {
         auto executor = executor_; // a copy, because `who` owns this object and may destroy it
         run_on(executor, std::move(who), now);

@@ -221,8 +221,7 @@ decisions_body::error_code decisions_body::why_undecided() const {
     auto const text = trouble();
     if (text.empty() || !group_->trouble().blocks())
         return reworded(node_errc::timed_out, std::string("no decision came before the deadline") + advice);
-    // The text names members. Clients must not take its room, and it must leave some room for fixed texts.
-    return reworded(node_errc::no_majority, text + advice, (explained_by_others + explained_most) / 2);
+    return reworded(node_errc::no_majority, text + advice);
 }
 
 std::string decisions_body::names_of(node_set const& nodes) const {

@@ -3,6 +3,7 @@
 // Life     Handles may keep it after the node has ended. It then refuses every request.
 // Threads  Used only on the executor of the node.
 #pragma once
+#include "../../net/owned_error.hpp"
 #include "duty.hpp"
 #include "group.hpp"
 #include "number_blocks.hpp"
@@ -19,9 +20,10 @@ struct cluster_facts {
 
 template <class Handler, class... Values>
 void post_answer(any_io_executor const& to, Handler handler, boost::system::error_code ec, Values... values) {
-    boost::asio::post(to, [handler = std::move(handler), ec, ... values = std::move(values)]() mutable {
-        std::move(handler)(ec, std::move(values)...);
-    });
+    boost::asio::post(to,
+                      [handler = std::move(handler), ec = owned_error(ec), ... values = std::move(values)]() mutable {
+                          std::move(handler)(ec.code(), std::move(values)...);
+                      });
 }
 
 class decisions_body : public std::enable_shared_from_this<decisions_body> {
@@ -79,7 +81,7 @@ private:
     std::shared_ptr<group> group_;
     std::unique_ptr<timer> timer_, stop_timer_;
     instant timer_at_ = instant::max(), next_alarm_ = instant::min();
-    error_code refusal_;
+    owned_error refusal_;
     bool takes_owners_ = true;
     std::uint64_t answered_ = 0, failed_ = 0;
 

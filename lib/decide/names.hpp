@@ -13,10 +13,8 @@ namespace dunlin::deciding {
 inline boost::system::error_code check_name(char const* what, std::string_view name) {
     constexpr std::size_t name_bytes_max = 250;
     if (!name.empty() && name.size() <= name_bytes_max && is_utf8(name)) return {};
-    return reworded_for_others(node_errc::bad_name,
-                               std::string(what) + " '" + printable(name) +
-                                   "' is not 1 to 250 bytes of UTF-8; choose another",
-                               "the name is not 1 to 250 bytes of UTF-8; choose another");
+    return reworded(node_errc::bad_name,
+                    std::string(what) + " '" + printable(name) + "' is not 1 to 250 bytes of UTF-8; choose another");
 }
 
 inline void require_name(char const* what, std::string_view name) {

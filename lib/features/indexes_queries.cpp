@@ -105,7 +105,8 @@ void indexes::answer(field_index& x) {
 void indexes::refuse(field_index& x, boost::system::error_code ec, bool who_watches) {
     std::erase_if(x.waiting, [&](std::shared_ptr<index_question> const& q) {
         if (q->version && !who_watches) return false;
-        boost::asio::post(context_.setup.executor, [q, ec] { std::move(q->handler)(ec, index_page()); });
+        boost::asio::post(context_.setup.executor,
+                          [q, ec = owned_error(ec)] { std::move(q->handler)(ec, index_page()); });
         return true;
     });
 }

@@ -297,8 +297,7 @@ void rights::spend(object& o, bounded_counter& c, std::int64_t n, std::chrono::n
     thread_check::scope inside(context_.threads());
     auto who = std::make_shared<spend_handler>(std::move(handler));
     spender s{n, who, time_after(time_.steady_now(), deadline)};
-    if (n <= 0)
-        return end(s, explained(crdt_errc::bad_amount, "spend(" + std::to_string(n) + ")", explained_by_others), dot());
+    if (n <= 0) return end(s, explained(crdt_errc::bad_amount, "spend(" + std::to_string(n) + ")"), dot());
     auto found = place_in(o, c);
     if (!found)
         return end(s, bad_call("spend() was given a counter of another object; name it through the same ref"), dot());
@@ -327,7 +326,8 @@ void rights::enqueue(account& a, counter_name const& name, spender s) {
 /// Ends a waiting spend. The handler is posted, never called from here.
 void rights::end(spender& s, boost::system::error_code ec, dot at) {
     if (!*s.handler) return;
-    boost::asio::post(context_.setup.executor, [h = std::move(*s.handler), ec, at]() mutable { std::move(h)(ec, at); });
+    boost::asio::post(context_.setup.executor,
+                      [h = std::move(*s.handler), ec = owned_error(ec), at]() mutable { std::move(h)(ec, at); });
 }
 
 void rights::give_up(std::shared_ptr<spend_handler> const& who) {

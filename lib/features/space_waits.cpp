@@ -10,7 +10,7 @@
 namespace dunlin {
 
 void space_waits::post(kept const& handler, error_code ec) const {
-    boost::asio::post(context_.setup.executor, [handler, ec] { std::move (*handler)(ec); });
+    boost::asio::post(context_.setup.executor, [handler, ec = owned_error(ec)] { std::move (*handler)(ec); });
 }
 
 void space_waits::answer(done_handler handler, error_code ec) const {
@@ -51,7 +51,7 @@ void space_waits::for_copies(dot change, std::size_t copies, nanoseconds deadlin
         auto subject = have < copies ? std::to_string(have) + " of " + std::to_string(copies) + " copies"
                                      : std::string("the change is not on this node's disk");
         subject += " after " + std::to_string(waited) + " ms";
-        auto ec = explained(node_errc::timed_out, subject, explained_by_others);
+        auto ec = explained(node_errc::timed_out, subject);
         if (take(copied_, weak)) std::move (*one)(ec);
     });
 }
@@ -71,7 +71,7 @@ void space_waits::for_sync(nanoseconds deadline, done_handler handler) {
 void space_waits::for_room(done_handler handler) {
     thread_check::scope inside(context_.threads());
     bool const is_ending = context_.state.is(run_stage::draining) || context_.state.is(run_stage::leaving);
-    auto why = is_ending ? context_.stop_reason : context_.ended();
+    auto why = is_ending ? context_.stop_reason.code() : context_.ended();
     if (why || !turns_.overloaded()) return answer(std::move(handler), why);
     for_room_.push_back(wait{keep(std::move(handler)), dot(), 0, nullptr});
     ask_for_room();
@@ -120,7 +120,7 @@ bool space_waits::take(std::vector<wait>& from, std::weak_ptr<done_handler> cons
 space_waits::wait& space_waits::add_with_deadline(std::vector<wait>& to, nanoseconds deadline, error_code late,
                                                   done_handler handler) {
     auto& w = to.emplace_back(wait{keep(std::move(handler)), dot(), 0, context_.make_timer()});
-    w.deadline->expires_after(deadline, [&to, late, weak = std::weak_ptr(w.handler)] {
+    w.deadline->expires_after(deadline, [&to, late = owned_error(late), weak = std::weak_ptr(w.handler)] {
         auto one = weak.lock();
         auto ec = late;
         if (take(to, weak)) std::move (*one)(ec);

@@ -13,7 +13,8 @@ call_message failure_of(std::exception_ptr const& thrown) {
     } catch (boost::system::system_error const& e) {
         m.error = call_message::read(call_message{.kind = m.kind, .error = e.code()}.bytes())->error;
         m.payload = subject_of(e);
-        if (e.code().message() != m.error.message()) m.payload += (m.payload.empty() ? "" : ": ") + e.code().message();
+        auto const text = code_of(e).message();
+        if (text != m.error.message()) m.payload += (m.payload.empty() ? "" : ": ") + text;
     } catch (std::exception const& e) { m.payload = e.what(); } catch (...) {
         m.payload = "no std::exception";
     }

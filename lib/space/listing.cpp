@@ -26,7 +26,7 @@ void digest_after(std::shared_ptr<space_body> const& from, std::int64_t after, s
 object_type* known_type(space_body& in, std::string const& name, boost::system::error_code& ec) {
     auto& types = in.types().registry;
     if (types.find(name) || types.kinds().knows(name)) return &types.named(name);
-    ec = explained(node_errc::unknown_type, "'" + printable(name) + "'", explained_by_others);
+    ec = explained(node_errc::unknown_type, "'" + printable(name) + "'");
     return nullptr;
 }
 
@@ -41,8 +41,9 @@ void list_keys(space_body& from, object_type& type, std::int64_t after, std::siz
         for (auto& o : objects)
             if (o->shows()) keys.push_back(o->key);
         if (!file) return done(ec, std::move(keys), last, end);
-        boost::asio::post(
-            to, [done, ec, keys = std::move(keys), last, end]() mutable { done(ec, std::move(keys), last, end); });
+        boost::asio::post(to, [done, ec = owned_error(ec), keys = std::move(keys), last, end]() mutable {
+            done(ec, std::move(keys), last, end);
+        });
     };
     from.lister().list(&type, after, std::max<std::size_t>(limit, 1), keys_of);
 }
@@ -51,7 +52,7 @@ void digest_objects(std::shared_ptr<space_body> const& from, digest_handler done
     auto sum = std::make_shared<digest_sum>();
     if (!from->file().exists()) return digest_after(from, -1, sum, done);
     digest_after(from, -1, sum, [done = std::move(done), to = from->executor()](auto ec, std::string d) {
-        boost::asio::post(to, [done, ec, d = std::move(d)]() mutable { done(ec, std::move(d)); });
+        boost::asio::post(to, [done, ec = owned_error(ec), d = std::move(d)]() mutable { done(ec, std::move(d)); });
     });
 }
 

@@ -13,7 +13,7 @@ object_type* known_type(space_body& in, std::string const& name, boost::system::
 /// f receives the error.
 template <class F> void when_ready(space const& s, F f) {
     s.when_synced([to = s.executor(), f = std::move(f)](boost::system::error_code failed) {
-        boost::asio::post(to, [f, failed] { f(failed); });
+        boost::asio::post(to, [f, failed = owned_error(failed)] { f(failed.code()); });
     });
 }
 

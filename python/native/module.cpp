@@ -9,7 +9,7 @@ namespace dunlin::python {
 namespace {
 /// python/dunlin/_errors.py chooses the class.
 void raise_error(boost::system::system_error const& e) {
-    auto const message = e.code().message(), subject = subject_of(e);
+    auto const message = code_of(e).message(), subject = subject_of(e);
     without_unwinding([&] {
         auto* const errors = PyImport_ImportModule("dunlin._errors");
         if (!errors) return;

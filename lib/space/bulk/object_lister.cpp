@@ -24,7 +24,8 @@ void object_lister::begin(request r, page_taker done) {
     auto& executor = context_.setup.executor;
     // The node itself can still read a space that is shut out. space::when_synced() refuses the program.
     if (auto why = context_.ended(); why == node_errc::forked || context_.is_stopped())
-        return boost::asio::post(executor, [done = std::move(done), why] { done(why, last_page(-1)); });
+        return boost::asio::post(executor,
+                                 [done = std::move(done), why = owned_error(why)] { done(why, last_page(-1)); });
     if (turns_.in_atomic()) { // a page begins with the end of the running turn
         auto again = [this, r, done = std::move(done)] { begin(r, done); };
         return boost::asio::post(executor, while_alive(context_.life(), std::move(again)));

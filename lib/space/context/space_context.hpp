@@ -5,6 +5,7 @@
 // Folder lib/space/context/: the base of all parts of a space. Read next: space_state.hpp (what is allowed when) and
 // space_observer.hpp (how features follow the space).
 #pragma once
+#include "../../../net/owned_error.hpp"
 #include "../../call/while_alive.hpp"
 #include "../../error.hpp"
 #include "figure_sender.hpp"
@@ -58,7 +59,7 @@ public:
     /// Why the space cannot be used any more: it has stopped, is shut out, or is in a forked child. Or no error.
     boost::system::error_code ended() const;
     /// The error for calls that come too late: `stopped`, or `closed` if only this space ends.
-    boost::system::error_code stop_reason = node_errc::stopped;
+    owned_error stop_reason = node_errc::stopped;
     /// Enters run_stage::shut_out. ended() returns `why` from now on.
     void shut_out(boost::system::error_code why);
     boost::system::error_code memory_full() const;
@@ -71,7 +72,7 @@ public:
 private:
     parts_owner const& owner_;
     space_observer* observer_;
-    boost::system::error_code shut_out_;
+    owned_error shut_out_;
     unsigned const forks_; // forks() when the space was made
 };
 

@@ -62,11 +62,12 @@ void space_objects::open(object_type& type, std::string key, open_handler handle
     thread_check::scope inside(context_.threads());
     auto& setup = context_.setup;
     auto answer = [&](error_code ec, object* o) {
-        boost::asio::post(setup.executor, [h = std::move(handler), ec, o]() mutable { std::move(h)(ec, o); });
+        boost::asio::post(setup.executor,
+                          [h = std::move(handler), ec = owned_error(ec), o]() mutable { std::move(h)(ec, o); });
     };
     if (auto why = context_.ended()) return answer(why, nullptr);
     if (key.empty() || key.size() > key_bytes_max || !is_utf8(key))
-        return answer(explained(node_errc::bad_name, object_text(type, key), explained_by_others), nullptr);
+        return answer(explained(node_errc::bad_name, object_text(type, key)), nullptr);
     if (rare_path<"open: it waits for the end of a join">(context_.state.is_rebuilding())) {
         auto shared = std::make_shared<open_handler>(std::move(handler));
         return after_rebuilding([this, &type, key, shared] { open(type, key, std::move(*shared)); });
@@ -155,7 +156,7 @@ void space_objects::end_load(object_type& type, std::string const& key, error_co
     if (ec.category() == store_category())
         ec = explained(ec, context_.setup.file);
     else if (ec == node_errc::object_unknown)
-        ec = explained(ec, object_text(type, key), explained_by_others);
+        ec = explained(ec, object_text(type, key));
     if (o)
         for (std::size_t k = 0; k < waiting->size(); ++k) pin(*o);
     for (auto& h : *waiting) {

@@ -40,7 +40,7 @@ void space_turns::touched(object& o) {
     require(!turn_.is_applying(), "a struct was changed while an entry was being applied");
     if (turn_.empty() && context_.setup.keep && context_.is_forked()) refuse_change(node_errc::forked, o);
     if (!context_.state.allows(activity::change))
-        refuse_change(context_.state.is(run_stage::shut_out) ? context_.ended() : context_.stop_reason, o);
+        refuse_change(context_.state.is(run_stage::shut_out) ? context_.ended() : context_.stop_reason.code(), o);
     require_own_atomic();
     // The schema is changed when a turn ends, which must not fail. That change is small.
     if (log_.is_full() && &o != types_.schema.get()) refuse_change(node_errc::overloaded, o);
