@@ -6,7 +6,7 @@
 #include <dunlin/crdt/json/json_text.hpp>
 #include <dunlin/crdt/json/parse_json.hpp>
 #include <dunlin/crdt/type/operation.hpp>
-#include <dunlin/lib/node/tool_objects.hpp>
+#include <dunlin/lib/tool/tool_objects.hpp>
 #include <dunlin/net/explain.hpp>
 #include <iostream>
 

@@ -71,7 +71,7 @@ std::map<std::string, backup_contents> ask_for_holders(connection& node) {
     }
 }
 
-/// A snapshot that a node holds for us (lib/node/tool_backup.hpp).
+/// A snapshot that a node holds for us (lib/tool/tool_backup.hpp).
 struct offered_part {
     std::string id;
     backup_head head;

@@ -2,10 +2,10 @@
 #include "../net/explain.hpp"
 #include "call/any_waiter.hpp"
 #include "node/node_body.hpp"
-#include "node/tool_data.hpp"
 #include "shards/shard_answers.hpp"
 #include "shards/shard_queries.hpp"
 #include "shards/sharded_spaces.hpp"
+#include "tool/tool_data.hpp"
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/this_coro.hpp>
 #include <boost/asio/use_awaitable.hpp>

@@ -1,10 +1,10 @@
 #include "feed.hpp"
 #include "../../net/explain.hpp"
 #include "../../net/system/crypto.hpp"
+#include "../call/run_on.hpp"
 #include "../shards/shard_queries.hpp"
 #include "../space/space_body.hpp"
 #include "response.hpp"
-#include "run_on.hpp"
 #include <boost/asio/use_awaitable.hpp>
 #include <deque>
 #include <map>

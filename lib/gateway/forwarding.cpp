@@ -6,11 +6,11 @@
 //
 // The gateway that has the client checks the tokens and asks the program. So no secret of the client travels.
 #include "../../net/explain.hpp"
+#include "../call/run_on.hpp"
 #include "../node/node_body.hpp"
 #include "../shards/subscription.hpp"
 #include "inspector.hpp"
 #include "objects.hpp"
-#include "run_on.hpp"
 #include "text_requests.hpp"
 
 namespace dunlin::web {

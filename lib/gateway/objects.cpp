@@ -1,11 +1,11 @@
 #include "objects.hpp"
 #include "../../net/explain.hpp"
+#include "../call/run_on.hpp"
 #include "../node/node_body.hpp"
 #include "../shards/shard_queries.hpp"
 #include "../shards/sharded_spaces.hpp"
 #include "conditions.hpp"
 #include "inspector.hpp"
-#include "run_on.hpp"
 #include "text_requests.hpp"
 #include "type_requests.hpp"
 #include <boost/asio/use_awaitable.hpp>

@@ -1,9 +1,9 @@
 #include "permit.hpp"
+#include "../call/run_on.hpp"
 #include "../decide/space_values.hpp"
 #include "../error.hpp"
 #include "../jobs/job_entry.hpp"
 #include "kept_reply.hpp"
-#include "run_on.hpp"
 
 namespace dunlin::web {
 

@@ -32,6 +32,7 @@ namespace dunlin {
 class node_backup;
 class node_links;
 class node_purge;
+class tool_server;
 namespace sharding {
 class sharded_spaces;
 struct offers;
@@ -72,7 +73,6 @@ public:
     std::string status();
     void status_with_digests(std::function<void(std::string)> done);
     void schema(std::function<void(std::string)> done);
-    void get(std::string const& type, std::string const& key, std::function<void(bool failed, std::string text)> done);
     /// Removes a member from the cluster. `member` is a prefix of its id in hex.
     void remove(std::string const& member, done_handler handler);
     /// Called when node `by` or the roster says that this node was removed. The program's spaces then refuse changes.
@@ -205,6 +205,7 @@ private:
     std::shared_ptr<memory_pool> memory_;   // null without options.node_memory
     std::vector<std::shared_ptr<space_body>> silent_spaces_; // spaces that cannot stop: their executors do not run
     std::unique_ptr<node_links> links_;
+    std::shared_ptr<tool_server> tools_;
     std::shared_ptr<deciding::decisions_body> decisions_; // null until they are needed
     std::shared_ptr<sharding::sharded_spaces> sharded_;   // the same
     std::uint64_t last_job_stamp_ = 0;

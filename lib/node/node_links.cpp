@@ -77,8 +77,7 @@ void space_peers::count(std::set<node_id> const& members, std::size_t guests, bo
 
 node_links::node_links(node_body& node)
     : node_(node), mesh_(node.seams(), node.executor(), options_of(node)),
-      refresh_(node.seams().clock.make_timer(node.executor())),
-      forget_pages_(node.seams().clock.make_timer(node.executor())) {
+      refresh_(node.seams().clock.make_timer(node.executor())) {
     troubles_.on_end = [this](std::string const& cause) { node_.alarm(end_of_alarm(alarm_kind::link, cause)); };
     mesh_.identify_cluster([this] { return node_.cluster_id(); }, [this](std::uint64_t id) { node_.join_cluster(id); });
     mesh_.on_fault([this](std::string const& address, boost::system::error_code ec, std::string const& text) {
@@ -122,7 +121,6 @@ node_links::node_links(node_body& node)
     mesh_.refuse([this](node_id const& n) { return departures_->is_removed(n); });
     mesh_.limit_nodes([this](node_id const& n) { return has_room_for(n); });
     mesh_.on_removed([this](node_id const& by) { node_.was_removed(by); });
-    mesh_.on_tool([this](tool_question q) { on_tool(q); });
 }
 
 void node_links::start() {

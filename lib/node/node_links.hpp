@@ -1,15 +1,12 @@
 // Node links: connects the node's spaces to the mesh, and keeps the roster. Private to lib.
 #pragma once
 #include "../../net/mesh/mesh.hpp"
-#include "../../net/mesh/tool.hpp"
 #include "../members/roster.hpp"
 #include "all_objects.hpp"
 #include "departures.hpp"
 #include "link_troubles.hpp"
 #include "node_body.hpp"
 #include "space_directory.hpp"
-#include "tool_backup.hpp"
-#include "tool_objects.hpp"
 #include <set>
 #include <unordered_map>
 
@@ -53,6 +50,7 @@ public:
     node_links(node_body& node);
 
     void start();
+    mesh& network() { return mesh_; }
     /// Lists a space that was opened while the node runs, and connects it to the links.
     void take_space(std::shared_ptr<space_body> const& s, bool is_new_stay);
     void close_space(std::string const& name);
@@ -180,20 +178,6 @@ private:
     void write_disk(node_id const& who, std::function<void()> then);
     void write_guest_entry();
     void erase_own(std::vector<object_type*> types, std::function<void()> then);
-    // node_asked.cpp
-    std::map<link_number, tool_reply> pages_; // answers that tools fetch page by page
-    std::map<link_number, std::string> pieces_; // of questions that tools send piece by piece
-    std::unique_ptr<timer> forget_pages_;
-    void forget_pages_later();
-    void on_piece(tool_question const& q);
-    void on_tool(tool_question const& q);
-    void on_page(tool_question const& q);
-    void send_page(link_number to, std::uint64_t id, std::size_t from);
-    void answer(link_number tool, std::vector<std::string> const& words, std::function<void(tool_reply)> reply);
-    bool answer_about_shards(std::vector<std::string> const& words, std::function<void(tool_reply)> const& reply);
-    tool_reply repair(std::string const& source); // repair.cpp
-    tool_objects objects_{space(node_.spaces().at("main"), node_.weak_from_this()), node_.seams().clock};
-    tool_backup backup_{node_};
 };
 
 } // namespace dunlin

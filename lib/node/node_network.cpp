@@ -1,6 +1,7 @@
 // Node network: starts, uses and stops the links of a node. A node without links reads the members from its roster.
 #include "../../net/explain.hpp"
 #include "../call/while_alive.hpp"
+#include "../tool/tool_server.hpp"
 #include "environment.hpp"
 #include "node_links.hpp"
 #include <boost/asio/post.hpp>
@@ -43,11 +44,12 @@ void node_body::start_links() {
         links_ = std::make_unique<node_links>(*this);
         links_->keep(machine_);
         links_->start();
+        tools_ = std::make_shared<tool_server>(*this, links_->network());
         use_detector({}, false);
         watch_key_file();
     } catch (boost::system::system_error const& e) {
         // The port could not be opened. No other setting can be the cause, because those were checked earlier.
-        links_.reset();
+        drop_links();
         return finish_start(explained(e.code(), setting_text("listen", options_.listen())));
     }
     finish_start({});
@@ -132,12 +134,16 @@ void node_body::renew_links(std::chrono::nanoseconds older_than) {
     if (links_) links_->renew(older_than);
 }
 void node_body::stop_links(std::function<void()> done) {
+    tools_.reset();
     if (links_)
         links_->stop(std::move(done));
     else
         done();
 }
-void node_body::drop_links() { links_.reset(); }
+void node_body::drop_links() {
+    tools_.reset();
+    links_.reset();
+}
 void node_body::send(std::string const& space, peer_number to, space_message&& content) {
     if (links_) links_->send(space, to, std::move(content));
 }

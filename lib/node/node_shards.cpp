@@ -1,8 +1,4 @@
-// Node shards: connects the sharded spaces to their node, and answers the requests of tools about them:
-//
-//   ["shards"]              {"devices":{"copies":3,"draining":false,"shards":[{"holders":[ID],"answering":1,...}]}}
-//   ["drain", how]          the same; how: "begin" or "cancel"
-//   ["refound", name]       {"shards":2}
+// Node shards: connects the sharded spaces to their node.
 #include "../../crdt/json/json_text.hpp"
 #include "../../net/explain.hpp"
 #include "../shards/sharded_spaces.hpp"
@@ -82,27 +78,6 @@ boost::json::object shards_json(std::vector<sharded_stats> const& all) {
             boost::json::object{{"copies", one.copies}, {"draining", one.is_draining}, {"shards", std::move(shards)}};
     }
     return out;
-}
-
-bool node_links::answer_about_shards(std::vector<std::string> const& words,
-                                     std::function<void(tool_reply)> const& reply) {
-    bool const drains = words.size() == 2 && words[0] == "drain", refounds = words.size() == 2 && words[0] == "refound";
-    if (!drains && !refounds && words != std::vector<std::string>{"shards"}) return false;
-    if (node_.shard_figures().empty()) return reply({true, "the program of this node names no sharded space"}), true;
-    auto const& keepers = node_.sharded_spaces().keepers();
-    if (refounds) {
-        auto const it = keepers.find(words[1]);
-        if (it == keepers.end())
-            return reply({true, "there is no such sharded space; `dunlin shards` lists them"}), true;
-        return reply({false, "{\"shards\":" + std::to_string(it->second->refound()) + "}"}), true;
-    }
-    for (auto const& [name, keeper] : keepers) {
-        auto const failed = drains ? keeper->drain(words[1] == "begin") : boost::system::error_code();
-        if (!failed) continue;
-        for (auto const& [other, undone] : keepers) undone->drain(false);
-        return reply({true, failed.message()}), true;
-    }
-    return reply({false, json_text(shards_json(node_.shard_figures()))}), true;
 }
 
 } // namespace dunlin

@@ -37,26 +37,6 @@ std::string obstacle_text(handover const& left, std::string const& space) {
 }
 } // namespace
 
-/// Answers the question of a tool that begins a repair. `source` is a node id in hex.
-tool_reply node_links::repair(std::string const& source) {
-    auto refused = [](std::string const& why) { return tool_reply{true, why + "; nothing was changed"}; };
-    auto state = node_.readiness();
-    node_id id;
-    if (!read_hex(source, id)) return refused("'" + printable(source) + "' is not the id of a node");
-    if (id == node_.id()) return refused("the source is this node itself: name another node");
-    if (!node_.has_file()) return refused("this node has no data file: restart it, and it begins empty");
-    if (node_.repair().is_under_way()) return refused("a repair of this node is under way already");
-    if (state != readiness::ready) return refused("this node is not ready: see its alarms");
-    auto it = linked_.find(id);
-    if (it == linked_.end()) return refused("this node is not linked to the source, node " + source);
-    if (!is_member(id)) return refused("the source has no data file, so it cannot keep the changes of this node");
-    // The roster has the address at which the source is reached, even if the source listens on all interfaces.
-    auto listed = std::find_if(roster_.begin(), roster_.end(), [&](auto& p) { return p.node == id; });
-    auto& addresses = listed != roster_.end() ? listed->addresses : it->second.addresses;
-    node_.repair().begin(id, addresses.empty() ? std::string() : addresses.front());
-    return {false, node_.repair().status()};
-}
-
 template <class F> auto node_repair::while_running(F f) {
     return while_alive(node_.weak_from_this(), [this, f = std::move(f)](auto&&... arguments) mutable {
         if (timer_) f(arguments...);

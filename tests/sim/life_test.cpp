@@ -2,6 +2,7 @@
 // is read while other work continues.
 #include "cluster_fixture.hpp"
 #include <boost/asio/post.hpp>
+#include <dunlin/lib/any_objects.hpp>
 #include <dunlin/lib/node/node_body.hpp>
 #include <dunlin/lib/store/store_runner.hpp>
 
@@ -142,7 +143,7 @@ TEST(life, of_a_node_may_end_while_a_tool_asks_for_its_status) {
         destroyed_at_every_step(o, true, [](dunlin::node& n, auto done) { n.body()->status_with_digests(done); });
         destroyed_at_every_step(o, true, [](dunlin::node& n, auto done) {
             n.local<player>("alice");
-            n.body()->get("player", "alice", done);
+            dunlin::any_objects(n.space("main")).open("player", "alice", done);
         });
     }
 }

@@ -16,7 +16,7 @@
 // Threads  Call it on the executor of the node. The reply comes there too.
 #pragma once
 #include "../../net/mesh/tool.hpp"
-#include "node_body.hpp"
+#include "../node/node_body.hpp"
 
 namespace dunlin {
 

@@ -3,10 +3,10 @@
 #include "../../crdt/json/json_text.hpp"
 #include "../../crdt/json/parse_json.hpp"
 #include "../../net/explain.hpp"
+#include "../node/row_pieces.hpp"
 #include "../schema/declared_value.hpp"
 #include "../schema/filling.hpp"
 #include "../space/space_body.hpp"
-#include "row_pieces.hpp"
 #include "tool_objects.hpp"
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>

@@ -1,4 +1,4 @@
-// Run on: lets a coroutine of the gateway wait for another coroutine that runs on the executor of a space.
+// Run on: lets a coroutine wait for another coroutine that runs on the executor of a space.
 //
 // co_spawn(executor, work, use_awaitable) does the same, but forwards a cancellation through a pointer. That pointer
 // dangles if the cancellation arrives after the work has ended.
@@ -11,14 +11,10 @@
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
-namespace dunlin::web {
+namespace dunlin {
 
-template <class T> struct ended_with {
-    using signature = void(std::exception_ptr, T);
-};
-template <> struct ended_with<void> {
-    using signature = void(std::exception_ptr);
-};
+template <class T> struct ended_with { using signature = void(std::exception_ptr, T); };
+template <> struct ended_with<void> { using signature = void(std::exception_ptr); };
 
 template <class T>
 boost::asio::awaitable<T> run_on(boost::asio::any_io_executor const& executor, boost::asio::awaitable<T> work) {
@@ -44,4 +40,4 @@ boost::asio::awaitable<T> run_on(boost::asio::any_io_executor const& executor, b
     return asio::async_initiate<asio::use_awaitable_t<> const, signature>(std::move(begin), asio::use_awaitable);
 }
 
-} // namespace dunlin::web
+} // namespace dunlin

@@ -9,7 +9,7 @@
 // Threads  It runs on the executor of the node.
 #pragma once
 #include "../../net/mesh/tool.hpp"
-#include "backup_source.hpp"
+#include "../node/backup_source.hpp"
 
 namespace dunlin {
 

@@ -1,0 +1,31 @@
+// Awaited: lets a coroutine wait for a function that takes a callback. Private to lib.
+//
+//   auto json = co_await awaited<std::string>([&](auto done) { read_usage(space, type, after, done); });
+//
+// `done` takes an error code, and the value unless that is void. The error is thrown. A cancellation ends the wait at
+// once, and `done` then does nothing. Capture by reference: g++ 12 destroys other captures in a co_await twice.
+#pragma once
+#include "any_waiter.hpp"
+#include <boost/asio/use_awaitable.hpp>
+
+namespace dunlin {
+
+/// Makes a call that takes any completion token. `start` gets a callback that can be copied.
+template <class Value, class Start> call_start<Value> call_with_callback(Start start) {
+    return [start = std::move(start)](std::unique_ptr<waiter_for<Value>> who) {
+        auto const handler = std::make_shared<typename any_handler_of<Value>::type>(handler_of(std::move(who)));
+        start(
+            [handler](boost::system::error_code ec, auto... value) { std::move (*handler)(ec, std::move(value)...); });
+    };
+}
+
+template <class Value = void, class Start> boost::asio::awaitable<Value> awaited(Start start) {
+    using boost::asio::use_awaitable;
+    using boost::system::error_code;
+    if constexpr (std::is_void_v<Value>)
+        return wait_for<void(error_code)>(use_awaitable, call_with_callback<nothing>(std::move(start)));
+    else
+        return wait_for<void(error_code, Value)>(use_awaitable, call_with_callback<Value>(std::move(start)));
+}
+
+} // namespace dunlin

@@ -1,0 +1,35 @@
+// Commands: what a node does for each question of a tool. tool_server.cpp has the table from words to commands.
+//
+// A command is a coroutine on the executor of the node. It returns the text of the answer, or throws. It is cancelled
+// when the node stops, but may wake once more before that. So it calls request::node() again after each wait.
+#pragma once
+#include "../../net/mesh/mesh.hpp"
+#include <stdexcept>
+
+namespace dunlin {
+class node_body;
+class tool_server;
+} // namespace dunlin
+
+namespace dunlin::tooling {
+
+struct request {
+    std::vector<std::string> words; // the name of the command, and its arguments
+    link_number from;
+    std::weak_ptr<tool_server> of;
+
+    /// These throw `stopped` if the server is gone.
+    tool_server& server() const;
+    node_body& node() const;
+};
+
+/// An error whose text the tool prints as it is.
+using refusal = std::runtime_error;
+
+using command = awaitable<std::string>(request const&);
+
+// operator_commands.cpp
+command status, quick_status, schema, begin_backup, read_backup, purge, release, repair_status, begin_repair, verify,
+    remove_member, show_decisions, force_decisions, failed_jobs, retry_job, show_shards, drain, refound;
+
+} // namespace dunlin::tooling

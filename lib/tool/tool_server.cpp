@@ -1,0 +1,161 @@
+#include "tool_server.hpp"
+#include "../../crdt/json/json_text.hpp"
+#include "../call/awaited.hpp"
+#include "../node/node_body.hpp"
+#include "tool_data.hpp"
+#include "tool_objects.hpp"
+#include <boost/json/parse.hpp>
+
+namespace dunlin {
+
+namespace tooling {
+namespace {
+struct table_row {
+    std::string_view name;
+    std::size_t arguments;
+    command* run;
+};
+
+constexpr table_row command_table[] = {
+    {"status", 0, status},
+    {"status", 1, quick_status}, // "quick"
+    {"schema", 0, schema},
+    {"backup", 0, begin_backup},
+    {"backup", 2, read_backup}, // id, offset
+    {"purge", 1, purge},        // "begin" or "report"
+    {"release", 0, release},
+    {"repair", 0, repair_status},
+    {"repair", 1, begin_repair},  // the id of the source
+    {"verify", 1, verify},        // "begin" or "report"
+    {"remove", 1, remove_member}, // a prefix of its id
+    {"decisions", 0, show_decisions},
+    {"decisions", 1, force_decisions}, // "force"
+    {"jobs", 1, failed_jobs},          // queue
+    {"jobs", 2, retry_job},            // queue, id
+    {"shards", 0, show_shards},
+    {"drain", 1, drain},     // "begin" or "cancel"
+    {"refound", 1, refound}, // sharded space
+};
+
+awaitable<std::string> about_objects(request const& r) {
+    auto words = r.words;
+    auto const is = [&](char const* name, std::size_t size) { return words.size() == size && words[0] == name; };
+    if (is("set", 4)) words.emplace_back();
+    if (is("get", 3) || is("set", 5) || is("watch", 4)) words.insert(words.begin() + 1, "main");
+    auto const place = is("watch", 5) ? r.server().watchers : nullptr;
+    if (place.use_count() > 25) throw refusal("this node is watched by 24 tools already; end one of them");
+    auto& node = r.node();
+    auto const reply = co_await awaited<tool_reply>([&](auto done) {
+        auto const answer = std::bind_front(done, boost::system::error_code());
+        if (!answer_about_data(node, words, answer)) answer(tool_reply{true, unknown_question});
+    });
+    if (reply.failed) throw refusal(reply.text);
+    co_return reply.text;
+}
+
+awaitable<std::string> run_command(request const& r) {
+    for (auto const& row : command_table)
+        if (r.words.size() == row.arguments + 1 && r.words[0] == row.name) return row.run(r);
+    return about_objects(r);
+}
+
+std::vector<std::string> words_of_first_release(std::string const& question) {
+    if (question == "status" || question == "schema") return {question};
+    std::vector<std::string> words;
+    decoder in(question);
+    while (in.ok() && !in.finished()) words.emplace_back(in.bytes());
+    if (!in.ok()) words.clear();
+    return words;
+}
+} // namespace
+
+tool_server& request::server() const {
+    auto const alive = of.lock();
+    if (!alive) throw boost::system::system_error(node_errc::stopped);
+    return *alive;
+}
+
+node_body& request::node() const { return server().node(); }
+} // namespace tooling
+
+tool_server::tool_server(node_body& node, mesh& links)
+    : node_(node), mesh_(links), forget_(node.seams().clock.make_timer(node.executor())), commands_(node.executor()) {
+    mesh_.on_tool([this](tool_question const& q) { on_question(q); });
+}
+
+tool_server::~tool_server() {
+    mesh_.on_tool(nullptr);
+    commands_.cancel();
+}
+
+bool tool_server::is_linked(link_number tool) const {
+    return std::ranges::count(mesh_.links(), tool, &link_status::number) > 0;
+}
+
+void tool_server::on_question(tool_question const& q) {
+    if (q.text.starts_with('{')) return on_page(q);
+    if (q.text.starts_with('+') || q.text.starts_with('=')) return on_piece(q);
+    commands_.spawn(
+        answer({tooling::words_of_first_release(q.text), q.from, weak_from_this()}, q.id, format::first_release));
+}
+
+awaitable<void> tool_server::answer(tooling::request r, std::uint64_t id, format how) {
+    tool_reply reply;
+    try {
+        reply.text = co_await tooling::run_command(r);
+    } catch (boost::system::system_error const& e) {
+        reply = {true, tool_objects::text_of(e)};
+    } catch (std::exception const& e) { reply = {true, e.what()}; }
+    auto const self = r.of.lock();
+    if (!self) co_return;
+    if (how == format::pages) {
+        self->pages_.insert_or_assign(r.from, std::move(reply));
+        self->send_page(r.from, id, 0);
+    } else {
+        if (reply.failed) reply.text = json_text(boost::json::object{{"error", reply.text}});
+        self->mesh_.answer(r.from, id, std::move(reply.text));
+    }
+}
+
+void tool_server::on_piece(tool_question const& q) {
+    std::erase_if(pieces_, [&](auto const& one) { return !is_linked(one.first); });
+    auto& whole = pieces_[q.from].append(q.text, 1);
+    if (q.text.starts_with('=')) return on_page({q.from, q.id, std::move(pieces_.extract(q.from).mapped())});
+    bool const fits = whole.size() <= tool_bounds::question_bytes;
+    if (!fits) pieces_.erase(q.from);
+    forget_later();
+    mesh_.answer(q.from, q.id, fits ? "+" : "-");
+}
+
+void tool_server::forget_later() {
+    forget_->expires_after(std::chrono::minutes(1), [this] {
+        pages_.clear();
+        pieces_.clear();
+    });
+}
+
+void tool_server::on_page(tool_question const& q) {
+    boost::system::error_code failed;
+    auto asked = boost::json::parse(q.text, failed);
+    auto o = failed ? nullptr : asked.if_object();
+    auto list = o && o->contains("ask") ? o->at("ask").if_array() : nullptr;
+    auto at = o && o->contains("from") ? o->at("from").if_int64() : nullptr;
+    std::vector<std::string> words;
+    for (std::size_t k = 0; list && k < list->size(); ++k)
+        if (auto word = list->at(k).if_string()) words.emplace_back(*word);
+    if (at && *at > 0) return send_page(q.from, q.id, std::size_t(*at));
+    commands_.spawn(answer({std::move(words), q.from, weak_from_this()}, q.id, format::pages));
+}
+
+/// Sends a tool the page of its answer that begins at byte `from`. If no tool fetches a page for a minute, all stored
+/// answers are deleted, and the tools have to ask again.
+void tool_server::send_page(link_number to, std::uint64_t id, std::size_t from) {
+    auto it = pages_.find(to);
+    if (it == pages_.end())
+        return mesh_.answer(to, id, write_page({true, "the answer was not fetched in time; ask again"}, 0));
+    mesh_.answer(to, id, write_page(it->second, from));
+    if (from + tool_bounds::page_bytes >= it->second.text.size()) pages_.erase(it);
+    if (!pages_.empty()) forget_later();
+}
+
+} // namespace dunlin
