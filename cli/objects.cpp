@@ -6,8 +6,8 @@
 #include <dunlin/crdt/json/json_text.hpp>
 #include <dunlin/crdt/json/parse_json.hpp>
 #include <dunlin/crdt/type/operation.hpp>
-#include <dunlin/lib/tool/tool_objects.hpp>
 #include <dunlin/net/explain.hpp>
+#include <dunlin/net/system/crypto.hpp>
 #include <iostream>
 
 namespace cli {
@@ -99,7 +99,7 @@ int watch(call const& c) {
         // An empty answer means that the object has not changed. Ask the same question again.
         if (!answer.failed && answer.text.empty()) return question;
         status = print_new(answer, o, "watch");
-        question.back() = dunlin::tool_objects::mark_of(answer.text);
+        question.back() = std::to_string(dunlin::hash64(answer.text));
         return status ? std::vector<std::string>() : question;
     });
     return status;

@@ -3,6 +3,7 @@
 #include "call/any_waiter.hpp"
 #include "node/node_body.hpp"
 #include "schema/declared_value.hpp"
+#include "service/in_space.hpp"
 #include "space/listing.hpp"
 #include <boost/asio/post.hpp>
 #include <set>
@@ -88,7 +89,7 @@ call_start<std::optional<std::string>> any_watch::waiting() const {
         auto changed = [of = s->of, h = std::move(handler)](boost::system::error_code ec,
                                                             std::optional<change_record> change) mutable {
             std::optional<std::string> now;
-            if (change) now = of.exists() ? of.json() : "null";
+            if (change) now = service::in_space::json_of(of);
             std::move(h)(ec, std::move(now));
         };
         s->changes.next(boost::asio::bind_cancellation_slot(slot, std::move(changed)));
@@ -128,21 +129,6 @@ std::vector<std::string> any_objects::spaces(node const& n) {
     return names;
 }
 
-namespace {
-/// Returns the names of all object types. Leaves out structs of the schema that are only elements of maps.
-std::vector<std::string> names_of(type_registry const& types) {
-    std::set<std::string> names, elements;
-    types.kinds().each([&](std::string const& type, auto&, auto&) { names.insert(type); });
-    for (auto& name : names)
-        types.kinds().each_field(name, [&](auto, kind_registry::line const& l) {
-            if (auto element = l.type->nested()) elements.insert(element->name());
-        });
-    for (auto& name : elements) names.erase(name);
-    for (auto& [name, type] : types) names.insert(name);
-    return {names.begin(), names.end()};
-}
-} // namespace
-
 any_ref any_objects::local(std::string_view type, std::string_view key) const {
     auto& body = space_.body();
     auto t = body->find_type(type);
@@ -153,10 +139,7 @@ any_ref any_objects::local(std::string_view type, std::string_view key) const {
 }
 
 any_type_watch any_objects::watch(std::string const& type, object_watch::when w) const {
-    boost::system::error_code ec;
-    auto t = known_type(*space_.body(), type, ec);
-    if (!t) throw boost::system::system_error(ec);
-    return any_type_watch(space_.body(), *t, w);
+    return any_type_watch(space_.body(), service::in_space::type_named(space_, type), w);
 }
 
 std::vector<any_field> any_objects::fields(std::string const& type) const {
@@ -173,7 +156,7 @@ std::vector<any_field> any_objects::fields(std::string const& type) const {
 
 call_start<any_ref> any_objects::opening(std::string type, std::string key) const {
     return [s = space_, type = std::move(type), key = std::move(key)](auto who) {
-        auto h = std::make_shared<any_handler_of<any_ref>::type>(handler_of(std::move(who)));
+        auto h = shared_handler_of(std::move(who));
         when_ready(s, [body = s.body(), type, key, h](boost::system::error_code ec) {
             auto t = ec ? nullptr : known_type(*body, type, ec);
             if (!t) return std::move(*h)(ec, any_ref());
@@ -186,7 +169,7 @@ call_start<any_ref> any_objects::opening(std::string type, std::string key) cons
 
 call_start<listed_keys> any_objects::listing(std::string type, page_cursor cursor, std::size_t limit) const {
     return [s = space_, type = std::move(type), cursor, limit](auto who) {
-        auto h = std::make_shared<any_handler_of<listed_keys>::type>(handler_of(std::move(who)));
+        auto h = shared_handler_of(std::move(who));
         when_ready(s, [body = s.body(), type, cursor, limit, h](boost::system::error_code ec) {
             auto t = ec ? nullptr : known_type(*body, type, ec);
             if (!t) return std::move(*h)(ec, listed_keys({}, cursor));
@@ -205,11 +188,11 @@ call_start<listed_keys> any_objects::ranking(std::string type, std::string field
     range.skip = std::size_t(cursor.after) + 1;
     range.limit = std::max<std::size_t>(limit, 1);
     return [s = space_, type = std::move(type), field = std::move(field), cursor, range](auto who) {
-        auto h = std::make_shared<any_handler_of<listed_keys>::type>(handler_of(std::move(who)));
+        auto h = shared_handler_of(std::move(who));
         when_ready(s, [body = s.body(), type, field, cursor, range, h](boost::system::error_code ec) {
             auto t = ec ? nullptr : known_type(*body, type, ec);
             auto index = t ? body->features().indexes.find(*t, field) : nullptr;
-            if (t && !index) ec = explained(node_errc::not_indexed, "'" + printable(field) + "'", explained_by_others);
+            if (t && !index) ec = explained(node_errc::not_indexed, "'" + printable(field) + "'");
             if (!index) return std::move(*h)(ec, listed_keys({}, cursor));
             body->features().indexes.read(
                 *index, range, 0, [range, h](boost::system::error_code failed, index_page page) {
@@ -223,13 +206,7 @@ call_start<listed_keys> any_objects::ranking(std::string type, std::string field
 }
 
 call_start<std::vector<std::string>> any_objects::naming() const {
-    return [s = space_](auto who) {
-        using names = std::vector<std::string>;
-        auto h = std::make_shared<any_handler_of<names>::type>(handler_of(std::move(who)));
-        when_ready(s, [body = s.body(), h](boost::system::error_code ec) {
-            std::move (*h)(ec, ec ? names() : names_of(body->types().registry));
-        });
-    };
+    return service::as_call(service::types, space_, {});
 }
 
 } // namespace dunlin

@@ -2,7 +2,7 @@
 #include "../crdt/type/shown_value.hpp"
 #include "../net/explain.hpp"
 #include "call/refusal.hpp"
-#include "shards/shard_queries.hpp"
+#include "service/operations.hpp"
 #include "space/space_body.hpp"
 
 namespace dunlin {
@@ -53,7 +53,7 @@ std::optional<std::size_t> query_body::rank(std::string_view key) const {
 }
 
 call_start<index_page> query_body::reading() const {
-    if (name_) return sharding::reading(*scope_.shards(), *name_, range_);
+    if (name_) return service::as_call(service::query, scope_, {*name_, range_});
     return [what = *this](auto who) { what.read(handler_of(std::move(who))); };
 }
 

@@ -2,10 +2,8 @@
 #include "../net/explain.hpp"
 #include "call/any_waiter.hpp"
 #include "node/node_body.hpp"
-#include "shards/shard_answers.hpp"
-#include "shards/shard_queries.hpp"
+#include "service/operations.hpp"
 #include "shards/sharded_spaces.hpp"
-#include "tool/tool_data.hpp"
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/this_coro.hpp>
 #include <boost/asio/use_awaitable.hpp>
@@ -88,8 +86,7 @@ sharded node::sharded(std::string const& name, shard_options const& o) const {
     thread_check::scope const inside(body()->threads());
     auto& all = body()->sharded_spaces();
     all.named(name, o);
-    sharding::offer_answers(all.own_offers());
-    offer_to_tools(all.own_offers());
+    service::offer_operations(all.own_offers());
     return dunlin::sharded({body(), body()->executor(), name, o.shards()});
 }
 

@@ -1,8 +1,6 @@
 #include "earlier_changes.hpp"
 #include "../call/change_token.hpp"
-#include "../shards/shard_queries.hpp"
-#include "../space/space_body.hpp"
-#include <boost/asio/use_awaitable.hpp>
+#include "../service/operations.hpp"
 
 namespace dunlin::web {
 
@@ -27,19 +25,9 @@ std::string earlier_changes::split_off_others(std::string_view space) {
 }
 
 awaitable<void> earlier_changes::wait(query_scope in) const {
-    if (in.shards()) {
-        for (auto one : items_of(tokens_)) {
-            auto reaching = sharding::reach(*in.shards(), std::string(one), deadline());
-            co_await std::move(reaching);
-        }
-        co_return;
-    }
-    auto& time = *in.in().body()->context().setup.clock;
-    auto const end = time.steady_now() + deadline();
-    for (auto one : items_of(tokens_)) {
-        std::string token(one);
-        co_await in.in().reach(token, end - time.steady_now(), boost::asio::use_awaitable);
-    }
+    std::vector<std::string> all;
+    for (auto one : items_of(tokens_)) all.emplace_back(one);
+    return service::reach(std::move(in), std::move(all), deadline());
 }
 
 } // namespace dunlin::web

@@ -2,7 +2,7 @@
 #include "../../net/explain.hpp"
 #include "../../net/system/crypto.hpp"
 #include "../call/run_on.hpp"
-#include "../shards/shard_queries.hpp"
+#include "../service/watched_type.hpp"
 #include "../space/space_body.hpp"
 #include "response.hpp"
 #include <boost/asio/use_awaitable.hpp>
@@ -14,79 +14,8 @@ namespace dunlin::web {
 namespace asio = boost::asio;
 
 namespace {
-awaitable<std::optional<change_record>> next_of(object_watch& changes) {
-    using changed = void(boost::system::error_code, std::optional<change_record>);
-    auto wait = [&changes](auto handler) { changes.next(std::move(handler)); };
-    return asio::async_initiate<asio::use_awaitable_t<> const, changed>(wait, asio::use_awaitable);
-}
-
-constexpr std::size_t keys_at_once = 100;
-
-class type_in_space final : public watched_type {
-    any_objects const in_;
-    std::string const type_;
-    std::optional<object_watch> watch_;
-    page_cursor listed_;
-
-public:
-    type_in_space(space in, std::string type) : in_(std::move(in)), type_(std::move(type)) {}
-
-    awaitable<std::vector<std::string>> list_more() override {
-        auto [keys, next] = co_await in_.list(type_, listed_, keys_at_once, asio::use_awaitable);
-        listed_ = next;
-        co_return std::move(keys);
-    }
-    bool is_listed() const override { return listed_.end; }
-    void list_again() override { listed_ = {}; }
-    awaitable<void> begin_watch() override {
-        auto& body = in_.space().body();
-        watch_.emplace(body, nullptr, body->find_type(type_), object_watch::when::applied);
-        co_return;
-    }
-    awaitable<std::optional<changed_object>> next_change() override {
-        auto change = co_await next_of(*watch_);
-        std::optional<changed_object> what;
-        if (change) what = changed_object{std::move(change->key), change->erased};
-        co_return what;
-    }
-    awaitable<void> append(std::string key, std::string& out) override {
-        auto const held = co_await in_.open(type_, key, asio::use_awaitable);
-        auto& body = *in_.space().body();
-        watch_->append_json(*body.find(*body.find_type(type_), key), out);
-    }
-};
-
-class type_in_shards final : public watched_type {
-    query_scope const in_;
-    std::string const type_;
-    shard_watch watch_;
-    std::optional<std::string> after_{""}; // empty when all is listed
-
-public:
-    type_in_shards(query_scope in, std::string type) : in_(std::move(in)), type_(std::move(type)) {}
-
-    /// The pages are large, because each asks all shards.
-    awaitable<std::vector<std::string>> list_more() override {
-        auto const keys = key_query(in_, type_).after(after_.value()).limit(10 * keys_at_once);
-        key_page page = co_await keys.read(asio::use_awaitable);
-        after_ = page.has_more ? std::optional(page.keys.back()) : std::nullopt;
-        co_return std::move(page.keys);
-    }
-    bool is_listed() const override { return !after_; }
-    void list_again() override { after_ = ""; }
-    awaitable<void> begin_watch() override {
-        auto beginning = sharding::watch_type(*in_.shards(), type_);
-        watch_ = co_await std::move(beginning);
-    }
-    awaitable<std::optional<changed_object>> next_change() override { return watch_.next(asio::use_awaitable); }
-    awaitable<void> append(std::string key, std::string& out) override {
-        std::string const json = co_await read_object(in_, type_, key);
-        out += json;
-    }
-};
-
 class type_feed final : public feed {
-    std::unique_ptr<watched_type> const from_;
+    service::watched_type from_;
     std::deque<std::string> keys_; // keys of the objects that are still to be reported
     bool tells_listed_;
     std::shared_ptr<permit> const only_;
@@ -101,7 +30,7 @@ class type_feed final : public feed {
             auto const& key = keys_.front();
             bool const is_allowed = co_await only_->allows_key(key);
             allowed_ = is_allowed ? "" : "null";
-            if (is_allowed) co_await from_->append(key, allowed_);
+            if (is_allowed) co_await from_.append(key, allowed_);
             auto const hash = hash64(allowed_);
             if (allowed_ == "null" ? shown_.erase(key) > 0 : std::exchange(shown_[key], hash) != hash) break;
         }
@@ -116,30 +45,30 @@ class type_feed final : public feed {
             throw boost::system::system_error(reworded(make_error_code(node_errc::overloaded),
                                                        "more objects were erased than this watch can name, or a shard "
                                                        "has moved: forget what it has told, and watch again"));
-        from_->list_again();
+        from_.list_again();
     }
 
 public:
-    type_feed(std::unique_ptr<watched_type> from, bool tells_listed, std::shared_ptr<permit> only)
-        : from_(std::move(from)), tells_listed_(tells_listed), only_(std::move(only)) {}
+    type_feed(query_scope const& in, std::string type, bool tells_listed, std::shared_ptr<permit> only)
+        : from_(in, std::move(type)), tells_listed_(tells_listed), only_(std::move(only)) {}
 
     /// The listing here only checks that the type exists, and its result is discarded. changed() lists the objects
     /// again after the watch has begun, so no change is missed.
     awaitable<void> begin() override {
-        co_await from_->list_more(); // throws if there is no such type
-        co_await from_->begin_watch();
-        from_->list_again();
+        co_await from_.list_more(); // throws if there is no such type
+        co_await from_.begin_watch();
+        from_.list_again();
     }
     awaitable<bool> changed() override {
         for (;;) {
             if (only_) co_await drop_forbidden();
-            if (!keys_.empty() || (from_->is_listed() && tells_listed_)) co_return true;
-            if (!from_->is_listed()) {
-                auto const keys = co_await from_->list_more();
+            if (!keys_.empty() || (from_.is_listed() && tells_listed_)) co_return true;
+            if (!from_.is_listed()) {
+                auto const keys = co_await from_.list_more();
                 keys_.assign(keys.begin(), keys.end());
                 continue;
             }
-            auto change = co_await from_->next_change();
+            auto change = co_await from_.next_change();
             if (!change) co_return false;
             if (change->key.empty())
                 list_again(*change);
@@ -161,7 +90,7 @@ public:
         if (only_)
             out += std::exchange(allowed_, {});
         else
-            co_await from_->append(key, out);
+            co_await from_.append(key, out);
         out += '}';
     }
 };
@@ -220,7 +149,7 @@ object const& object_feed::watched() const {
 }
 
 awaitable<bool> object_feed::changed() {
-    auto change = co_await next_of(*watch_);
+    auto change = co_await service::next_of(*watch_);
     co_return change.has_value();
 }
 
@@ -230,21 +159,9 @@ awaitable<void> object_feed::read(std::string& out) {
     co_return;
 }
 
-awaitable<std::string> read_object(query_scope in, std::string type, std::string key) {
-    if (in.shards()) co_return co_await sharding::read_object(*in.shards(), type, key);
-    any_objects const all(in.in());
-    any_ref const found = co_await all.open(type, key, asio::use_awaitable);
-    co_return found.exists() ? found.json() : "null";
-}
-
-std::unique_ptr<watched_type> type_to_watch(query_scope const& in, std::string type) {
-    if (in.shards()) return std::make_unique<type_in_shards>(in, std::move(type));
-    return std::make_unique<type_in_space>(in.in(), std::move(type));
-}
-
 std::unique_ptr<feed> feed_of(query_scope const& in, std::string type, bool tells_listed,
                               std::shared_ptr<permit> only) {
-    return std::make_unique<type_feed>(type_to_watch(in, std::move(type)), tells_listed, std::move(only));
+    return std::make_unique<type_feed>(in, std::move(type), tells_listed, std::move(only));
 }
 std::unique_ptr<feed> feed_when_admitted(std::unique_ptr<feed> from, std::shared_ptr<permit> asks, query_scope in,
                                          earlier_changes earlier) {

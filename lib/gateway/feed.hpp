@@ -44,24 +44,6 @@ private:
     std::optional<object_watch> watch_;
 };
 
-/// The objects of one type, as a feed needs them.
-class watched_type {
-public:
-    virtual ~watched_type() = default;
-    /// The next keys. After the last ones, is_listed() is true until list_again().
-    virtual awaitable<std::vector<std::string>> list_more() = 0;
-    virtual bool is_listed() const = 0;
-    virtual void list_again() = 0;
-    virtual awaitable<void> begin_watch() = 0;
-    virtual awaitable<std::optional<changed_object>> next_change() = 0;
-    /// Appends the object, or `null`.
-    virtual awaitable<void> append(std::string key, std::string& out) = 0;
-};
-std::unique_ptr<watched_type> type_to_watch(query_scope const& in, std::string type);
-
-/// An object as JSON, or `null`.
-awaitable<std::string> read_object(query_scope in, std::string type, std::string key);
-
 /// A feed that first reports every object of a type, and then each object that changes. An example of one report:
 /// {"key":"alice","value":{"score":3}}
 /// `tells_listed`: the report {"listed":true} follows the first objects. `only` hides what it does not allow.

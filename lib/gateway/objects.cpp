@@ -2,7 +2,7 @@
 #include "../../net/explain.hpp"
 #include "../call/run_on.hpp"
 #include "../node/node_body.hpp"
-#include "../shards/shard_queries.hpp"
+#include "../service/operations.hpp"
 #include "../shards/sharded_spaces.hpp"
 #include "conditions.hpp"
 #include "inspector.hpp"
@@ -213,8 +213,7 @@ awaitable<void> objects::name_spaces(target& t, std::shared_ptr<permit> asks, re
 awaitable<void> objects::name_types(query_scope in, target& t, std::shared_ptr<permit> asks, response& a) {
     t.finish("reach, deadline");
     if (t.why()) co_return a.problem(t.why());
-    auto naming = in.shards() ? sharding::type_names(*in.shards()) : any_objects(in.in()).types(asio::use_awaitable);
-    auto names = co_await std::move(naming);
+    auto names = co_await service::types(in, {});
     co_await show_names("types", std::move(names), asks.get(), a.body);
 }
 
@@ -232,11 +231,11 @@ awaitable<void> objects::read(call& c) {
         c.a.body += '\n';
         co_return;
     }
-    std::string type(t[2]), key(t[3]);
-    auto found = co_await c.s.all.open(type, key, asio::use_awaitable);
-    if (found.exists()) co_return show_object(found.json(), c.a);
+    service::object_request const one{std::string(t[2]), std::string(t[3])};
+    auto json = co_await service::get(c.s.all.space(), one);
+    if (json != "null") co_return show_object(std::move(json), c.a);
     bool is_linked = c.s.all.space().synced();
-    c.a.problem(404, "There is no " + in_quotes(type) + " with the key " + in_quotes(key) +
+    c.a.problem(404, "There is no " + in_quotes(one.type) + " with the key " + in_quotes(one.key) +
                          (is_linked ? "." : " on this node, which has not heard from the others yet."));
 }
 

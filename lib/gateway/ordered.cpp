@@ -3,6 +3,7 @@
 #include "../../crdt/json/value_from_json.hpp"
 #include "../../net/explain.hpp"
 #include "../call/change_token.hpp"
+#include "../service/operations.hpp"
 #include <boost/asio/use_awaitable.hpp>
 #include <set>
 
@@ -135,7 +136,8 @@ awaitable<std::string> ordered_list::json_of(allowed_page page, std::size_t tota
             bool is_allowed = true;
             if (only_) is_allowed = co_await only_->allows_reading(row.key);
             std::string object = "null";
-            if (is_allowed) object = co_await read_object(in_, index_.type->name(), row.key);
+            service::object_request const one{index_.type->name(), row.key};
+            if (is_allowed) object = co_await service::get(in_, one);
             out.append(",\"object\":").append(object);
         }
         out += '}';

@@ -1,4 +1,5 @@
 // Watches of an order: report a page of an ordered list whenever it has changed.
+#include "../service/watched_type.hpp"
 #include "ordered.hpp"
 #include <boost/asio/use_awaitable.hpp>
 
@@ -40,9 +41,9 @@ public:
 /// Reports the page that there would be without hidden rows. It watches a window of the index that is larger than the
 /// page. Once that has too few allowed rows, it watches the type instead, where a hidden change costs one question.
 class ordered_list::allowed_feed final : public whole_feed {
-    wanted_rows wanted_;                 // the page, the skipped rows before it, and one row behind it
-    allowed_page found_;                 // these rows
-    std::unique_ptr<watched_type> type_; // null while the window is enough
+    wanted_rows wanted_;                        // the page, the skipped rows before it, and one row behind it
+    allowed_page found_;                        // these rows
+    std::optional<service::watched_type> type_; // empty while the window is enough
 
     static awaitable<row_batch> all_of(index_page const& window) {
         row_batch batch;
@@ -53,7 +54,7 @@ class ordered_list::allowed_feed final : public whole_feed {
 
     /// A new watch has no backlog, so one search serves all changes so far.
     awaitable<void> search_index() {
-        type_ = type_to_watch(list_.in_, list_.index_.type->name());
+        type_.emplace(list_.in_, list_.index_.type->name());
         co_await type_->begin_watch();
         auto const read = list_.source();
         found_ = co_await allowed_rows(read, wanted_, *list_.only_);

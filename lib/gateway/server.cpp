@@ -14,7 +14,8 @@ namespace asio = boost::asio;
 using boost::system::error_code;
 
 namespace {
-constexpr std::chrono::seconds last_answers{5}; // how long stop() waits for running requests
+constexpr std::chrono::seconds last_answers{5};       // how long stop() waits for running requests
+constexpr std::chrono::seconds last_cancellations{1}; // and then for those that it has cancelled
 constexpr int backlog = 1024;
 constexpr std::size_t spare_max = 32;        // connections beyond the limit, so that probes get through
 constexpr std::size_t files_kept = 256;      // open files for these, for peers, for the data file and for the program
@@ -32,8 +33,8 @@ bool is_lack_of_room(error_code const& ec) {
 server::server(std::shared_ptr<node_body> node, gateway_options o)
     : options_(std::move(o)), node_(std::move(node)), clock_(node_->seams().clock), router_(node_, options_),
       executor_(node_->executor()), acceptor_(executor_), ticks_(clock_.make_timer(executor_)),
-      limit_(clock_.make_timer(executor_)), rest_(clock_.make_timer(executor_)),
-      token_looks_(clock_.make_timer(executor_)), work_(executor_), spare_work_(executor_) {
+      rest_(clock_.make_timer(executor_)), token_looks_(clock_.make_timer(executor_)), work_(executor_),
+      spare_work_(executor_) {
     if (options_.has_tls()) certificate_.emplace(options_.tls_certificate(), options_.tls_key());
 }
 
@@ -246,10 +247,13 @@ awaitable<void> server::stop() {
         auto& one = *it++;
         one.finish();
     }
-    co_await work_.join(*limit_, last_answers);
+    auto const limit = clock_.make_timer(executor_);
+    co_await work_.join(*limit, last_answers);
     drop();
-    co_await work_.join();
-    co_await spare_work_.join();
+    // Some waits ignore the cancellation: a shared save, or code of the program. Their requests keep this server alive.
+    co_await work_.join(*limit, last_cancellations);
+    co_await spare_work_.join(*limit, last_cancellations);
+    for (auto& one : open_) one.close();
 }
 
 void server::drop() {
@@ -259,7 +263,6 @@ void server::drop() {
     rest_->cancel();
     ticks_->cancel();
     token_looks_->cancel();
-    limit_->cancel();
     work_.cancel();
     spare_work_.cancel();
 }

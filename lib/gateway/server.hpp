@@ -64,7 +64,7 @@ private:
     std::optional<certificate> certificate_; // none: the port does not speak TLS
     tcp::acceptor acceptor_;
     std::string address_;
-    std::unique_ptr<timer> ticks_, limit_, rest_, token_looks_;
+    std::unique_ptr<timer> ticks_, rest_, token_looks_;
     bool ticking_ = false, stopping_ = false;
     std::uint64_t second_ = 1;
     std::map<std::string, std::shared_ptr<request_counter>> counters_; // by address, shared by its connections

@@ -1,9 +1,6 @@
 #include "type_requests.hpp"
-#include "../call/any_waiter.hpp"
-#include "../schema/shapes.hpp"
-#include "../shards/shard_queries.hpp"
+#include "../service/operations.hpp"
 #include "../space/listing.hpp"
-#include "../space/usage.hpp"
 #include "allowed_rows.hpp"
 #include <boost/asio/use_awaitable.hpp>
 
@@ -12,19 +9,16 @@ namespace dunlin::web {
 namespace {
 constexpr std::size_t keys_usual = 100, keys_max = 1000;
 
-awaitable<row_batch> read_by_key(key_query query) {
-    key_page page = co_await query.read(boost::asio::use_awaitable);
+awaitable<row_batch> read_by_key(query_scope in, service::keys_request r, std::optional<index_row> after,
+                                 std::size_t count) {
+    if (after) r.after = after->key;
+    r.limit = count;
+    key_page page = co_await service::keys(in, r);
     row_batch batch;
     for (auto& key : page.keys) batch.rows.push_back({std::move(key), {}});
     batch.objects = std::move(page.objects);
     batch.has_more = page.has_more;
     co_return batch;
-}
-
-row_source rows_by_key(key_query const& query) {
-    return [query](std::optional<index_row> const& after, std::size_t count) {
-        return read_by_key((after ? query.after(after->key) : query).limit(count));
-    };
 }
 
 /// In the order of the hashes, the value of a row is its hash.
@@ -101,8 +95,8 @@ awaitable<void> list_in_key_order(query_scope const& in, target& t, permit const
     auto const link = path_of_type(t) + "?prefix=" + percent_encoded(prefix) + (with_objects ? "&objects" : "") +
                       "&limit=" + std::to_string(wanted.limit) + "&after=";
     wanted.listing = link + percent_encoded(after);
-    auto const query = key_query(in, std::string(t[2])).prefix(prefix).after(after);
-    auto const read = rows_by_key(with_objects ? query.with_objects() : query);
+    service::keys_request const r{std::string(t[2]), prefix, after, with_objects};
+    row_source const read = std::bind_front(read_by_key, in, r);
     auto const page = co_await page_of_keys(read, wanted, only);
     auto const next = page.rows.empty() ? wanted.listing + link_position(wanted.skip, page.resume)
                                         : link + percent_encoded(page.rows.back().key);
@@ -110,67 +104,56 @@ awaitable<void> list_in_key_order(query_scope const& in, target& t, permit const
 }
 
 awaitable<void> count_keys(query_scope const& in, target& t, permit const* only, response& a) {
-    auto const query = key_query(in, std::string(t[2])).prefix(t.take("prefix").value_or(""));
+    service::keys_request const r{std::string(t[2]), t.take("prefix").value_or(""), {}};
     t.finish("prefix, count, reach, deadline");
     if (t.why()) co_return a.problem(t.why());
     std::size_t count = 0;
     if (only) {
         wanted_rows none;
         none.skip = SIZE_MAX;
-        auto const read = rows_by_key(query);
+        row_source const read = std::bind_front(read_by_key, in, r);
         auto const page = co_await allowed_rows(read, none, *only);
         if (page.has_more) co_return a.problem(400, "There are too many keys to check. Give a longer prefix.");
         count = page.skipped;
     } else {
-        count = co_await query.count(boost::asio::use_awaitable);
+        count = co_await service::count(in, r);
     }
     a.body += R"({"count":)" + std::to_string(count) + "}\n";
 }
 
-/// The fields of the type, or with `usage_after` a step of its usage.
-call_start<std::string> describing(space const& in, std::string const& name, std::optional<std::int64_t> usage_after) {
-    return [=](auto who) {
-        auto const h = std::make_shared<any_handler_of<std::string>::type>(handler_of(std::move(who)));
-        auto const answer = [h](boost::system::error_code ec, std::string json) {
-            std::move (*h)(ec, std::move(json));
-        };
-        when_ready(in, [=, body = in.body()](boost::system::error_code ec) {
-            auto* const type = ec ? nullptr : known_type(*body, name, ec);
-            if (type && usage_after) return read_usage(body, type, *usage_after, answer);
-            answer(ec, type ? R"({"fields":)" + shapes_json(shapes_of(body->types().registry, *type->ops)) + "}" : "");
-        });
-    };
+constexpr char describing_parameters[] = "fields, or usage and cursor; reach, deadline";
+
+awaitable<void> show_fields(query_scope const& in, target& t, permit const*, response& a) {
+    t.take("fields");
+    t.finish(describing_parameters);
+    if (t.why()) co_return a.problem(t.why());
+    service::fields_request const r{std::string(t[2])};
+    auto const json = co_await service::fields(in, r);
+    a.body = R"({"fields":)" + json + "}\n";
 }
 
-awaitable<void> describe_type(query_scope const& in, target& t, permit const* only, response& a) {
-    std::optional<std::int64_t> after;
-    if (t.take("usage")) {
-        auto const cursor = t.take_number("cursor", 0, in.shards() ? std::uint64_t(INT64_MAX) : hash_max);
-        after = cursor ? std::int64_t(*cursor) : -1;
-    } else {
-        t.take("fields");
-    }
-    t.finish("fields, or usage and cursor; reach, deadline");
+awaitable<void> show_usage(query_scope const& in, target& t, permit const* only, response& a) {
+    service::usage_request r{std::string(t[2])};
+    t.take("usage");
+    if (auto const cursor = t.take_number("cursor", 0, std::uint64_t(INT64_MAX))) r.cursor = std::int64_t(*cursor);
+    t.finish(describing_parameters);
     if (t.why()) co_return a.problem(t.why());
     bool is_allowed = true;
-    if (only && after) is_allowed = co_await only->allows(access::inspect); // the usage names keys of all users
+    if (only) is_allowed = co_await only->allows(access::inspect); // the usage names keys of all users
     if (!is_allowed) throw permit::refusal();
-    std::string const type(t[2]);
-    auto reading = !in.shards() ? wait_for<void(boost::system::error_code, std::string)>(
-                                      boost::asio::use_awaitable, describing(in.in(), type, after))
-                   : after ? sharding::read_usage(*in.shards(), type, *after)
-                           : sharding::read_fields(*in.shards(), type);
-    a.body = co_await std::move(reading);
+    a.body = co_await service::usage(in, r);
     a.body += '\n';
 }
 } // namespace
 
 awaitable<void> answer_type_request(query_scope in, target& t, std::shared_ptr<permit> only, response& a) {
+    // Holders list only by key.
     bool const is_by_key = in.shards() || t.has("prefix") || t.has("after") || t.has("objects") || t.has("count");
-    auto const answer = t.has("fields") || t.has("usage") ? describe_type
-                        : t.take_switch("count")          ? count_keys
-                        : is_by_key                       ? list_in_key_order
-                                                          : list_in_hash_order;
+    auto const answer = t.has("usage")           ? show_usage
+                        : t.has("fields")        ? show_fields
+                        : t.take_switch("count") ? count_keys
+                        : is_by_key              ? list_in_key_order
+                                                 : list_in_hash_order;
     co_await answer(in, t, only.get(), a);
 }
 

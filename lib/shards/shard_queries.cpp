@@ -1,56 +1,38 @@
 #include "shard_queries.hpp"
-#include "../../crdt/json/json_text.hpp"
 #include "../../net/explain.hpp"
-#include "../call/any_waiter.hpp"
-#include "../call/change_token.hpp"
+#include "../call/awaited.hpp"
 #include "../call/refusal.hpp"
 #include "../call/while_alive.hpp"
-#include "../store/store_rows.hpp"
-#include "placement.hpp"
 #include <boost/asio/co_spawn.hpp>
-#include <boost/asio/use_awaitable.hpp>
-#include <boost/json/parse.hpp>
 #include <set>
 
 namespace dunlin::sharding {
 
 namespace {
-using answers = std::vector<std::optional<std::string>>;
-
-constexpr std::chrono::seconds query_time{10}; // so long a query waits for a shard without a holder
 constexpr std::size_t skip_max = 100'000, asked_at_once = 32, batch_rows_max = 10'000;
 
 /// The rows that a page skips or returns.
 std::size_t rows_needed(index_range const& range) { return range.skip + std::min(range.limit, SIZE_MAX - range.skip); }
 
-awaitable<std::string> read_shard(address in, std::uint32_t shard, std::string function, std::string arguments) {
-    constexpr int tries_max = 3;
-    for (int tries = 1;; ++tries) try {
-            co_return co_await call(in, shard, function, arguments, query_time);
-        } catch (boost::system::system_error const& e) {
-            if (tries == tries_max || (e.code() != node_errc::unknown_outcome && e.code() != node_errc::closed)) throw;
-        }
-}
-
 /// What the coroutines of one ask_each() share.
 struct survey {
     address in;
     std::string function;
-    std::vector<question> questions;
+    shard_texts unasked;
     bool reads;
-    answers found = answers(questions.size());
-    std::size_t next = 0, running = 0;
+    shard_texts found{};
+    std::size_t running = std::min(asked_at_once, unasked.size());
     std::exception_ptr failure{}, unknown_type{};
 };
 
 awaitable<void> keep_asking(std::shared_ptr<survey> s) {
-    while (!s->failure && s->next < s->questions.size()) {
-        auto const k = s->next++;
-        auto& q = s->questions[k];
-        auto asking = s->reads ? read_shard(s->in, q.shard, s->function, std::move(q.arguments))
-                               : call(s->in, q.shard, s->function, std::move(q.arguments), std::chrono::minutes(1));
+    while (!s->failure && !s->unasked.empty()) {
+        auto q = s->unasked.extract(s->unasked.begin());
+        auto asking = s->reads ? read_shard(s->in, q.key(), s->function, std::move(q.mapped()))
+                               : call(s->in, q.key(), s->function, std::move(q.mapped()), std::chrono::minutes(1));
         try {
-            s->found[k] = co_await std::move(asking);
+            q.mapped() = co_await std::move(asking);
+            s->found.insert(std::move(q));
         } catch (boost::system::system_error const& e) {
             if (e.code() != node_errc::unknown_type) throw;
             s->unknown_type = std::current_exception();
@@ -58,109 +40,14 @@ awaitable<void> keep_asking(std::shared_ptr<survey> s) {
     }
 }
 
-std::vector<question> for_all_shards(address const& in, std::string const& arguments) {
-    std::vector<question> all;
-    for (std::uint32_t k = 0; k < in.shards; ++k) all.push_back({k, arguments});
-    return all;
-}
-
-boost::system::error_code code_of(std::exception_ptr const& thrown) {
-    try {
-        std::rethrow_exception(thrown);
-    } catch (boost::system::system_error const& e) {
-        auto const subject = subject_of(e);
-        return subject.empty() ? e.code() : explained(e.code(), subject, explained_by_others);
-    }
-}
-
-/// A cancelled call returns at once. Its questions only read, and end by their deadlines or with the node.
-template <class Value, class Make> call_start<Value> call_of(any_io_executor const& executor, Make make) {
-    return [executor, make](auto who) {
-        auto ended = [h = handler_of(std::move(who))](std::exception_ptr const& thrown, Value value) mutable {
-            std::move(h)(thrown ? code_of(thrown) : boost::system::error_code(), std::move(value));
-        };
-        boost::asio::co_spawn(executor, make(), std::move(ended));
-    };
-}
-
-/// Reads the rows of all shards in one order.
-class merger {
-public:
-    /// Returns the arguments that ask a shard for `count` rows behind `after`, which is null at first.
-    using asker = std::function<std::string(index_row const* after, std::size_t count)>;
-    using ordering = std::function<bool(index_row const&, index_row const&)>;
-
-    index_page sums; // of all shards, without rows
-
-    merger(address in, std::string function, asker ask, ordering is_before)
-        : in_(std::move(in)), function_(std::move(function)), ask_(std::move(ask)), is_before_(std::move(is_before)) {}
-
-    /// `may_lack_type`: a shard that does not know the type has no objects of it.
-    awaitable<void> begin(std::size_t wanted, bool may_lack_type) {
-        constexpr std::size_t spare = 4;
-        auto const count = std::min(wanted, 2 * std::min(wanted / in_.shards, batch_rows_max / 2) + spare);
-        auto asking = ask_each(in_, function_, for_all_shards(in_, ask_(nullptr, count)));
-        answers const found = co_await std::move(asking);
-        for (std::uint32_t k = 0; k < in_.shards; ++k) {
-            if (!found[k] && !may_lack_type)
-                throw boost::system::system_error(node_errc::unknown_type, "call sharded::declare() on every node");
-            auto first = found[k] ? batch::read(*found[k]) : batch();
-            sums.first += first.page.first;
-            sums.total += first.page.total;
-            sums.exact = sums.exact && first.page.exact;
-            add({k, std::move(first), 0, count});
-        }
-    }
-
-    bool has_more() const { return !heap_.empty() || used_up_; }
-
-    /// Empty behind the last row.
-    awaitable<std::optional<index_row>> next() {
-        if (used_up_) {
-            auto s = std::move(*std::exchange(used_up_, std::nullopt));
-            s.asked = std::min(2 * s.asked, batch_rows_max);
-            auto asking = read_shard(in_, s.shard, function_, ask_(&s.rows.page.rows.back(), s.asked));
-            std::string const bytes = co_await std::move(asking);
-            add({s.shard, batch::read(bytes), 0, s.asked});
-        }
-        if (heap_.empty()) co_return std::nullopt;
-        std::ranges::pop_heap(heap_, later());
-        auto s = std::move(heap_.back());
-        heap_.pop_back();
-        auto row = s.rows.page.rows[s.at++];
-        add(std::move(s));
-        co_return row;
-    }
-
-private:
-    struct source {
-        std::uint32_t shard;
-        batch rows;
-        std::size_t at, asked;
-    };
-    address const in_;
-    std::string const function_;
-    asker const ask_;
-    ordering const is_before_;
-    std::vector<source> heap_;
-    std::optional<source> used_up_; // it must be asked for more before the next row is known
-
-    std::function<bool(source const&, source const&)> later() const {
-        return [this](source const& a, source const& b) {
-            return is_before_(b.rows.page.rows[b.at], a.rows.page.rows[a.at]);
-        };
-    }
-    void add(source s) {
-        if (s.at < s.rows.page.rows.size()) {
-            heap_.push_back(std::move(s));
-            std::ranges::push_heap(heap_, later());
-        } else if (s.rows.has_more) {
-            used_up_ = std::move(s);
-        }
-    }
+/// The rows of one shard that a merge has fetched.
+struct merge_source {
+    std::uint32_t shard;
+    batch fetched;
+    std::size_t asked, taken = 0;
 };
 
-merger::ordering index_order(bool descending) {
+auto index_order(bool descending) {
     return [descending](index_row const& a, index_row const& b) {
         return descending ? std::tie(b.value, b.key) < std::tie(a.value, a.key)
                           : std::tie(a.value, a.key) < std::tie(b.value, b.key);
@@ -171,139 +58,127 @@ void check_skip(index_range const& range) {
     if (range.skip > skip_max)
         throw_bad_call("a query of a sharded space skips at most 100,000 rows: go on with after() instead");
 }
-
-awaitable<std::size_t> count_all(address in, key_question what) {
-    auto asking = ask_each(in, "dunlin.count", for_all_shards(in, what.bytes(1)));
-    answers const found = co_await std::move(asking);
-    std::size_t sum = 0;
-    for (auto const& one : found) sum += one ? std::get<0>(decoded<std::uint64_t>(*one)) : 0;
-    co_return sum;
-}
-
-awaitable<key_page> list_all(address in, key_question what, std::size_t limit) {
-    constexpr std::size_t bytes_max = 4 << 20;
-    auto const ask = [what](index_row const* after, std::size_t count) {
-        return key_question{what.type, what.prefix, after ? after->key : what.after, what.with_objects}.bytes(count);
-    };
-    merger rows(in, "dunlin.keys", ask, [](index_row const& a, index_row const& b) { return a.key < b.key; });
-    co_await rows.begin(limit, true);
-    key_page page;
-    for (std::size_t bytes = 0; page.keys.size() < limit && bytes <= bytes_max;) {
-        auto row = co_await rows.next();
-        if (!row) break;
-        bytes += row->value.size();
-        page.keys.push_back(std::move(row->key));
-        if (what.with_objects) page.objects.push_back(std::move(row->value));
-    }
-    page.has_more = rows.has_more();
-    co_return page;
-}
-
-awaitable<index_page> read_rows(address in, index_name index, index_range range) {
-    check_skip(range);
-    auto const ask = [index, range](index_row const* after, std::size_t count) {
-        auto part = range;
-        part.limit = count;
-        if (after) part.after = *after;
-        return index.bytes(part);
-    };
-    merger rows(in, "dunlin.rows", ask, index_order(range.descending));
-    co_await rows.begin(std::max<std::size_t>(rows_needed(range), 1), false);
-    index_page page = rows.sums;
-    for (std::size_t skipped = 0; skipped < range.skip || page.rows.size() < range.limit;) {
-        auto row = co_await rows.next();
-        if (!row) break;
-        skipped < range.skip ? void((++skipped, ++page.first)) : page.rows.push_back(std::move(*row));
-    }
-    // The shards were counted earlier than some of them were read.
-    page.total =
-        rows.has_more() ? std::max(page.total, page.first + page.rows.size() + 1) : page.first + page.rows.size();
-    co_return page;
-}
 } // namespace
 
-awaitable<answers> ask_each(address in, std::string function, std::vector<question> questions, bool reads) {
-    if (questions.empty()) co_return answers();
-    auto const s = std::make_shared<survey>(survey{std::move(in), std::move(function), std::move(questions), reads});
-    call_start<nothing> const asking = [s](auto who) {
-        auto const h = std::make_shared<any_handler_of<nothing>::type>(handler_of(std::move(who)));
-        s->running = std::min(asked_at_once, s->questions.size());
+std::string index_query::bytes() const {
+    auto const after_key = range.after ? std::optional(range.after->key) : std::nullopt;
+    return encoded(index.type, index.fields, range.group, range.from, range.to, range.descending, after_key,
+                   range.after ? range.after->value : std::string(), std::uint64_t(range.limit));
+}
+
+index_query index_query::read(bytes_view bytes) {
+    using text = std::string;
+    using maybe_text = std::optional<text>;
+    auto const [type, fields, group, from, to, descending, after_key, after_value, limit] =
+        decoded<text, std::vector<text>, text, maybe_text, maybe_text, bool, maybe_text, text, std::uint64_t>(bytes);
+    index_query found{{type, fields}, {from, to, descending, 0, limit, {}, group}};
+    if (after_key) found.range.after = index_row{*after_key, after_value};
+    return found;
+}
+
+std::string batch::bytes() const {
+    encoder rows;
+    for (auto const& row : page.rows) {
+        rows.bytes(row.key);
+        rows.bytes(row.value);
+    }
+    return encoded(rows.take(), std::uint64_t(page.first), std::uint64_t(page.total), page.exact, has_more);
+}
+
+batch batch::read(bytes_view bytes) {
+    auto const [rows, first, total, exact, more] =
+        decoded<std::string, std::uint64_t, std::uint64_t, bool, bool>(bytes);
+    batch found{{{}, first, total, exact}, more};
+    decoder in(rows);
+    while (in.ok() && !in.done()) {
+        auto& row = found.page.rows.emplace_back();
+        row.key = in.bytes();
+        row.value = in.bytes();
+    }
+    if (!in.ok() || (more && rows.empty())) throw_other_types();
+    return found;
+}
+
+awaitable<std::string> read_shard(address in, std::uint32_t shard, std::string function, std::string arguments) {
+    constexpr int tries_max = 3;
+    for (int tries = 1;; ++tries) try {
+            co_return co_await call(in, shard, function, arguments, query_time);
+        } catch (boost::system::system_error const& e) {
+            if (tries < tries_max && (e.code() == node_errc::unknown_outcome || e.code() == node_errc::closed))
+                continue;
+            throw boost::system::system_error(with_details(code_of(e), subject_of(e)));
+        }
+}
+
+awaitable<shard_texts> ask_each(address in, std::string function, shard_texts arguments, bool reads) {
+    if (arguments.empty()) co_return shard_texts();
+    auto const s = std::make_shared<survey>(survey{std::move(in), std::move(function), std::move(arguments), reads});
+    auto const asking = [s](auto done) {
         for (auto left = s->running; left; --left)
-            boost::asio::co_spawn(s->in.executor, keep_asking(s), [s, h](std::exception_ptr const& thrown) {
+            boost::asio::co_spawn(s->in.executor, keep_asking(s), [s, done](std::exception_ptr const& thrown) {
                 if (!s->failure) s->failure = thrown;
-                if (--s->running == 0) std::move (*h)(boost::system::error_code());
+                if (--s->running == 0) done(boost::system::error_code());
             });
     };
-    co_await wait_for<void(boost::system::error_code)>(boost::asio::use_awaitable, asking);
+    auto waiting = awaited(asking);
+    co_await std::move(waiting);
     if (s->failure) std::rethrow_exception(s->failure);
-    if (std::ranges::none_of(s->found, &std::optional<std::string>::has_value)) std::rethrow_exception(s->unknown_type);
+    if (s->found.empty()) std::rethrow_exception(s->unknown_type);
     co_return std::move(s->found);
 }
 
-call_start<std::size_t> counting(address in, key_question what) {
-    return call_of<std::size_t>(in.executor, [=] { return count_all(in, what); });
+awaitable<shard_texts> ask_all(address const& in, std::string function, std::string const& arguments) {
+    shard_texts all;
+    for (std::uint32_t k = 0; k < in.shards; ++k) all[k] = arguments;
+    return ask_each(in, std::move(function), std::move(all), true);
 }
 
-call_start<key_page> listing(address in, key_question what, std::size_t limit) {
-    return call_of<key_page>(in.executor, [=] { return list_all(in, what, limit); });
-}
+awaitable<batch> merge_rows(address in, std::string function, row_merge how) {
+    constexpr std::size_t spare = 4;
+    check_skip(how.range);
+    auto const needed = rows_needed(how.range);
+    auto const share = std::clamp<std::size_t>(needed, 1, 2 * std::min(needed / in.shards, batch_rows_max / 2) + spare);
+    auto const found = co_await ask_all(in, function, how.ask(nullptr, share));
+    if (!how.is_by_key && found.size() < in.shards)
+        throw boost::system::system_error(node_errc::unknown_type, "call sharded::declare() on every node");
 
-call_start<index_page> reading(address in, index_name index, index_range range) {
-    return call_of<index_page>(in.executor, [=] { return read_rows(in, index, range); });
-}
-
-awaitable<std::vector<std::string>> type_names(address in) {
-    auto asking = ask_each(in, "dunlin.types", for_all_shards(in, {}));
-    answers const found = co_await std::move(asking);
-    std::set<std::string> all;
-    for (auto const& one : found) {
-        auto const [names] = decoded<std::vector<std::string>>(one.value());
-        all.insert(names.begin(), names.end());
+    batch all;
+    std::vector<merge_source> heap;
+    for (auto const& [shard, bytes] : found) {
+        auto first = batch::read(bytes);
+        all.page.first += first.page.first;
+        all.page.total += first.page.total;
+        all.page.exact = all.page.exact && first.page.exact;
+        if (!first.page.rows.empty()) heap.push_back({shard, std::move(first), share});
     }
-    co_return std::vector(all.begin(), all.end());
-}
+    auto const is_later = [&](merge_source const& a, merge_source const& b) {
+        auto const &of_a = a.fetched.page.rows[a.taken], &of_b = b.fetched.page.rows[b.taken];
+        return how.is_by_key ? of_b.key < of_a.key : index_order(how.range.descending)(of_b, of_a);
+    };
+    std::ranges::make_heap(heap, is_later);
 
-awaitable<std::string> read_object(address in, std::string type, std::string key) {
-    auto asking = read_shard(in, shard_of(in, key), "dunlin.object", encoded(type, key));
-    std::string const bytes = co_await std::move(asking);
-    co_return std::get<0>(decoded<std::string>(bytes));
-}
-
-/// A shard knows only the fields that were declared or written there, so the longest answer is taken.
-awaitable<std::string> read_fields(address in, std::string type) {
-    auto asking = ask_each(in, "dunlin.fields", for_all_shards(in, encoded(type)));
-    answers const found = co_await std::move(asking);
-    auto const longest = std::ranges::max(found, {}, [](auto const& one) { return one ? one->size() : 0; });
-    co_return std::get<0>(decoded<std::string>(longest.value()));
-}
-
-awaitable<std::string> read_usage(address in, std::string type, std::int64_t cursor) {
-    constexpr std::int64_t span = std::int64_t(hash_max) + 2; // the cursors of one shard, from -1 on
-    auto const place = std::clamp<std::int64_t>(cursor, -1, in.shards * span - 2) + 1;
-    auto const shard = place / span;
-    std::string json = R"({"types":{},"largest":[],"done":1,"next":null})";
-    try {
-        auto asking = read_shard(in, std::uint32_t(shard), "dunlin.usage", encoded(type, place % span - 1));
-        std::string const bytes = co_await std::move(asking);
-        json = std::get<0>(decoded<std::string>(bytes));
-    } catch (boost::system::system_error const& e) {
-        if (e.code() != node_errc::unknown_type) throw;
+    std::size_t passed = 0, bytes = 0;
+    auto const is_full = [&] { return passed == needed || bytes > how.bytes_max; };
+    while (!heap.empty() && !is_full()) {
+        std::ranges::pop_heap(heap, is_later);
+        auto& s = heap.back();
+        auto const& row = s.fetched.page.rows[s.taken++];
+        bytes += row.value.size();
+        if (++passed > how.range.skip) all.page.rows.push_back(row);
+        if (s.taken == s.fetched.page.rows.size() && s.fetched.has_more) {
+            if (is_full()) break;
+            auto const count = std::min(2 * s.asked, batch_rows_max);
+            auto const more = co_await read_shard(in, s.shard, function, how.ask(&row, count));
+            s = {s.shard, batch::read(more), count};
+        }
+        if (s.taken < s.fetched.page.rows.size())
+            std::ranges::push_heap(heap, is_later);
+        else
+            heap.pop_back();
     }
-    auto step = boost::json::parse(json).as_object();
-    step["done"] = (double(shard) + step["done"].to_number<double>()) / in.shards;
-    if (auto& next = step["next"]; !next.is_null())
-        next = shard * span + next.to_number<std::int64_t>();
-    else if (shard + 1 < in.shards)
-        next = (shard + 1) * span - 1;
-    co_return json_text(step);
-}
-
-awaitable<void> reach(address in, std::string token, std::chrono::milliseconds deadline) {
-    std::uint32_t shard = 0;
-    while (shard < in.shards && !change_token::read(token, space_of_shard(in.name, shard))) ++shard;
-    if (shard == in.shards) throw boost::system::system_error(node_errc::bad_token);
-    auto asking = call(in, shard, "dunlin.reach", encoded(token, deadline.count()), deadline + query_time);
-    co_await std::move(asking);
+    all.page.first += passed - all.page.rows.size();
+    all.has_more = !heap.empty();
+    co_return all;
 }
 
 // ---- watches
@@ -313,7 +188,7 @@ page_watch::page_watch(address const& in, index_name const& index, index_range r
     auto of_shard = range_;
     of_shard.skip = std::min(range_.skip, skip_max);
     of_shard.limit = rows_needed(of_shard);
-    from_ = subscription::begin(in, std::nullopt, "dunlin.pages", index.bytes(of_shard), query_time);
+    from_ = subscription::begin(in, std::nullopt, "dunlin.pages", index_query{index, of_shard}.bytes(), query_time);
 }
 
 index_page page_watch::merged() const {

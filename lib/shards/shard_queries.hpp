@@ -1,37 +1,59 @@
 // Shard queries: reads and watches all shards of a sharded space from one node, and merges what their holders answer
-// (shard_answers.hpp). Each shard answers at its own moment. A read is repeated if its holder fails.
+// (lib/service/operations.cpp). Each shard answers at its own moment. A read is repeated if its holder fails.
 // Cost     A read asks each shard once, 32 at a time, for a little more than its share of the page. It asks again only
 //          where that was too few.
 // Bounds   A query skips at most 100,000 rows.
 // Threads  Used only on the executor of the node.
 #pragma once
-#include "shard_answers.hpp"
+#include "../index/index_page.hpp"
 #include "subscription.hpp"
 
 namespace dunlin::sharding {
 
 void declare(address const& in, struct_ops const& type);
 
-struct question {
-    std::uint32_t shard = 0;
-    std::string arguments;
+constexpr std::chrono::seconds query_time{10}; // so long a query waits for a shard without a holder
+
+/// Names an index on all nodes.
+struct index_name {
+    std::string type;
+    std::vector<std::string> fields;
 };
-/// Calls the function for each question. An answer is empty if its shard does not know the type. Throws unknown_type if
-/// that holds for all. `reads`: the function changes nothing, so it may run twice.
-awaitable<std::vector<std::optional<std::string>>> ask_each(address in, std::string function,
-                                                            std::vector<question> questions, bool reads = true);
+struct index_query {
+    index_name index;
+    index_range range; // `skip` is not sent
 
-call_start<std::size_t> counting(address in, key_question what);
-call_start<key_page> listing(address in, key_question what, std::size_t limit);
-call_start<index_page> reading(address in, index_name index, index_range range);
+    std::string bytes() const;
+    static index_query read(bytes_view bytes);
+};
 
-awaitable<std::vector<std::string>> type_names(address in);
-/// These return JSON. The cursor of the usage begins at -1, and has the shard in its high bits.
-awaitable<std::string> read_object(address in, std::string type, std::string key);
-awaitable<std::string> read_fields(address in, std::string type);
-awaitable<std::string> read_usage(address in, std::string type, std::int64_t cursor);
-/// Waits until a holder has the changes of this token. Throws bad_token if it belongs to no shard.
-awaitable<void> reach(address in, std::string token, std::chrono::milliseconds deadline);
+/// Some rows of one shard, or of all.
+struct batch {
+    index_page page;
+    bool has_more = false;
+
+    std::string bytes() const;
+    static batch read(bytes_view bytes);
+};
+
+/// Calls a function that changes nothing.
+awaitable<std::string> read_shard(address in, std::uint32_t shard, std::string function, std::string arguments);
+
+using shard_texts = std::map<std::uint32_t, std::string>;
+/// Calls the function in these shards. A shard that does not know the type has no answer. Throws unknown_type if that
+/// holds for all. `reads`: the function changes nothing, so it may run twice.
+awaitable<shard_texts> ask_each(address in, std::string function, shard_texts arguments, bool reads);
+awaitable<shard_texts> ask_all(address const& in, std::string function, std::string const& arguments);
+
+/// How to read the batches of all shards as one.
+struct row_merge {
+    /// Returns the arguments that ask a shard for `count` rows behind `after`, which is null at first.
+    std::function<std::string(index_row const* after, std::size_t count)> ask;
+    index_range range{};              // only its skip, limit and direction count
+    bool is_by_key = false;           // otherwise by an index, which each shard must know
+    std::size_t bytes_max = SIZE_MAX; // of the values
+};
+awaitable<batch> merge_rows(address in, std::string function, row_merge how);
 
 /// Keeps the latest page of each shard.
 class page_watch : public std::enable_shared_from_this<page_watch> {

@@ -1,12 +1,18 @@
 #include "subscription.hpp"
 #include "../../net/explain.hpp"
-#include "../call/any_waiter.hpp"
+#include "../call/awaited.hpp"
 #include "../call/while_alive.hpp"
 #include "../node/node_body.hpp"
 #include "sharded_spaces.hpp"
-#include <boost/asio/use_awaitable.hpp>
 
 namespace dunlin::sharding {
+
+boost::system::error_code with_details(boost::system::error_code ec, std::string const& text) {
+    auto const message = ec.message();
+    auto const name = message.substr(0, message.find(": ")) + ": ";
+    if (text.starts_with(name)) return reworded(ec, text.substr(name.size()));
+    return text.empty() ? ec : explained(ec, text);
+}
 
 subscription::subscription(address in, std::string stream_name, std::string arguments,
                            std::chrono::milliseconds deadline)
@@ -32,7 +38,7 @@ void subscription::call(std::uint32_t shard) {
     auto const node = in_.node.lock();
     if (!node) return fail(node_errc::stopped);
     auto answer = [weak = weak_from_this(), shard, to = in_.executor](boost::system::error_code ec, std::string bytes) {
-        boost::asio::post(to, [weak, shard, ec, bytes = std::move(bytes)]() mutable {
+        boost::asio::post(to, [weak, shard, ec = owned_error(ec), bytes = std::move(bytes)]() mutable {
             if (auto const self = weak.lock()) self->receive(shard, ec, std::move(bytes));
         });
     };
@@ -57,7 +63,7 @@ void subscription::receive(std::uint32_t shard, boost::system::error_code ec, st
     bool const has_lost_holder =
         ec == node_errc::unknown_outcome || ec == node_errc::closed || ec == node_errc::stopped;
     if ((s.has_begun || has_lost_holder) && ++s.failures <= failures_max) return call(shard);
-    fail(bytes.empty() ? ec : explained(ec, bytes, explained_by_others));
+    fail(with_details(ec, bytes));
 }
 
 void subscription::fail(boost::system::error_code ec) {
@@ -91,12 +97,8 @@ std::optional<subscription::part> subscription::take() {
 }
 
 awaitable<subscription::part> subscription::next() {
-    call_start<nothing> const waiting = [this](auto who) {
-        auto const h = std::make_shared<any_handler_of<nothing>::type>(handler_of(std::move(who)));
-        when_ready([h] { std::move (*h)(boost::system::error_code()); });
-    };
-    while (!error_ && parts_.empty())
-        co_await wait_for<void(boost::system::error_code)>(boost::asio::use_awaitable, waiting);
+    auto const wait = [this](auto done) { when_ready(std::bind_front(done, boost::system::error_code())); };
+    while (!error_ && parts_.empty()) co_await awaited(wait);
     if (error_) throw boost::system::system_error(error_);
     co_return take().value();
 }

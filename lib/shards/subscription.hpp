@@ -9,6 +9,9 @@
 
 namespace dunlin::sharding {
 
+/// Puts the text that came with an error into its code. From a holder, that may be the whole message that it had there.
+boost::system::error_code with_details(boost::system::error_code ec, std::string const& text);
+
 class subscription : public std::enable_shared_from_this<subscription> {
 public:
     struct part {
@@ -28,7 +31,7 @@ public:
     /// Posts `then` when there is a part or an error. It replaces a function that still waits.
     void when_ready(std::function<void()> then);
     std::optional<part> take();
-    boost::system::error_code const& error() const { return error_; }
+    boost::system::error_code error() const { return error_; }
     /// Waits and takes. Throws the error.
     awaitable<part> next();
 
@@ -45,7 +48,7 @@ private:
     std::map<std::uint32_t, stream> streams_;
     std::deque<std::pair<part, std::uint64_t>> parts_; // each with its call
     std::function<void()> waiting_;
-    boost::system::error_code error_;
+    owned_error error_;
 
     void call(std::uint32_t shard);
     void receive(std::uint32_t shard, boost::system::error_code ec, std::string bytes);

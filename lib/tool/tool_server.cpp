@@ -1,9 +1,7 @@
 #include "tool_server.hpp"
 #include "../../crdt/json/json_text.hpp"
-#include "../call/awaited.hpp"
 #include "../node/node_body.hpp"
-#include "tool_data.hpp"
-#include "tool_objects.hpp"
+#include "../service/operations.hpp"
 #include <boost/json/parse.hpp>
 
 namespace dunlin {
@@ -35,28 +33,30 @@ constexpr table_row command_table[] = {
     {"shards", 0, show_shards},
     {"drain", 1, drain},     // "begin" or "cancel"
     {"refound", 1, refound}, // sharded space
+    {"start-jobs", 0, start_jobs},
+    {"types", 1, list_types},      // space
+    {"fields", 2, list_fields},    // space, type
+    {"keys", 5, list_objects},     // space, type, prefix, after, "keys" or "objects"
+    {"usage", 3, show_usage},      // space, type, cursor
+    {"get", 3, get_object},        // space, type, key
+    {"set", 5, set_object},        // space, type, key, operations, words
+    {"erase", 3, erase_object},    // space, type, key
+    {"import", 4, import_objects}, // space, type, "check" or "write", rows
+    {"watch", 4, watch_object},    // space, type, key, seen
 };
 
-awaitable<std::string> about_objects(request const& r) {
-    auto words = r.words;
+/// The older forms of these questions name no space.
+void complete_older_form(std::vector<std::string>& words) {
     auto const is = [&](char const* name, std::size_t size) { return words.size() == size && words[0] == name; };
     if (is("set", 4)) words.emplace_back();
     if (is("get", 3) || is("set", 5) || is("watch", 4)) words.insert(words.begin() + 1, "main");
-    auto const place = is("watch", 5) ? r.server().watchers : nullptr;
-    if (place.use_count() > 25) throw refusal("this node is watched by 24 tools already; end one of them");
-    auto& node = r.node();
-    auto const reply = co_await awaited<tool_reply>([&](auto done) {
-        auto const answer = std::bind_front(done, boost::system::error_code());
-        if (!answer_about_data(node, words, answer)) answer(tool_reply{true, unknown_question});
-    });
-    if (reply.failed) throw refusal(reply.text);
-    co_return reply.text;
 }
 
-awaitable<std::string> run_command(request const& r) {
+awaitable<std::string> run_command(request& r) {
+    complete_older_form(r.words);
     for (auto const& row : command_table)
         if (r.words.size() == row.arguments + 1 && r.words[0] == row.name) return row.run(r);
-    return about_objects(r);
+    throw refusal(unknown_question);
 }
 
 std::vector<std::string> words_of_first_release(std::string const& question) {
@@ -103,9 +103,7 @@ awaitable<void> tool_server::answer(tooling::request r, std::uint64_t id, format
     tool_reply reply;
     try {
         reply.text = co_await tooling::run_command(r);
-    } catch (boost::system::system_error const& e) {
-        reply = {true, tool_objects::text_of(e)};
-    } catch (std::exception const& e) { reply = {true, e.what()}; }
+    } catch (std::exception const& e) { reply = {true, service::text_of(e)}; }
     auto const self = r.of.lock();
     if (!self) co_return;
     if (how == format::pages) {

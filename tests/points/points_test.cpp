@@ -174,7 +174,8 @@ TEST(points, are_all_co_awaits_of_the_library_and_each_is_suspended_in_some_run)
         bool drives_the_simulator = line.starts_with("lib/sim/world.cpp") || line.starts_with("lib/sim/cluster.");
         bool is_of_another_library = line.starts_with("lib/gateway/"); // the separate library dunlin::gateway
         // These await calls to shards. The tests of the shards cancel them, and crash their nodes.
-        bool awaits_one_call = line.starts_with("lib/shard") || line.starts_with("lib/tool/");
+        bool awaits_one_call =
+            line.starts_with("lib/shard") || line.starts_with("lib/service/") || line.starts_with("lib/tool/");
         EXPECT_TRUE(found.contains(line) || drives_the_simulator || is_of_another_library || awaits_one_call)
             << line << " is not compiled with a point";
     }

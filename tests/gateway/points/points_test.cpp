@@ -42,7 +42,7 @@ std::map<std::string, std::string> const left_out{
     {"if (found) json_ = co_await list_.json_of(std::move(*found));", "a watched order has no objects to read"},
     {"std::string const json = co_await list_.json_of(page, page.rows.size());", "the same"},
     {"co_await type_->begin_watch();", "it waits only for shards, where this test hides nothing"},
-    {"co_await spare_work_.join();", "there are never too many connections"},
+    {"co_await spare_work_.join(*limit, last_cancellations);", "there are never too many connections"},
 };
 
 /// Scenes with shards are slow, because their nodes have many timers.

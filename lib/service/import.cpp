@@ -1,0 +1,181 @@
+// Import: creates objects from their JSON, for `dunlin import`. The rows are a list of [key, object].
+//
+// A check tries each row on an object that belongs to no space. A write creates each object that does not exist, in an
+// atomic of its own, and answers when all are saved. So an import that was interrupted can be repeated. The answers:
+//
+//   {"created":8,"skipped":1,"empty":1}                `empty`: the row has no value, so it makes no object
+//   {"row":3,"field":"score","problem":"..."}          the first row that is wrong, counted from 0
+//
+// An object that is too large for an atomic is written in one turn. If its JSON is too large for a message, it comes as
+// rows [key, {"":[id, at, base64]}] (row_pieces.hpp), and then [key, {"":[id, size]}] stands for the whole row.
+#include "../../crdt/bytes/digits.hpp"
+#include "../../crdt/json/json_text.hpp"
+#include "../../crdt/json/parse_json.hpp"
+#include "../call/awaited.hpp"
+#include "../schema/declared_value.hpp"
+#include "../schema/filling.hpp"
+#include "../space/space_body.hpp"
+#include "in_space.hpp"
+#include "row_pieces.hpp"
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+
+namespace dunlin::service::in_space {
+
+namespace {
+/// The host of an object whose changes go nowhere.
+class trial_host final : public object_host {
+    space_body& space_;
+
+public:
+    explicit trial_host(space_body& space) : space_(space) {}
+    void touched(object&) override {}
+    void take_in_turn(object&) override {}
+    bool may_begin_anew(object&) const override { return false; }
+    void rights_changed(object&) override {}
+    std::int64_t now_ms() const override { return space_.now_ms(); }
+    std::int64_t lease_ms(std::uint32_t, std::uint64_t) const override { return 0; }
+    void announced() override {}
+    void changes_sequence() const override { space_.changes_sequence(); }
+    writers& table() override { return space_.table(); }
+    void show_undeclared_ephemerals(object const&, boost::json::object&) const override {}
+};
+
+/// Loads the objects of all rows at once. A check leaves a bad key to importer::check(), which names its row.
+awaitable<std::vector<any_ref>> open_rows(space const& in, object_type& type, boost::json::array const& rows,
+                                          bool writes) {
+    struct loads {
+        std::vector<any_ref> opened;
+        std::size_t ended = 0;
+        owned_error failure;
+    };
+    auto const all = std::make_shared<loads>();
+    all->opened.resize(rows.size());
+    auto const load = [&](auto done) {
+        for (std::size_t k = 0; k < rows.size(); ++k)
+            in.body()->open(type, std::string(rows[k].at(0).get_string()), [=, body = in.body()](auto ec, object* o) {
+                if (o) all->opened[k] = any_ref(body, *o);
+                if (ec && (writes || ec != node_errc::bad_name)) all->failure = ec;
+                if (++all->ended == all->opened.size())
+                    boost::asio::post(body->executor(), std::bind_front(done, all->failure));
+            });
+    };
+    if (!rows.empty()) co_await awaited(load);
+    co_return std::move(all->opened);
+}
+
+/// Checks or writes rows. It throws if a row is wrong.
+struct importer {
+    space const& in;
+    object_type& type;
+    space_body& body = *in.body();
+    struct_shapes const shapes = shapes_of(body.types().registry, *type.ops);
+    std::size_t created = 0, skipped = 0, empty = 0;
+    std::string field{}; // that is being filled
+
+    void fill(boost::json::value const& row, std::function<void(operation const&)> const& make) {
+        for (auto const& [name, value] : row.at(1).get_object()) {
+            field = name;
+            fill_field(shapes, type.name, field, value, make);
+        }
+        field.clear();
+    }
+
+    void check(boost::json::value const& row, any_ref const& o) {
+        constexpr std::size_t key_max = 512;
+        constexpr std::size_t atomic_bytes = 2 << 20; // an atomic has room for that, and the schema
+        std::string const key(row.at(0).get_string());
+        if (key.empty() || key.size() > key_max) throw std::runtime_error("a key has 1 to 512 bytes");
+        trial_host host(body);
+        std::unique_ptr<object, void (*)(object*)> const trial(object::make(host, type, key), object::destroy);
+        fill(row, [&](operation const& one) {
+            apply_as_declared(trial->fields(), trial->value(), one, &body.types().registry.kinds());
+        });
+        // A crash may keep only the first entries of a large turn. Such a part must not be skipped as if it were whole.
+        if (o.exists() && trial->fields().weigh(trial->value()) > atomic_bytes &&
+            o.json().size() < json_text(trial->fields(), trial->value()).size())
+            throw std::runtime_error("the large object '" + key +
+                                     "' exists, but has less than this row. If its node crashed during an import, "
+                                     "erase it; otherwise delete the row");
+        ++(o.exists() ? skipped : trial->live() ? created : empty);
+    }
+
+    void write(boost::json::value const& row, any_ref const& o) {
+        bool const is_new = !o.exists();
+        auto const create = [&] { fill(row, [&](operation const& one) { o.change(one); }); };
+        try {
+            if (is_new) in.atomic(create);
+        } catch (boost::system::system_error const& e) {
+            if (e.code() != node_errc::turn_too_large) throw;
+            create(); // each change has just succeeded, so this does not stop halfway
+            body.turns().seal();
+        }
+        ++(!is_new ? skipped : o.exists() ? created : empty);
+    }
+};
+
+/// Stores a piece, and leaves a row without values. Or replaces the last part by the whole row. False if it is damaged.
+bool join_pieces(boost::json::value& values) {
+    auto const* const marked = values.get_object().if_contains("");
+    if (!marked) return true;
+    auto const* const part = marked->if_array();
+    if (!part || part->size() < 2 || !part->at(0).is_string() || !part->at(1).is_int64()) return false;
+    std::string const id(part->at(0).get_string());
+    auto const at = std::size_t(part->at(1).get_int64());
+    if (part->back().is_string()) {
+        add_row_piece(id, at, from_base64(part->back().get_string()).value_or(""));
+        values.emplace_object();
+        return true;
+    }
+    auto const text = take_row_pieces(id);
+    boost::system::error_code no_json;
+    values = parse_json(text, no_json);
+    return text.size() == at && values.is_object();
+}
+
+boost::json::array read_rows(std::string const& text) {
+    constexpr std::size_t rows_max = 1000;
+    boost::system::error_code no_json;
+    auto all = parse_json(text, no_json);
+    auto const is_row = [](boost::json::value const& v) {
+        return v.is_array() && v.get_array().size() == 2 && v.at(0).is_string() && v.at(1).is_object();
+    };
+    if (!all.is_array() || all.get_array().size() > rows_max || !std::ranges::all_of(all.get_array(), is_row))
+        throw std::runtime_error("an import takes up to 1,000 rows, each a key and an object of at most 30 levels");
+    for (auto& row : all.get_array())
+        if (!join_pieces(row.at(1))) throw std::runtime_error("a part of a large row was lost on its way; try again");
+    return std::move(all.get_array());
+}
+} // namespace
+
+awaitable<std::string> import_rows(space in, import_request r) {
+    co_await ready(in);
+    refuse_if_late(in, r.arrived);
+    importer to{in, type_named(in, r.type)};
+    if (r.type.starts_with("dunlin") || in.name().starts_with("dunlin"))
+        throw boost::system::system_error(node_errc::read_only);
+    if (!in.synced())
+        throw std::runtime_error(
+            "this node has not caught up with the cluster, so it does not know which objects exist");
+    bool const writes = r.how == "write";
+    auto const rows = read_rows(r.rows);
+    auto opened = co_await open_rows(in, to.type, rows, writes);
+    for (std::size_t k = 0; k < rows.size();) {
+        try {
+            for (; k < rows.size(); ++k) writes ? to.write(rows[k], opened[k]) : to.check(rows[k], opened[k]);
+        } catch (std::runtime_error const& e) {
+            auto const* const coded = dynamic_cast<boost::system::system_error const*>(&e);
+            if (!writes || !coded || coded->code() != node_errc::overloaded)
+                co_return json_text(boost::json::object{{"row", k}, {"field", to.field}, {"problem", text_of(e)}});
+        }
+        if (k < rows.size()) co_await awaited([&](auto done) { to.body.waits().for_room(done); });
+    }
+    opened.clear();
+    auto const save = [&body = to.body](auto done) {
+        body.waits().for_saving(dot(body.self(), body.known().applied()[body.self()]), done);
+    };
+    if (writes && to.created) co_await awaited(save);
+    co_return json_text(boost::json::object{{"created", to.created}, {"skipped", to.skipped}, {"empty", to.empty}});
+}
+
+} // namespace dunlin::service::in_space

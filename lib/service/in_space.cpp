@@ -1,0 +1,227 @@
+#include "in_space.hpp"
+#include "../../crdt/json/parse_json.hpp"
+#include "../../net/explain.hpp"
+#include "../../net/system/crypto.hpp"
+#include "../call/awaited.hpp"
+#include "../schema/shapes.hpp"
+#include "../space/listing.hpp"
+#include "../space/usage.hpp"
+#include <boost/asio/as_tuple.hpp>
+#include <set>
+
+namespace dunlin::service::in_space {
+
+using boost::asio::use_awaitable;
+using boost::system::error_code;
+using boost::system::system_error;
+
+namespace {
+constexpr std::size_t step_objects_max = 512;
+
+/// Fills a page of keys from the steps of the lister.
+struct key_walk {
+    keys_request left;
+    key_page page{};
+    std::size_t bytes = 0;
+    bool is_at_end = false;
+
+    void take(objects_page const& step) {
+        left.after = step.last_key;
+        is_at_end = step.end;
+        for (auto const& o : step.objects) {
+            if (!o->shows()) continue;
+            page.has_more = page.keys.size() == left.limit || bytes > page_bytes_max;
+            if (page.has_more) return;
+            page.keys.push_back(o->key);
+            if (left.with_objects) bytes += page.objects.emplace_back(object_json(*o)).size();
+        }
+    }
+};
+
+awaitable<key_page> walk_keys(space const& in, keys_request const& r) {
+    auto& type = type_named(in, r.type);
+    auto const walk = std::make_shared<key_walk>(key_walk{r});
+    walk->left.limit = std::max<std::size_t>(r.limit, 1);
+    auto size = std::min(r.limit, step_objects_max - 1) + 1;
+    // `done` is posted, because the copies of the objects still exist while the lister calls back (listing.cpp).
+    auto const step = [&](auto done) {
+        auto const take = [walk, done, to = in.executor()](error_code ec, objects_page const& found) {
+            if (!ec) walk->take(found);
+            boost::asio::post(to, std::bind_front(done, owned_error(ec)));
+        };
+        in.body()->lister().list(type, key_range{r.prefix, walk->left.after}, size, take);
+    };
+    while (!walk->page.has_more && !walk->is_at_end) {
+        co_await awaited(step);
+        size = std::min(2 * size, step_objects_max); // many may be erased
+    }
+    co_return std::move(walk->page);
+}
+
+awaitable<any_ref> open_in_time(space const& in, std::string const& type, std::string const& key, arrival arrived) {
+    if (!arrived) arrived = in.body()->context().now();
+    any_ref o = co_await any_objects(in).open(type, key, use_awaitable);
+    refuse_if_late(in, arrived);
+    co_return o;
+}
+
+/// If the operation does not take its value, tries `word` as a string. The first error is the more useful one.
+void change_or_take_word(any_ref const& o, operation one, boost::json::value const* word) {
+    try {
+        o.change(one);
+    } catch (system_error const& first) {
+        if (first.code() != crdt_errc::bad_operation || !word || !word->is_string()) throw;
+        one.argument = *word;
+        try {
+            o.change(one);
+        } catch (system_error const&) { throw first; }
+    }
+}
+} // namespace
+
+awaitable<void> ready(space const& in) {
+    return awaited([&in](auto done) { when_ready(in, done); });
+}
+
+object_type& type_named(space const& in, std::string const& name) {
+    error_code unknown;
+    auto* const type = known_type(*in.body(), name, unknown);
+    if (!type) throw system_error(unknown);
+    return *type;
+}
+
+query_body query_named(space const& in, sharding::index_query r) {
+    auto const* const type = in.body()->find_type(r.index.type);
+    if (!type || !type->known)
+        throw system_error(node_errc::unknown_type,
+                           "'" + printable(r.index.type) + "' at a holder; call sharded::declare() on every node");
+    indexed_fields indexed;
+    for (auto const& name : r.index.fields) indexed.push_back(indexed_field_named(*type->ops, name));
+    query_body made(in, *type->ops, indexed);
+    made.range() = std::move(r.range);
+    return made;
+}
+
+std::string json_of(any_ref const& o) { return o.exists() ? o.json() : "null"; }
+
+void refuse_if_late(space const& in, arrival arrived) {
+    if (arrived && in.body()->context().now() - *arrived >= change_patience)
+        throw std::runtime_error(
+            "the object was not ready within 30 s, so nothing was changed; see `dunlin status`, and try again");
+}
+
+awaitable<void> confirm(receipt made) {
+    auto const saved = co_await made.saved(boost::asio::as_tuple(use_awaitable));
+    if (auto const failed = std::get<0>(saved))
+        throw std::runtime_error("the change was made, but may not be saved; read the object before you repeat it (" +
+                                 failed.message() + ")");
+}
+
+/// Leaves out structs of the schema that are only elements of maps.
+awaitable<std::vector<std::string>> types(space in, types_request) {
+    co_await ready(in);
+    auto const& registry = in.body()->types().registry;
+    std::set<std::string> names, elements;
+    registry.kinds().each([&](std::string const& type, auto&, auto&) { names.insert(type); });
+    for (auto& name : names)
+        registry.kinds().each_field(name, [&](auto, kind_registry::line const& l) {
+            if (auto element = l.type->nested()) elements.insert(element->name());
+        });
+    for (auto& name : elements) names.erase(name);
+    for (auto& [name, type] : registry) names.insert(name);
+    co_return std::vector(names.begin(), names.end());
+}
+
+awaitable<std::string> fields(space in, fields_request r) {
+    co_await ready(in);
+    co_return shapes_json(shapes_of(in.body()->types().registry, *type_named(in, r.type).ops));
+}
+
+awaitable<std::string> usage(space in, usage_request r) {
+    co_await ready(in);
+    auto* const type = r.type.empty() ? nullptr : &type_named(in, r.type);
+    auto const after = std::clamp<std::int64_t>(r.cursor, -1, hash_max);
+    co_return co_await awaited<std::string>([&](auto done) { read_usage(in.body(), type, after, done); });
+}
+
+awaitable<key_page> keys(space in, keys_request r) {
+    co_await ready(in);
+    co_return co_await walk_keys(in, r);
+}
+
+/// An index without fields counts a whole type, as long as it fits into the memory.
+awaitable<std::size_t> count(space in, keys_request r) {
+    co_await ready(in);
+    if (r.prefix.empty() && r.after.empty()) try {
+            auto& indexes = in.body()->features().indexes;
+            auto& all = indexes.of(type_named(in, r.type), {});
+            index_range none;
+            none.limit = 0;
+            auto const page = co_await awaited<index_page>([&](auto done) { indexes.read(all, none, 0, done); });
+            if (!page.exact) throw system_error(node_errc::object_unknown);
+            co_return page.total;
+        } catch (system_error const& e) {
+            if (e.code() != node_errc::memory_full) throw;
+        }
+    r.limit = 16 * step_objects_max - 1; // a page looks at one more
+    for (std::size_t sum = 0;;) {
+        auto const page = co_await walk_keys(in, r);
+        sum += page.keys.size();
+        if (!page.has_more) co_return sum;
+        r.after = page.keys.back();
+    }
+}
+
+awaitable<index_page> query(space in, sharding::index_query r) {
+    return wait_for<void(error_code, index_page)>(use_awaitable, query_named(in, std::move(r)).reading());
+}
+
+awaitable<std::string> get(space in, object_request r) {
+    if (r.waits_for_sync) co_await ready(in);
+    auto& type = type_named(in, r.type);
+    auto const load = [&](auto done) {
+        in.body()->open(type, r.key, [body = in.body(), done](error_code ec, object* o) {
+            done(ec, o ? json_of(any_ref(body, *o)) : std::string());
+        });
+    };
+    co_return co_await awaited<std::string>(load);
+}
+
+awaitable<std::string> change(space in, change_request r) {
+    auto const o = co_await open_in_time(in, r.type, r.key, r.arrived);
+    auto const all = read_operations(r.operations);
+    error_code no_json;
+    auto const words = parse_json(r.words, no_json);
+    auto const made = in.atomic([&] {
+        for (std::size_t k = 0; k < all.size(); ++k)
+            change_or_take_word(o, all[k], words.is_array() ? words.get_array().if_contains(k) : nullptr);
+    });
+    co_await confirm(made);
+    co_return json_of(o);
+}
+
+awaitable<std::string> erase(space in, erase_request r) {
+    auto const o = co_await open_in_time(in, r.type, r.key, r.arrived);
+    if (!o.exists()) co_return R"({"erased":0})";
+    auto const made = in.atomic([&] { o.erase(); });
+    co_await confirm(made);
+    co_return R"({"erased":1})";
+}
+
+/// It ends after 20 s, so that the node forgets a caller that has gone.
+awaitable<std::string> watch(space in, watch_request r) {
+    auto const o = co_await any_objects(in).open(r.type, r.key, use_awaitable);
+    std::optional changes(o.watch());
+    auto const limit = in.body()->context().setup.clock->make_timer(in.executor());
+    limit->expires_after(std::chrono::seconds(20), [&changes] { changes.reset(); });
+    for (;;) {
+        auto const next = co_await changes->next(boost::asio::as_tuple(use_awaitable));
+        auto const& [failed, json] = next;
+        if (!changes) co_return std::string();
+        if (failed) throw system_error(failed);
+        if (!json) throw std::runtime_error("the node stops");
+        if (std::to_string(hash64(*json)) != r.seen) co_return *json;
+    }
+}
+
+} // namespace dunlin::service::in_space

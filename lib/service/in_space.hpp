@@ -1,0 +1,37 @@
+// In space: each operation of operations.hpp, on one space or one shard.
+// Threads  Used only on the executor of the space.
+#pragma once
+#include "../any_objects.hpp"
+#include "../query.hpp"
+#include "operations.hpp"
+
+namespace dunlin::service::in_space {
+
+awaitable<std::vector<std::string>> types(space in, types_request);
+awaitable<std::string> fields(space in, fields_request r);
+awaitable<std::string> usage(space in, usage_request r);
+awaitable<key_page> keys(space in, keys_request r);
+awaitable<std::size_t> count(space in, keys_request r);
+awaitable<index_page> query(space in, sharding::index_query r);
+awaitable<std::string> get(space in, object_request r);
+awaitable<std::string> change(space in, change_request r);
+awaitable<std::string> erase(space in, erase_request r);
+awaitable<std::string> import_rows(space in, import_request r); // import.cpp
+awaitable<std::string> watch(space in, watch_request r);
+
+/// A page of keys ends when its objects have more bytes.
+constexpr std::size_t page_bytes_max = 4 << 20;
+
+/// Starts the node, and waits for the cluster.
+awaitable<void> ready(space const& in);
+/// Throws unknown_type.
+object_type& type_named(space const& in, std::string const& name);
+query_body query_named(space const& in, sharding::index_query r);
+/// The object, or `null`.
+std::string json_of(any_ref const& o);
+/// Throws if the caller may have given up, because its change could then undo a later one.
+void refuse_if_late(space const& in, arrival arrived);
+/// Waits for the disk. Its error says that the change was made.
+awaitable<void> confirm(receipt made);
+
+} // namespace dunlin::service::in_space

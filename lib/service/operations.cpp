@@ -1,0 +1,342 @@
+// How each operation crosses shards: first the side of the caller, then the table, then the side of the holder.
+//
+// A read is the shard function of its name. Its request and its result are values of sharding::encoded(), or a batch.
+// The others travel as the words of the tool, in the function `dunlin.tool`. That returns: b failed, s text.
+#include "../../crdt/json/json_text.hpp"
+#include "../../crdt/json/parse_json.hpp"
+#include "../../net/explain.hpp"
+#include "../../net/mesh/tool.hpp"
+#include "../call/awaited.hpp"
+#include "../call/change_token.hpp"
+#include "../shards/placement.hpp"
+#include "../space/space_body.hpp"
+#include "in_space.hpp"
+#include <boost/asio/co_spawn.hpp>
+#include <boost/json/parse.hpp>
+#include <set>
+
+namespace dunlin::service {
+
+namespace {
+using boost::system::system_error;
+using sharding::address, sharding::batch, sharding::decoded, sharding::encoded, sharding::index_query;
+using texts = std::vector<std::string>;
+
+template <class T> T value_in(bytes_view bytes) { return std::get<0>(decoded<T>(bytes)); }
+
+template <class Request> std::string as_bytes(Request& r) {
+    return std::apply([](auto const&... part) { return encoded(part...); }, r.sent());
+}
+
+template <class Request> std::string as_words(address const& in, char const* name, Request& r) {
+    return std::apply([&](auto const&... part) { return encoded(texts{name, in.name, part...}); }, r.sent());
+}
+
+std::string answer_to_words(bytes_view bytes) {
+    auto [failed, text] = decoded<bool, std::string>(bytes);
+    if (failed) throw std::runtime_error(text);
+    return std::move(text);
+}
+
+awaitable<std::string> by_key(address in, char const* name, object_request r) {
+    auto const bytes = co_await read_shard(in, shard_of(in, r.key), name, as_bytes(r));
+    co_return value_in<std::string>(bytes);
+}
+
+template <class Request> awaitable<std::string> by_key_once(address in, char const* name, Request r) {
+    auto asking = sharding::call(in, shard_of(in, r.key), "dunlin.tool", as_words(in, name, r), change_patience);
+    auto const bytes = co_await std::move(asking);
+    co_return answer_to_words(bytes);
+}
+
+awaitable<std::string> by_key_while_held(address in, char const* name, watch_request r) {
+    try {
+        co_return co_await by_key_once(in, name, r);
+    } catch (system_error const& e) {
+        if (e.code() != node_errc::unknown_outcome) throw;
+    }
+    co_return std::string();
+}
+
+awaitable<std::string> each_row_by_key(address in, char const* name, import_request r) {
+    namespace json = boost::json;
+    struct share {
+        json::array rows;
+        std::vector<std::size_t> places; // among all rows
+    };
+    std::map<std::uint32_t, share> shares;
+    boost::system::error_code no_json;
+    auto all = parse_json(r.rows, no_json);
+    for (std::size_t place = 0; auto& row : all.as_array()) {
+        auto& to = shares[sharding::shard_of(in, row.at(0).as_string())];
+        to.rows.push_back(std::move(row));
+        to.places.push_back(place++);
+    }
+    sharding::shard_texts questions, answers;
+    for (auto const& [shard, one] : shares) {
+        r.rows = json_text(one.rows);
+        questions[shard] = as_words(in, name, r);
+    }
+    try {
+        answers = co_await ask_each(in, "dunlin.tool", std::move(questions), r.how != "write");
+    } catch (system_error const& e) {
+        if (r.how != "write") throw;
+        throw std::runtime_error("other shards may have taken their rows, but at one: " + text_of(e));
+    }
+    json::object sums{{"created", 0}, {"skipped", 0}, {"empty", 0}}, first_wrong;
+    for (auto const& [shard, one] : shares) {
+        auto found = parse_json(answer_to_words(answers.at(shard)), no_json).as_object();
+        if (!found.contains("row")) {
+            for (auto& sum : sums) sum.value().as_int64() += found.at(sum.key()).to_number<std::int64_t>();
+            continue;
+        }
+        auto const place = one.places.at(found["row"].to_number<std::size_t>());
+        found["row"] = place;
+        if (first_wrong.empty() || place < first_wrong["row"].to_number<std::size_t>()) first_wrong = std::move(found);
+    }
+    co_return json_text(first_wrong.empty() ? sums : first_wrong);
+}
+
+awaitable<texts> union_of_all(address in, char const* name, types_request r) {
+    auto const found = co_await ask_all(in, name, as_bytes(r));
+    std::set<std::string> all;
+    for (auto const& [shard, bytes] : found)
+        for (auto const& type : value_in<texts>(bytes)) all.insert(type);
+    co_return texts(all.begin(), all.end());
+}
+
+/// A shard knows only the fields that were declared or written there.
+awaitable<std::string> longest_of_all(address in, char const* name, fields_request r) {
+    auto const found = co_await ask_all(in, name, as_bytes(r));
+    auto const longest = std::ranges::max_element(found, {}, [](auto const& one) { return one.second.size(); });
+    co_return value_in<std::string>(longest->second);
+}
+
+awaitable<std::size_t> sum_of_all(address in, char const* name, keys_request r) {
+    auto const found = co_await ask_all(in, name, as_bytes(r));
+    std::size_t sum = 0;
+    for (auto const& [shard, bytes] : found) sum += value_in<std::size_t>(bytes);
+    co_return sum;
+}
+
+awaitable<key_page> merged_by_key(address in, char const* name, keys_request r) {
+    auto const ask = [part = r](index_row const* after, std::size_t rows) mutable {
+        if (after) part.after = after->key;
+        part.limit = rows;
+        return as_bytes(part);
+    };
+    sharding::row_merge how{.ask = ask, .is_by_key = true, .bytes_max = in_space::page_bytes_max};
+    how.range.limit = r.limit;
+    auto all = co_await merge_rows(in, name, how);
+    key_page page{{}, {}, all.has_more};
+    for (auto& row : all.page.rows) {
+        page.keys.push_back(std::move(row.key));
+        if (r.with_objects) page.objects.push_back(std::move(row.value));
+    }
+    co_return page;
+}
+
+awaitable<index_page> merged_by_value(address in, char const* name, index_query r) {
+    auto const ask = [part = r](index_row const* after, std::size_t rows) mutable {
+        if (after) part.range.after = *after;
+        part.range.limit = rows;
+        return part.bytes();
+    };
+    sharding::row_merge const how{ask, r.range};
+    auto all = co_await merge_rows(in, name, how);
+    // The shards were counted earlier than some of them were read.
+    auto const end = all.page.first + all.page.rows.size();
+    all.page.total = all.has_more ? std::max(all.page.total, end + 1) : end;
+    co_return std::move(all.page);
+}
+
+/// The cursor has the shard in its high bits.
+awaitable<std::string> shard_after_shard(address in, char const* name, usage_request r) {
+    constexpr std::int64_t span = std::int64_t(hash_max) + 2; // the cursors of one shard, from -1 on
+    auto const place = std::clamp<std::int64_t>(r.cursor, -1, in.shards * span - 2) + 1;
+    auto const shard = place / span;
+    r.cursor = place % span - 1;
+    std::optional<std::string> json;
+    try {
+        auto const bytes = co_await read_shard(in, std::uint32_t(shard), name, as_bytes(r));
+        json = value_in<std::string>(bytes);
+    } catch (system_error const& e) {
+        if (e.code() != node_errc::unknown_type) throw;
+    }
+    if (!json && shard == 0) co_await ask_all(in, fields.name, encoded(r.type)); // throws if no shard knows the type
+    auto step = boost::json::parse(json.value_or(R"({"types":{},"largest":[],"done":1,"next":null})")).as_object();
+    step["done"] = (double(shard) + step["done"].to_number<double>()) / in.shards;
+    if (auto& next = step["next"]; !next.is_null())
+        next = shard * span + next.to_number<std::int64_t>();
+    else if (shard + 1 < in.shards)
+        next = (shard + 1) * span - 1;
+    co_return json_text(step);
+}
+} // namespace
+
+// ---- the table
+
+decltype(types) types{"dunlin.types", in_space::types, union_of_all};
+decltype(fields) fields{"dunlin.fields", in_space::fields, longest_of_all};
+decltype(usage) usage{"dunlin.usage", in_space::usage, shard_after_shard};
+decltype(keys) keys{"dunlin.keys", in_space::keys, merged_by_key};
+decltype(count) count{"dunlin.count", in_space::count, sum_of_all};
+decltype(query) query{"dunlin.rows", in_space::query, merged_by_value};
+decltype(get) get{"dunlin.object", in_space::get, by_key};
+decltype(change) change{"set", in_space::change, by_key_once<change_request>};
+decltype(erase) erase{"erase", in_space::erase, by_key_once<erase_request>};
+decltype(import_rows) import_rows{"import", in_space::import_rows, each_row_by_key};
+decltype(watch) watch{"watch", in_space::watch, by_key_while_held};
+
+// ---- at the holder
+
+namespace {
+template <class Request> void read_request(bytes_view bytes, Request& r) {
+    r.sent() = std::apply([&]<class... Part>(Part&...) { return decoded<Part...>(bytes); }, r.sent());
+}
+void read_request(bytes_view bytes, index_query& r) { r = index_query::read(bytes); }
+
+template <class Result> std::string result_bytes(Result const& value) { return encoded(value); }
+
+/// Many shards answer at once, and all answers must fit into the queue of a link.
+std::string result_bytes(index_page page, bool has_more = false) {
+    constexpr std::size_t bytes_max = 128 << 10;
+    std::size_t rows = 0;
+    for (std::size_t bytes = 0; rows < page.rows.size() && bytes < bytes_max; ++rows)
+        bytes += page.rows[rows].key.size() + page.rows[rows].value.size();
+    has_more = has_more || rows < page.rows.size() || page.first + rows < page.total;
+    page.rows.resize(rows);
+    return batch{std::move(page), has_more}.bytes();
+}
+
+/// The value of a row is its object, or empty.
+std::string result_bytes(key_page found) {
+    found.objects.resize(found.keys.size());
+    index_page page;
+    for (std::size_t k = 0; k < found.keys.size(); ++k)
+        page.rows.push_back({std::move(found.keys[k]), std::move(found.objects[k])});
+    return result_bytes(std::move(page), found.has_more);
+}
+
+template <class Result, class Request>
+awaitable<std::string> answer_read(operation_of<Result, Request> const& read, space here, std::string arguments) {
+    Request r;
+    read_request(arguments, r);
+    auto result = co_await read.in_space(here, r);
+    co_return result_bytes(std::move(result));
+}
+
+awaitable<std::string> run_words(space const& here, texts const& words) {
+    if (words.at(0) == change.name) return change(here, from_words<change_request>(words));
+    if (words[0] == erase.name) return erase(here, from_words<erase_request>(words));
+    if (words[0] == import_rows.name) return import_rows(here, from_words<import_request>(words));
+    if (words[0] == watch.name) return watch(here, from_words<watch_request>(words));
+    throw_bad_call(unknown_question);
+}
+
+awaitable<std::string> answer_words(space here, std::string arguments) {
+    auto const words = value_in<texts>(arguments);
+    auto running = run_words(here, words);
+    try {
+        auto const text = co_await std::move(running);
+        co_return encoded(false, text);
+    } catch (std::runtime_error const& e) {
+        auto const* const coded = dynamic_cast<system_error const*>(&e);
+        if (coded && coded->code() == boost::asio::error::operation_aborted) throw;
+        if (words[0] == watch.name && here.body()->stopped()) co_return encoded(false, std::string()); // ask again
+        co_return encoded(true, text_of(e));
+    }
+}
+
+awaitable<std::string> answer_reach(space here, std::string arguments) {
+    auto const asked = decoded<std::string, std::int64_t>(arguments);
+    co_await here.reach(std::get<0>(asked), std::chrono::milliseconds(std::get<1>(asked)), boost::asio::use_awaitable);
+    co_return std::string();
+}
+
+/// Sends the present rows, and then each different page.
+awaitable<void> stream_pages(space here, std::string arguments, sharding::sink send) {
+    auto const next = in_space::query_named(here, index_query::read(arguments)).next(std::make_shared<reported_page>());
+    for (;;) {
+        auto page = co_await wait_for<void(boost::system::error_code, std::optional<index_page>)>(
+            boost::asio::use_awaitable, next);
+        if (!page) co_return;
+        std::string const bytes = batch{std::move(*page)}.bytes();
+        co_await send(bytes);
+    }
+}
+
+/// Sends an empty batch, and then one row for each change.
+/// The type need not be known yet, because its first object may still come to this shard.
+awaitable<void> stream_changes(space here, std::string arguments, sharding::sink send) {
+    auto& type = here.body()->types().registry.named(value_in<std::string>(arguments));
+    any_type_watch changes(here.body(), type, object_watch::when::applied);
+    for (batch one;;) {
+        std::string const bytes = one.bytes();
+        co_await send(bytes);
+        auto change = co_await changes.next(boost::asio::use_awaitable);
+        if (!change) co_return;
+        one.page.rows.assign(1, {std::move(change->key), change->erased ? "erased" : ""});
+    }
+}
+} // namespace
+
+void offer_operations(sharding::offers& to) {
+    auto const offer = [&](auto const& read) {
+        to.functions.emplace(read.name, [&read](space here, std::string arguments) {
+            return answer_read(read, std::move(here), std::move(arguments));
+        });
+    };
+    std::apply([&](auto const&... read) { (offer(read), ...); },
+               std::tie(types, fields, usage, keys, count, query, get));
+    to.functions.insert({{"dunlin.tool", answer_words}, {"dunlin.reach", answer_reach}});
+    to.streams.insert({{"dunlin.pages", stream_pages}, {"dunlin.changes", stream_changes}});
+}
+
+// ---- for the front ends
+
+awaitable<void> reach(query_scope in, std::vector<std::string> tokens, std::chrono::milliseconds deadline) {
+    if (!in.shards()) {
+        auto const& context = in.in().body()->context();
+        auto const end = context.now() + deadline;
+        for (auto const& token : tokens) co_await in.in().reach(token, end - context.now(), boost::asio::use_awaitable);
+        co_return;
+    }
+    auto const& all = *in.shards();
+    for (auto const& token : tokens) {
+        std::uint32_t shard = 0;
+        while (shard < all.shards && !change_token::read(token, sharding::space_of_shard(all.name, shard))) ++shard;
+        if (shard == all.shards) throw system_error(node_errc::bad_token);
+        auto asking = sharding::call(all, shard, "dunlin.reach", encoded(token, deadline.count()),
+                                     deadline + sharding::query_time);
+        co_await std::move(asking);
+    }
+}
+
+std::string text_of(std::exception const& thrown) {
+    auto const* const e = dynamic_cast<system_error const*>(&thrown);
+    if (!e) return thrown.what();
+    auto subject = subject_of(*e);
+    bool const is_about_operation = e->code() == crdt_errc::bad_operation || e->code() == crdt_errc::too_few_rights;
+    if (is_about_operation && !subject.empty()) return subject;
+    return code_of(*e).message() + (subject.empty() ? "" : ": " + subject);
+}
+
+template <class Result, class Request>
+call_start<Result> as_call(operation_of<Result, Request> const& read, query_scope in, Request r) {
+    return call_with_callback<Result>([&read, in = std::move(in), r = std::move(r)](auto done) {
+        boost::asio::co_spawn(in.executor(), read(in, r), [done](std::exception_ptr const& thrown, Result value) {
+            boost::system::error_code failed;
+            try {
+                if (thrown) std::rethrow_exception(thrown);
+            } catch (system_error const& e) { failed = sharding::with_details(code_of(e), subject_of(e)); }
+            done(failed, std::move(value));
+        });
+    });
+}
+template call_start<texts> as_call(decltype(types)&, query_scope, types_request);
+template call_start<key_page> as_call(decltype(keys)&, query_scope, keys_request);
+template call_start<std::size_t> as_call(decltype(count)&, query_scope, keys_request);
+template call_start<index_page> as_call(decltype(query)&, query_scope, index_query);
+
+} // namespace dunlin::service

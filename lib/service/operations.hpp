@@ -1,0 +1,111 @@
+// Operations: what the gateway, the tool and the calls by name can do with the objects of any space, sharded or not.
+//
+//   service::object_request const alice{"player", "alice"};
+//   std::string const json = co_await service::get(scope, alice);
+//
+// Threads  Await an operation on the executor of its scope.
+// Errors   Thrown as system_error. What only the tool asks for may also throw a runtime_error with a text for people.
+//
+// Folder lib/service/: the operations on objects by name. Read next: in_space.cpp for what each does, and
+// operations.cpp for how it crosses shards.
+#pragma once
+#include "../shards/offers.hpp"
+#include "../shards/shard_queries.hpp"
+
+namespace dunlin::service {
+
+template <class Result, class Request> struct operation_of {
+    char const* name; // on the network
+    awaitable<Result> (*in_space)(space, Request);
+    awaitable<Result> (*in_shards)(sharding::address, char const* name, Request);
+
+    awaitable<Result> operator()(query_scope const& in, Request r) const {
+        if (in.shards()) return in_shards(*in.shards(), name, std::move(r));
+        return in_space(in.in(), std::move(r));
+    }
+};
+
+/// So long a change waits for its object, or for a holder. The tool itself waits a minute.
+constexpr std::chrono::seconds change_patience{30};
+/// When a change came to this node, on its steady clock. Empty means now.
+using arrival = std::optional<std::chrono::nanoseconds>;
+
+// In each request, sent() lists what travels to a holder, in the order of the bytes.
+
+struct types_request {
+    auto sent() { return std::tie(); }
+};
+struct fields_request {
+    std::string type;
+    auto sent() { return std::tie(type); }
+};
+struct usage_request {
+    std::string type; // empty: all types
+    std::int64_t cursor = -1;
+    auto sent() { return std::tie(type, cursor); }
+};
+struct keys_request {
+    std::string type, prefix, after;
+    bool with_objects = false;
+    std::size_t limit = 1;
+    auto sent() { return std::tie(type, prefix, after, with_objects, limit); }
+};
+struct object_request {
+    std::string type, key;
+    bool waits_for_sync = true;
+    auto sent() { return std::tie(type, key); }
+};
+struct change_request {
+    std::string type, key, operations; // see crdt/type/operation.hpp
+    std::string words;                 // a JSON list with the text of each value, for a field that takes only a string
+    arrival arrived{};
+    auto sent() { return std::tie(type, key, operations, words); }
+};
+struct erase_request {
+    std::string type, key;
+    arrival arrived{};
+    auto sent() { return std::tie(type, key); }
+};
+struct import_request {
+    std::string type, how, rows; // how: "check" or "write"
+    arrival arrived{};
+    auto sent() { return std::tie(type, how, rows); }
+};
+struct watch_request {
+    std::string type, key, seen; // seen: hash64() of the JSON that the caller has, in decimal
+    auto sent() { return std::tie(type, key, seen); }
+};
+
+// Each result of the type std::string is JSON.
+extern operation_of<std::vector<std::string>, types_request> const types;
+extern operation_of<std::string, fields_request> const fields; // see lib/schema/shapes.hpp
+extern operation_of<std::string, usage_request> const usage;   // one step, see lib/space/usage.hpp
+extern operation_of<key_page, keys_request> const keys;
+extern operation_of<std::size_t, keys_request> const count;
+extern operation_of<index_page, sharding::index_query> const query;
+extern operation_of<std::string, object_request> const get;         // the object, or null
+extern operation_of<std::string, change_request> const change;      // the object, when the change is saved
+extern operation_of<std::string, erase_request> const erase;        // {"erased":1}, or 0 if there was none
+extern operation_of<std::string, import_request> const import_rows; // see import.cpp
+extern operation_of<std::string, watch_request> const watch;        // the object when it differs; empty: ask again
+
+/// Waits until this node, or a holder, has the changes of these tokens.
+awaitable<void> reach(query_scope in, std::vector<std::string> tokens, std::chrono::milliseconds deadline);
+/// Lets other nodes run the operations in the shards of this node.
+void offer_operations(sharding::offers& to);
+/// The message for a user of the tool. For a bad operation it says what is wrong, otherwise it names the error.
+std::string text_of(std::exception const& thrown);
+
+/// Reads a request from the words of a tool: the command, the space, and the parts of sent().
+template <class Request> Request from_words(std::vector<std::string> const& words) {
+    Request r;
+    std::size_t next = 2;
+    std::apply([&](auto&... part) { ((part = words.at(next++)), ...); }, r.sent());
+    return r;
+}
+
+/// A read as a call for any completion token. If that is cancelled, it returns at once, and the read ends by itself.
+template <class Result, class Request>
+call_start<Result> as_call(operation_of<Result, Request> const& read, query_scope in, Request r);
+
+} // namespace dunlin::service
