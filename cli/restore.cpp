@@ -13,7 +13,7 @@
 #include <dunlin/crdt/bounded_counter.hpp>
 #include <dunlin/lib/decide/pause.hpp>
 #include <dunlin/lib/decide/space_values.hpp>
-#include <dunlin/lib/node/file_purge.hpp>
+#include <dunlin/lib/purge/file_purge.hpp>
 #include <dunlin/lib/shards/placement.hpp>
 #include <dunlin/lib/shards/shard_records.hpp>
 #include <dunlin/lib/store/store_file.hpp>
@@ -109,7 +109,7 @@ void dismiss_voters(deciding::group_entry& group) {
 }
 
 void mark_restored_shards(lone_node& node, backup_head const& part) {
-    space const roster(node->body()->spaces().at("dunlin"), node->body());
+    space const roster(node->body()->spaces.at("dunlin"), node->body());
     for (auto const& [name, shards] : part.sharded) {
         change_own<sharding::shards_entry>(node, roster, ("/" + name).c_str(), [count = shards.count](auto& e) {
             e.count = count;
@@ -129,7 +129,7 @@ void mark_restored_shards(lone_node& node, backup_head const& part) {
 void found_new_cluster(std::string const& database, std::uint64_t id, backup_head const& part, bool is_first) {
     leave_old_cluster(database, id, part, is_first);
     lone_node node(database, std::nullopt);
-    auto const closed = node->body()->closed_spaces();
+    auto const closed = node->body()->spaces.ended().closed();
     for (auto const& s : node.open_spaces()) {
         take_over_rights(node, s);
         if (s.name() == deciding::space_name) change_own<deciding::group_entry>(node, s, "group", dismiss_voters);

@@ -118,14 +118,14 @@ call_start<std::optional<changed_object>> any_type_watch::waiting() const {
 // ---- any_objects
 
 std::optional<any_objects> any_objects::find(std::shared_ptr<node_body> const& n, std::string const& space) {
-    auto it = n->spaces().find(space);
-    if (it == n->spaces().end()) return std::nullopt;
+    auto it = n->spaces.all().find(space);
+    if (it == n->spaces.all().end()) return std::nullopt;
     return any_objects(dunlin::space(it->second, n));
 }
 
 std::vector<std::string> any_objects::spaces(node const& n) {
     std::vector<std::string> names;
-    for (auto& [name, s] : n.body()->spaces()) names.push_back(name);
+    for (auto& [name, s] : n.body()->spaces.all()) names.push_back(name);
     return names;
 }
 

@@ -83,31 +83,31 @@ bool stock_outcome(decision_result const& r, error_code& ec) {
 
 call_start<bool> node::claiming(std::string_view kind, std::string_view name, std::string_view holder,
                                 std::chrono::nanoseconds deadline) const {
-    return asking<bool>(body()->decisions(), check_claim(kind, name, holder),
+    return asking<bool>(body()->decisions.body(), check_claim(kind, name, holder),
                         claim_request(decision::claim, kind, name, holder), deadline,
                         [](decision_result const& r, error_code&) { return r.is_yes(); });
 }
 
 call_start<nothing> node::unclaiming(std::string_view kind, std::string_view name, std::string_view holder,
                                      std::chrono::nanoseconds deadline) const {
-    return asking<nothing>(body()->decisions(), check_claim(kind, name, holder),
+    return asking<nothing>(body()->decisions.body(), check_claim(kind, name, holder),
                            claim_request(decision::release, kind, name, holder), deadline, any_outcome);
 }
 
 call_start<std::optional<std::string>> node::finding_holder(std::string_view kind, std::string_view name,
                                                             std::chrono::nanoseconds deadline) const {
     return asking<std::optional<std::string>>(
-        body()->decisions(), check_claim(kind, name, {}), claim_request(decision::read, kind, name, {}), deadline,
+        body()->decisions.body(), check_claim(kind, name, {}), claim_request(decision::read, kind, name, {}), deadline,
         [](decision_result const& r, error_code&) { return r.is_yes() ? std::optional(r.value) : std::nullopt; });
 }
 
 call_start<nothing> node::forcing() const {
-    return [b = body()->decisions()](auto who) { b->force(handler_of(std::move(who))); };
+    return [b = body()->decisions.body()](auto who) { b->force(handler_of(std::move(who))); };
 }
 
 // ---- sequences
 
-unique_numbers node::sequence(std::string name) const { return {body()->decisions(), std::move(name)}; }
+unique_numbers node::sequence(std::string name) const { return {body()->decisions.body(), std::move(name)}; }
 
 call_start<std::uint64_t> unique_numbers::taking(std::chrono::nanoseconds deadline) const {
     return [body = not_empty(body_, "sequence"), name = name_, deadline](auto who) {
@@ -120,7 +120,7 @@ call_start<std::uint64_t> unique_numbers::taking(std::chrono::nanoseconds deadli
 
 // ---- stock
 
-decided_stock node::stock(std::string name) const { return {body()->decisions(), std::move(name)}; }
+decided_stock node::stock(std::string name) const { return {body()->decisions.body(), std::move(name)}; }
 
 call_start<nothing> decided_stock::adding(std::int64_t n, std::string_view id,
                                           std::chrono::nanoseconds deadline) const {
@@ -151,7 +151,7 @@ call_start<std::int64_t> decided_stock::counting(std::chrono::nanoseconds deadli
 // ---- owners
 
 call_start<std::shared_ptr<deciding::tenure>> node::owning(std::string name, std::chrono::nanoseconds deadline) const {
-    return [b = body()->decisions(), name = std::move(name), deadline](auto who) {
+    return [b = body()->decisions.body(), name = std::move(name), deadline](auto who) {
         auto handler = handler_of(std::move(who));
         if (auto const why = check_name("the name", name))
             return refuse_call(b->context().setup.executor, std::move(handler), why);
@@ -161,7 +161,7 @@ call_start<std::shared_ptr<deciding::tenure>> node::owning(std::string name, std
 
 call_start<std::optional<node_id>> node::finding_owner(std::string const& name,
                                                        std::chrono::nanoseconds deadline) const {
-    return asking<std::optional<node_id>>(body()->decisions(), check_name("the name", name),
+    return asking<std::optional<node_id>>(body()->decisions.body(), check_name("the name", name),
                                           {decision::find_owner, deciding::owner_key(name)}, deadline,
                                           [](decision_result const& r, error_code&) {
                                               decoder in(r.value);

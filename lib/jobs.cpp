@@ -5,8 +5,8 @@
 #include "decide/names.hpp"
 #include "jobs/job_worker.hpp"
 #include "jobs/periodic_work.hpp"
-#include "node/all_objects.hpp"
 #include "node/node_body.hpp"
+#include "space/own_objects.hpp"
 
 namespace dunlin {
 
@@ -55,7 +55,7 @@ void node::every(std::string name, time_span<std::chrono::milliseconds> period,
     deciding::require_name("the periodic work", name);
     if (period.length() <= std::chrono::milliseconds(0) || period.length() > longest_job_time || !work)
         throw_bad_call("every() needs a function, and a period between a millisecond and 100 years");
-    auto const decisions = body()->decisions();
+    auto const decisions = body()->decisions.body();
     decisions->add(std::make_shared<periodic_work>(decisions, main_.body(), std::move(name), period, std::move(work)));
 }
 
@@ -78,10 +78,11 @@ std::string job_queue::push(std::string payload, duration delay) const {
     auto& context = body->context();
     auto const node = node_.lock();
     if (auto const why = node ? context.ended() : node_errc::stopped) throw boost::system::system_error(why);
-    if (!node->started()) throw_bad_call("a job was pushed before the node has started: co_await node.start() first");
+    if (!node->context.state.has_started())
+        throw_bad_call("a job was pushed before the node has started: co_await node.start() first");
     auto const now_ms = context.now_ms();
     encoder unique;
-    unique.u64(node->next_job_stamp());
+    unique.u64(node->decisions.next_job_stamp());
     unique.u64(context.setup.chance->next());
     auto id = to_hex(unique.view());
     ref<job_entry> const job(body,
@@ -153,10 +154,10 @@ void job_queue::work(handler run, job_options const& o) const {
                        "limit must be above 0");
     auto const node = node_.lock();
     if (!node) throw boost::system::system_error(node_errc::stopped);
-    if (!node->has_file() && !node->is_unlinked())
+    if (!node->context.has_file() && !node->context.is_unlinked())
         throw_bad_call("a node of a cluster runs jobs only if it has a data file, because a job runs only after it is "
                        "saved; set DUNLIN_DATA");
-    auto const decisions = node->decisions();
+    auto const decisions = node->decisions.body();
     auto limited = o;
     if (o.time_limit() > longest_job_time) limited.time_limit(std::chrono::nanoseconds::max());
     decisions->add(std::make_shared<job_worker>(decisions, main_.body(), name_, std::move(run), limited));

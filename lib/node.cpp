@@ -1,16 +1,54 @@
 #include "node.hpp"
+#include "../net/explain.hpp"
 #include "../net/system.hpp"
 #include "call/any_waiter.hpp"
-#include "node/node_body.hpp"
+#include "call/refusal.hpp"
+#include "node/node_status.hpp"
+#include "node/withheld_rights.hpp"
 #include <boost/asio/post.hpp>
 
 namespace dunlin {
 
+namespace {
+std::shared_ptr<node_body> make_body(any_io_executor executor, options const& o, std::optional<surroundings> outside) {
+    auto body = std::make_shared<node_body>(std::move(executor), o, std::move(outside));
+    body->context.body = body;
+    return body;
+}
+
+/// A call that starts the node, waits for the cluster as open() does, and then runs the procedure make(node).
+template <class Value, class Make>
+call_start<Value> procedure_call(space const& main, std::weak_ptr<node_body> weak, Make make) {
+    return [main, weak, make](auto who) {
+        auto const h = shared_handler_of(std::move(who));
+        main.when_synced([weak, make, h, to = main.executor()](boost::system::error_code failed) {
+            auto const body = weak.lock();
+            if (!failed && (!body || body->context.state.has_ended())) failed = node_errc::stopped;
+            if (failed) return refuse_call(to, std::move(*h), failed);
+            body->context.tasks.spawn(make(*body), std::move(*h));
+        });
+    };
+}
+
+awaitable<std::vector<std::string>> purge_in_time(node_body& node, std::chrono::nanoseconds deadline) {
+    auto const report = co_await node.purge.run(true, deadline);
+    if (report.waits_for.empty()) co_return report.remains;
+    std::string why = "the purge goes on";
+    for (auto const& one : report.waits_for) why += "; " + one;
+    throw boost::system::system_error(reworded(node_errc::purge_failed, why));
+}
+
+awaitable<void> remove_or_throw(node_body& node, std::string member) {
+    auto const removed = co_await node.members.remove(member);
+    if (!removed.problem.empty()) throw boost::system::system_error(reworded(node_errc::bad_member, removed.problem));
+}
+} // namespace
+
 node::node(any_io_executor executor, options const& o)
-    : body_(std::make_shared<node_body>(executor, o, std::nullopt)), main_(body_->space_named("main", executor)) {}
+    : body_(make_body(executor, o, std::nullopt)), main_(body_->spaces.named("main", executor)) {}
 
 node::node(any_io_executor executor, options const& o, surroundings const& outside)
-    : body_(std::make_shared<node_body>(executor, o, outside)), main_(body_->space_named("main", executor)) {}
+    : body_(make_body(executor, o, outside)), main_(body_->spaces.named("main", executor)) {}
 
 node::~node() {
     if (body_) body_->drop();
@@ -28,7 +66,7 @@ call_start<nothing> node::stopping() const {
             if (auto alive = weak.lock()) return alive->stop(std::move(handler));
             std::move(handler)(node_errc::stopped); // the node was destroyed meanwhile, and did not save everything
         };
-        auto executor = b->executor();
+        auto executor = b->context.executor;
         if (runs_elsewhere(executor))
             boost::asio::post(executor, std::move(stop));
         else
@@ -37,27 +75,44 @@ call_start<nothing> node::stopping() const {
 }
 
 call_start<nothing> node::removing(std::string member) const {
-    return [b = body(), member = std::move(member)](auto who) { b->remove(member, handler_of(std::move(who))); };
+    return [b = body(), member = std::move(member)](auto who) {
+        thread_check::scope const inside(*b->context.threads);
+        b->context.tasks.spawn(remove_or_throw(*b, member), handler_of(std::move(who)));
+    };
 }
+
+call_start<nothing> node::backing_up(std::string path) const {
+    return procedure_call<nothing>(main_, body(), [path](node_body& b) { return b.backup.write(path); });
+}
+
+call_start<std::vector<std::string>> node::purging(std::chrono::nanoseconds deadline) const {
+    return procedure_call<std::vector<std::string>>(main_, body(),
+                                                    [deadline](node_body& b) { return purge_in_time(b, deadline); });
+}
+
+call_start<std::int64_t> node::releasing() const {
+    return procedure_call<std::int64_t>(main_, body(), [](node_body& b) { return release_withheld(b.parts); });
+}
+
 std::string node::id_text(node_id const& n) { return hex_of(n); }
 
-dunlin::space node::space(std::string const& name) const { return body()->space_named(name, executor()); }
+dunlin::space node::space(std::string const& name) const { return body()->spaces.named(name, executor()); }
 dunlin::space node::space(std::string const& name, any_io_executor executor) const {
-    return body()->space_named(name, std::move(executor));
+    return body()->spaces.named(name, std::move(executor));
 }
 
-node_id const& node::id() const { return body()->id(); }
-std::string node::address() const { return body()->address(); }
-std::string node::status() const { return body()->status(); }
-node_stats node::stats() const { return body()->stats(); }
-readiness node::readiness() const { return body()->readiness(); }
+node_id const& node::id() const { return body()->file.id(); }
+std::string node::address() const { return body()->members.address(); }
+std::string node::status() const { return status_of(*body()); }
+node_stats node::stats() const { return stats_of(*body()); }
+readiness node::readiness() const { return body()->parts.readiness(); }
 void node::on_log(log_handler handler) {
-    thread_check::scope inside(body()->threads());
-    body()->log_ = std::move(handler);
+    thread_check::scope inside(*body()->context.threads);
+    body()->context.alarms.on_log = std::move(handler);
 }
 void node::on_alarm(std::function<void(std::string const&)> handler) {
-    thread_check::scope inside(body()->threads());
-    body()->alarm_ = std::move(handler);
+    thread_check::scope inside(*body()->context.threads);
+    body()->context.alarms.on_alarm = std::move(handler);
 }
 
 } // namespace dunlin

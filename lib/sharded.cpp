@@ -30,7 +30,7 @@ call_start<Value> call_on_node(sharding::address const& in, any_io_executor cons
         boost::asio::dispatch(in.executor, [weak = in.node, f, answer] {
             auto const alive = weak.lock();
             if (!alive) return answer(node_errc::stopped, Value());
-            if (alive->started()) return f(*alive, answer);
+            if (alive->context.state.has_started()) return f(*alive, answer);
             alive->start([weak, f, answer](boost::system::error_code failed) {
                 auto const started = weak.lock();
                 failed || !started ? answer(failed ? failed : node_errc::stopped, Value()) : f(*started, answer);
@@ -83,11 +83,11 @@ awaitable<std::string> sharding::call(address in, std::uint32_t shard, std::stri
 }
 
 sharded node::sharded(std::string const& name, shard_options const& o) const {
-    thread_check::scope const inside(body()->threads());
+    thread_check::scope const inside(*body()->context.threads);
     auto& all = body()->sharded_spaces();
     all.named(name, o);
     service::offer_operations(all.own_offers());
-    return dunlin::sharded({body(), body()->executor(), name, o.shards()});
+    return dunlin::sharded({body(), executor(), name, o.shards()});
 }
 
 void sharded::function_of_bytes(std::string const& name, shard_code code) const {
@@ -105,7 +105,7 @@ void sharding::offer_with_ticket(address const& in, std::string const& name, tic
 
 std::vector<node_id> sharded::holders(std::string_view key) const {
     auto const alive = in_.node.lock();
-    if (alive && alive->is_unlinked()) return {alive->id()};
+    if (alive && alive->context.is_unlinked()) return {alive->file.id()};
     return keeper_at(in_).holders(sharding::shard_of(in_, key));
 }
 

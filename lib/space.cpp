@@ -52,8 +52,8 @@ call_start<pinned> space::opening(struct_ops const& type, std::string key, std::
         auto node = s.node_.lock();
         // A deadline of min() stands for options.sync_deadline. Other negative values mean 0.
         bool usual = deadline == std::chrono::nanoseconds::min();
-        auto wait = usual && node ? node->sync_deadline() : std::max(deadline, std::chrono::nanoseconds(0));
-        auto clock = node ? &node->seams().clock : nullptr; // the space keeps the clock alive
+        auto wait = usual && node ? node->context.sync_deadline() : std::max(deadline, std::chrono::nanoseconds(0));
+        auto clock = node ? &node->context.seams.clock : nullptr; // the space keeps the clock alive
         auto asked = clock ? clock->steady_now() : std::chrono::nanoseconds(0);
         s.when_started([body = s.body_, &t, key, h, most = wait, clock, asked](boost::system::error_code failed) {
             if (failed) return std::move(*h)(failed, pinned());
@@ -122,9 +122,9 @@ call_start<nothing> space::ending(std::optional<drop_options> drop) const {
         s.when_started([s, drop, answer](boost::system::error_code failed) {
             auto node = s.node_.lock();
             if (failed || !node) return answer(failed ? failed : node_errc::stopped);
-            boost::asio::post(node->executor(), [weak = s.node_, body = s.body_, drop, answer] {
+            boost::asio::post(node->context.executor, [weak = s.node_, body = s.body_, drop, answer] {
                 auto alive = weak.lock();
-                alive ? alive->end_space(body, drop, answer) : answer(node_errc::stopped);
+                alive ? alive->spaces.end(body, drop, answer) : answer(node_errc::stopped);
             });
         });
     };
@@ -134,9 +134,9 @@ void space::when_started(std::function<void(boost::system::error_code)> then) co
     auto node = node_.lock();
     auto to = body()->executor();
     if (!node) return boost::asio::post(to, [then = std::move(then)] { then(node_errc::stopped); });
-    if (node->started() && body_->context().state.is(start_stage::done)) return then({});
-    if (node->started()) return body_->waits().for_start(std::move(then));
-    boost::asio::post(node->executor(), [node, then = std::move(then), to] {
+    if (node->context.state.has_started() && body_->context().state.is(start_stage::done)) return then({});
+    if (node->context.state.has_started()) return body_->waits().for_start(std::move(then));
+    boost::asio::post(node->context.executor, [node, then = std::move(then), to] {
         node->start([then, to](boost::system::error_code ec) {
             boost::asio::post(to, [then, ec = owned_error(ec)] { then(ec); });
         });
@@ -145,7 +145,7 @@ void space::when_started(std::function<void(boost::system::error_code)> then) co
 
 void space::when_synced(std::function<void(boost::system::error_code)> then) const {
     auto node = node_.lock();
-    auto wait = node ? node->sync_deadline() : std::chrono::nanoseconds(0);
+    auto wait = node ? node->context.sync_deadline() : std::chrono::nanoseconds(0);
     when_started([body = body(), wait, then = std::move(then)](boost::system::error_code failed) {
         if (failed) return then(failed);
         if (body->synced()) return then({});

@@ -10,7 +10,7 @@
 // Threads  All functions wait for the disk, so do not call them on the executor of a node.
 // Errors   They throw backup_failed. Its subject_of() names the file, and says what to do.
 //
-// Folder lib/backup/: the file that holds a backup. Read next: lib/node/node_backup.cpp.
+// Folder lib/backup/: the file that holds a backup. Read next: lib/backup/node_backup.cpp.
 #pragma once
 #include "../../net/system/crypto.hpp"
 #include "database_check.hpp"

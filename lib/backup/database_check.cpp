@@ -1,6 +1,6 @@
 #include "database_check.hpp"
 #include "../../net/explain.hpp"
-#include "../node/file_content.hpp"
+#include "../node/file/file_content.hpp"
 #include "../state/join_progress.hpp"
 #include "../store/page_check.hpp"
 #include "../store/store_file.hpp"

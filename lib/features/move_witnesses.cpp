@@ -1,6 +1,6 @@
 #include "move_witnesses.hpp"
 #include "../../net/system/rare_path.hpp"
-#include "../node/member_names.hpp"
+#include "../members/member_names.hpp"
 
 namespace dunlin {
 

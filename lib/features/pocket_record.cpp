@@ -1,5 +1,5 @@
 #include "pocket_record.hpp"
-#include "../node/file_content.hpp"
+#include "../node/file/file_content.hpp"
 
 namespace dunlin {
 

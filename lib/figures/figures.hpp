@@ -53,11 +53,4 @@ struct space_figures {
     std::map<node_id, std::uint64_t> differing; // how many objects differ from those of each peer
 };
 
-struct node_figures {
-    std::array<std::uint64_t, alarm_kinds> alarms{};
-    recent_alarms recent;
-    std::map<std::string, space_figures> elsewhere; // the latest figures sent by each space on another executor
-    std::chrono::nanoseconds started{};
-};
-
 } // namespace dunlin

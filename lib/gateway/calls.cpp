@@ -37,8 +37,8 @@ struct checked_call {
     std::string text(char const* member) const { return std::string(body.at(member).as_string()); }
     std::int64_t number(char const* member) const { return body.contains(member) ? body.at(member).as_int64() : 0; }
     std::chrono::milliseconds deadline() const { return earlier.deadline(); }
-    space main() const { return in.node->space_named("main", in.node->executor()); }
-    decided_stock stock() const { return {in.node->decisions(), name}; }
+    space main() const { return in.node->spaces.named("main", in.node->context.executor); }
+    decided_stock stock() const { return {in.node->decisions.body(), name}; }
     job_queue queue() const { return {main(), in.node, name}; }
 
     void show(char const* member, json::value value) const {
@@ -57,7 +57,7 @@ struct checked_call {
 
 /// A gateway has only the body of its node, because the program may move the node itself.
 awaitable<deciding::result> ask_decider(checked_call const& c, deciding::request r) {
-    call_start<deciding::result> start = [body = c.in.node->decisions(), r = std::move(r),
+    call_start<deciding::result> start = [body = c.in.node->decisions.body(), r = std::move(r),
                                           wait = c.deadline()](auto who) {
         auto done = [to = body->context().setup.executor,
                      handler = handler_of(std::move(who))](boost::system::error_code ec, deciding::result x) mutable {
@@ -98,7 +98,7 @@ awaitable<void> call_owner(checked_call& c) {
 // ---- sequences and stock
 
 awaitable<void> call_next(checked_call& c) {
-    unique_numbers const numbers(c.in.node->decisions(), c.name);
+    unique_numbers const numbers(c.in.node->decisions.body(), c.name);
     auto const number = co_await numbers.next(c.deadline(), asio::use_awaitable);
     c.show("number", number);
 }
@@ -153,7 +153,7 @@ awaitable<void> call_push(checked_call& c) {
     co_await until_synced(main);
     reply_keeper kept;
     if (keeps) kept = co_await reply_keeper::open(main, c.q, scope);
-    auto const now = c.in.node->seams().clock.wall_now();
+    auto const now = c.in.node->context.seams.clock.wall_now();
     receipt made;
     if (keeps && kept.has_answer()) {
         made = kept.repeat(main, c.a);

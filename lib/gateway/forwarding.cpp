@@ -127,7 +127,7 @@ awaitable<std::string> objects::answer_forwarded(std::weak_ptr<void> owner, std:
     auto const of_other_shards = c.earlier.split_off_others(shard);
     if (std::get<4>(sent) && is_write(q)) {
         auto judge = std::make_shared<authority>(
-            authority{given_permission(std::get<5>(sent)), node_->executor(), node_->seams().clock});
+            authority{given_permission(std::get<5>(sent)), node_->context.executor, node_->context.seams.clock});
         c.asks = std::make_shared<permit>(std::make_shared<applicant>(applicant{std::move(judge), {}, false}),
                                           access{.action = access::change});
     }
@@ -178,12 +178,12 @@ awaitable<void> objects::stream_feed(space here, std::string arguments, sharding
 
 std::shared_ptr<sharding::offers const> objects::offer_to_gateways(std::weak_ptr<void> owner) {
     auto all = std::make_shared<sharding::offers>();
-    all->functions["dunlin.http"] = [this, owner,
-                                     on = node_->executor()](space const& here, std::string arguments,
-                                                             std::shared_ptr<sharding::call_ticket> const& ticket) {
-        auto work = answer_forwarded(owner, here.name(), std::move(arguments), ticket);
-        return here.executor() == on ? std::move(work) : run_on(on, std::move(work));
-    };
+    all->functions["dunlin.http"] =
+        [this, owner, on = node_->context.executor](space const& here, std::string arguments,
+                                                    std::shared_ptr<sharding::call_ticket> const& ticket) {
+            auto work = answer_forwarded(owner, here.name(), std::move(arguments), ticket);
+            return here.executor() == on ? std::move(work) : run_on(on, std::move(work));
+        };
     all->streams["dunlin.feed"] = stream_feed;
     std::erase_if(node_->shard_offers, [](auto const& one) { return one.expired(); });
     node_->shard_offers.emplace_back(all);

@@ -2,8 +2,7 @@
 #include "../../crdt/bytes/value.hpp"
 #include "../../crdt/json/json_text.hpp"
 #include "../../net/explain.hpp"
-#include "../node/decision_report.hpp"
-#include "../node/node_links.hpp"
+#include "../node/node_status.hpp"
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 
@@ -82,13 +81,13 @@ json::object peer_json(peer_stats const& p, std::vector<link_status> const& link
 }
 
 void write_node(node_body& node, response& a) {
-    auto stats = node.stats();
+    auto stats = stats_of(node);
     json::object out{{"node", hex_of(stats.node)},
                      {"name", json_name(stats.name)},
                      {"address", json_name(stats.address)},
                      {"state", name_of_state(stats.readiness)},
-                     {"time", node.seams().clock.wall_now().count()},
-                     {"has_file", node.has_file()},
+                     {"time", node.context.seams.clock.wall_now().count()},
+                     {"has_file", node.context.has_file()},
                      {"file_bytes", stats.file_bytes},
                      {"log_bytes", stats.log_bytes},
                      {"log_budget_bytes", stats.log_budget_bytes},
@@ -97,12 +96,13 @@ void write_node(node_body& node, response& a) {
     out["decisions"] = decisions_json(stats.decisions);
     out["sharded"] = shards_json(stats.sharded);
     auto& spaces = out["spaces"].emplace_array();
-    for (auto& s : stats.spaces) spaces.emplace_back(space_json(s)).as_object()["is_shard"] = node.is_shard(s.name);
+    for (auto& s : stats.spaces)
+        spaces.emplace_back(space_json(s)).as_object()["is_shard"] = node.spaces.is_shard(s.name);
     auto& peers = out["peers"].emplace_array();
-    auto const links = node.links() ? node.links()->links() : std::vector<link_status>();
+    auto const links = node.members.links() ? node.members.links()->mesh.links() : std::vector<link_status>();
     for (auto& p : stats.peers) peers.push_back(peer_json(p, links));
-    if (node.links()) node.links()->ask_for_links(); // for the next request
-    out["alarms"] = alarms_json(node.alarms());
+    if (node.members.links()) node.members.links()->mesh.ask_for_links(); // for the next request
+    out["alarms"] = alarms_json(node.context.alarms.recent);
     a.body += json_text(std::move(out));
     a.body += '\n';
 }

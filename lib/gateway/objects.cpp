@@ -57,7 +57,7 @@ access::action_type action_of(request const& q, target const& t) {
 } // namespace
 
 std::shared_ptr<objects::served_space> objects::find(std::string_view space) {
-    auto& open = node_->spaces();
+    auto& open = node_->spaces.all();
     auto is_open = [&](served_space const& s) {
         if (s.name == "main" || (s.is_here && !s.all.space().body()->stopped())) return true;
         auto it = open.find(s.name);
@@ -80,13 +80,13 @@ std::shared_ptr<objects::served_space> objects::find(std::string_view space) {
     auto found = open.find(std::string(space));
     if (found == open.end()) return nullptr;
     dunlin::space itself(found->second, node_->weak_from_this());
-    bool is_here = itself.executor() == node_->executor();
+    bool is_here = itself.executor() == node_->context.executor;
     return spaces_[found->first] = std::make_shared<served_space>(
                served_space{found->first, any_objects(itself), std::make_shared<shared_save>(itself), is_here, {}});
 }
 
 std::shared_ptr<objects::served_space> objects::find_for_client(std::string_view space) {
-    bool const is_shard = space.find('#') != space.npos && node_->is_shard(std::string(space));
+    bool const is_shard = space.find('#') != space.npos && node_->spaces.is_shard(std::string(space));
     return is_shard ? nullptr : find(space);
 }
 
@@ -204,8 +204,8 @@ awaitable<void> objects::name_spaces(target& t, std::shared_ptr<permit> asks, re
     if (t.why()) co_return a.problem(t.why());
     if (asks) co_await asks->require();
     std::vector<std::string> names;
-    for (auto& [name, s] : node_->spaces())
-        if (!node_->is_shard(name)) names.push_back(name);
+    for (auto& [name, s] : node_->spaces.all())
+        if (!node_->spaces.is_shard(name)) names.push_back(name);
     for (auto& one : node_->shard_figures()) names.push_back(std::move(one.name));
     co_await show_names("spaces", std::move(names), asks.get(), a.body);
 }
@@ -261,7 +261,7 @@ std::unique_ptr<feed> objects::feed_of_object(any_objects const& in, target& t, 
 std::unique_ptr<feed> objects::feed_of_type(query_scope const& in, target& t,
                                             std::shared_ptr<permit> const& asks) const {
     if (!asks_for_index(t)) return feed_of(in, std::string(t[2]), t.take_switch("listed"), asks);
-    if (in.executor() != node_->executor())
+    if (in.executor() != node_->context.executor)
         return t.refuse("The order of a space with an executor of its own cannot be watched."), nullptr;
     if (t.has("objects")) return t.refuse("A watch of an order has no objects. Watch those that you show."), nullptr;
     auto index = index_for(t, indexes_);

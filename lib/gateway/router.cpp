@@ -23,9 +23,9 @@ listing_secrets draw_listing_secrets(node_body& node, secret32 const& own_key) {
     constexpr std::uint64_t dice = 4, sides = 1 << 20;
     listing_secrets drawn;
     for (auto const& key : node.keys()) drawn.keys.push_back(derive(key.psk(), "bookmark", 1));
-    drawn.peers_have_others = drawn.keys.empty() && !node.is_unlinked();
+    drawn.peers_have_others = drawn.keys.empty() && !node.context.is_unlinked();
     drawn.keys.push_back(own_key);
-    auto& source = node.seams().chance;
+    auto& source = node.context.seams.chance;
     source.fill(drawn.nonce);
     for (std::uint64_t k = 0; k < dice; ++k) drawn.fraction += double(source.below(sides)) / double(dice * sides);
     return drawn;
@@ -43,15 +43,18 @@ router::router(std::shared_ptr<node_body> node, gateway_options const& o)
     for (auto& p : pages_of(node)) pages_.push_back(std::move(p));
 }
 
-void router::declare(struct_ops const& type) { node_->space_named("main", node_->executor()).body()->type_of(type); }
+void router::declare(struct_ops const& type) {
+    node_->spaces.named("main", node_->context.executor).body()->type_of(type);
+}
 
 void router::authorize(decltype(authority::decides) decides) {
     if (!decides) throw_bad_call("authorize() got an empty function; pass one that decides");
-    auto const draw = [node = node_, own_key = make_secret(node_->seams().chance)] {
+    auto const draw = [node = node_, own_key = make_secret(node_->context.seams.chance)] {
         return draw_listing_secrets(*node, own_key);
     };
-    authority_ = std::make_shared<authority>(authority{std::move(decides), node_->executor(), node_->seams().clock,
-                                                       options_.serves_decisions(), options_.serves_jobs(), draw});
+    authority_ =
+        std::make_shared<authority>(authority{std::move(decides), node_->context.executor, node_->context.seams.clock,
+                                              options_.serves_decisions(), options_.serves_jobs(), draw});
 }
 
 std::shared_ptr<applicant const> router::applicant_of(request const& q) const {

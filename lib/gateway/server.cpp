@@ -31,8 +31,8 @@ bool is_lack_of_room(error_code const& ec) {
 } // namespace
 
 server::server(std::shared_ptr<node_body> node, gateway_options o)
-    : options_(std::move(o)), node_(std::move(node)), clock_(node_->seams().clock), router_(node_, options_),
-      executor_(node_->executor()), acceptor_(executor_), ticks_(clock_.make_timer(executor_)),
+    : options_(std::move(o)), node_(std::move(node)), clock_(node_->context.seams.clock), router_(node_, options_),
+      executor_(node_->context.executor), acceptor_(executor_), ticks_(clock_.make_timer(executor_)),
       rest_(clock_.make_timer(executor_)), token_looks_(clock_.make_timer(executor_)), work_(executor_),
       spare_work_(executor_) {
     if (options_.has_tls()) certificate_.emplace(options_.tls_certificate(), options_.tls_key());
@@ -48,7 +48,7 @@ void server::fit_into_open_files() {
                 std::to_string(connections_max_) + ", because the process may open only " +
                 std::to_string(files.rlim_cur) + " files; raise that limit with `ulimit -n " +
                 std::to_string(connections_max_ + files_kept) + "`, or lower gateway_options::connections_max()";
-    node_->alarm({alarm_kind::setting, text, severity::warning});
+    node_->context.alarm({alarm_kind::setting, text, severity::warning});
     connections_max_ = room;
 }
 
@@ -104,7 +104,8 @@ certificate const* server::present_certificate() {
     if (!certificate_) return nullptr;
     auto& problem = certificate_->refresh();
     if (!problem.empty())
-        node_->alarm({alarm_kind::setting, problem + "; the gateway goes on with the old files", severity::error});
+        node_->context.alarm(
+            {alarm_kind::setting, problem + "; the gateway goes on with the old files", severity::error});
     return &*certificate_;
 }
 
@@ -130,11 +131,12 @@ void server::read_again(token_file& file) {
     auto const before = file;
     file.read_again();
     if (file.problem() != before.problem()) {
-        if (!before.problem().empty()) node_->alarm(end_of_alarm(alarm_kind::setting, before.problem()));
-        if (!file.problem().empty()) node_->alarm({alarm_kind::setting, file.problem(), severity::error});
+        if (!before.problem().empty()) node_->context.alarm(end_of_alarm(alarm_kind::setting, before.problem()));
+        if (!file.problem().empty()) node_->context.alarm({alarm_kind::setting, file.problem(), severity::error});
     }
     if (file.tokens() == before.tokens()) return;
-    node_->alarm({alarm_kind::event, "the gateway uses the changed tokens of '" + file.path() + "'", severity::note});
+    node_->context.alarm(
+        {alarm_kind::event, "the gateway uses the changed tokens of '" + file.path() + "'", severity::note});
     for (auto& one : open_) {
         auto const secret = one.secret_in_use();
         if (std::ranges::binary_search(before.tokens(), secret) && !router_.guard().knows(secret)) one.revoke();

@@ -1,6 +1,6 @@
 #include "job_worker.hpp"
 #include "../../net/explain.hpp"
-#include "../node/all_objects.hpp"
+#include "../space/own_objects.hpp"
 
 namespace dunlin {
 

@@ -4,7 +4,7 @@
 //   reported   The member has named the latest entries that it has on disk.
 //   blanked    It has all entries that the members have named. It has emptied the kept replies of the gateway, which
 //              are copies of objects, and has named its entries again.
-//   purged     It has all these entries too, and has purged its file (lib/node/file_purge.hpp).
+//   purged     It has all these entries too, and has purged its file (lib/purge/file_purge.hpp).
 //
 // The members purge their files one after the other, in the order of their ids, because each pauses its disk meanwhile.
 // A member that joins when another one has already purged its file takes no part. It gets only purged states.

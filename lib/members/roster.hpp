@@ -46,7 +46,7 @@ struct disk_entry { // object key: the node id in hex
 };
 DUNLIN_OBJECT_AS("dunlin.disk", disk_entry, name)
 
-/// Says that a node holds a space (lib/node/space_directory.hpp).
+/// Says that a node holds a space (lib/node/membership/space_directory.hpp).
 struct holder_entry {           // object key: the node id, and a hash of the space's name, both in hex
     latest<std::string> space;  // empty in the entry that says that the node has listed all its spaces
     latest<std::uint64_t> stay; // random, and never 0; new each time that the node takes the space

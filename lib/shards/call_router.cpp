@@ -2,7 +2,6 @@
 #include "../../net/explain.hpp"
 #include "../call/any_waiter.hpp"
 #include "../call/while_alive.hpp"
-#include "../node/node_body.hpp"
 #include "call_outcome.hpp"
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/co_spawn.hpp>
@@ -76,10 +75,10 @@ awaitable<std::string> run_stream(stream_code code, space here, std::string argu
 }
 } // namespace
 
-call_router::call_router(node_body& node, host h)
-    : node_(node), host_(std::move(h)), next_beat_(node.seams().clock.make_timer(node.executor())) {}
+call_router::call_router(node_parts node, host h)
+    : node_(node), host_(std::move(h)), next_beat_(node.context.make_timer()) {}
 
-std::chrono::nanoseconds call_router::now() const { return node_.seams().clock.steady_now(); }
+std::chrono::nanoseconds call_router::now() const { return node_.context.now(); }
 
 // ---- links
 
@@ -135,7 +134,7 @@ void call_router::beat() {
 void call_router::notice_pause() {
     constexpr std::chrono::seconds long_pause{1};
     auto const steady = now();
-    auto const wall = node_.seams().clock.wall_now();
+    auto const wall = node_.context.seams.clock.wall_now();
     bool const was_paused = steady - awake_at_ >= long_pause || wall - awake_at_wall_ >= long_pause;
     awake_at_ = steady;
     awake_at_wall_ = wall;
@@ -168,7 +167,7 @@ void call_router::take_probe(peer from, call_message const& m) {
 }
 
 std::set<node_id> call_router::reached() const {
-    std::set<node_id> all{node_.id()};
+    std::set<node_id> all{node_.file.id()};
     for (auto const& [p, l] : links_)
         if (l.answers && !l.is_suspected) all.insert(l.node);
     return all;
@@ -176,7 +175,7 @@ std::set<node_id> call_router::reached() const {
 
 void call_router::send(peer to, call_message m) {
     if (to != here) return host_.send(to, m.bytes());
-    boost::asio::post(node_.executor(), while_alive(weak_from_this(), [this, m = std::move(m)]() mutable {
+    boost::asio::post(node_.context.executor, while_alive(weak_from_this(), [this, m = std::move(m)]() mutable {
                           if (!is_stopped_) take(here, std::move(m));
                       }));
 }
@@ -257,8 +256,7 @@ std::uint64_t call_router::begin(call_message request, handler done) {
         return done(is_stopped_ ? node_errc::stopped : node_errc::shard_busy, {}), 0;
     auto const id = request.id = ++last_id_;
     auto const deadline = now() + std::chrono::milliseconds(request.deadline_ms);
-    calls_.emplace(
-        id, open_call{std::move(request), std::move(done), deadline, node_.seams().clock.make_timer(node_.executor())});
+    calls_.emplace(id, open_call{std::move(request), std::move(done), deadline, node_.context.make_timer()});
     route(id);
     return id;
 }
@@ -276,7 +274,7 @@ void call_router::route(std::uint64_t id) {
         return finish(id, node_errc::no_holder,
                       space_of_shard(c.request.sharded, c.request.shard) + (c.reason.empty() ? "" : ": " + c.reason));
     auto const& holders = keeper.holders(c.request.shard);
-    if (!c.refused.contains(here) && (!node_.links() || std::ranges::count(holders, node_.id())))
+    if (!c.refused.contains(here) && (!node_.members.links() || std::ranges::count(holders, node_.file.id())))
         return hand_over(c, here);
     for (auto const& n : holders) {
         auto const p = peers_.find(n);
@@ -377,7 +375,7 @@ ticket_code call_router::code_for(shard_keeper const& keeper, std::string const&
         };
     };
     auto code = find_in(keeper.offered);
-    for (auto const& weak : node_.shard_offers)
+    for (auto const& weak : host_.common_offers)
         if (auto const all = code ? nullptr : weak.lock()) code = find_in(*all);
     return code;
 }
@@ -418,11 +416,10 @@ void call_router::run(peer from, call_message m) {
     auto const signal = std::make_shared<stop_signal>(shard->executor());
     auto const result_max = from == here || m.since_probe ? result_max_of(m) : call_message::payload_max;
     auto const ticket = std::make_shared<call_ticket>(deadline->earliest, result_max);
-    auto& c = running_[name] = {signal, shard->executor(), node_.seams().clock.make_timer(node_.executor()),
-                                keeper, m.shard,           ticket};
+    auto& c = running_[name] = {signal, shard->executor(), node_.context.make_timer(), keeper, m.shard, ticket};
     c.deadline->expires_after(std::max(deadline->latest - now(), std::chrono::nanoseconds(0)), [&c] { interrupt(c); });
     // The functions of dunlin itself report their changes in their results.
-    auto report = [name, weak = weak_from_this(), to = node_.executor(), calls = last_id_,
+    auto report = [name, weak = weak_from_this(), to = node_.context.executor, calls = last_id_,
                    is_own = is_of_dunlin(m)](call_message outcome, bool has_changed) {
         boost::asio::dispatch(to, [=, outcome = std::move(outcome)]() mutable {
             auto const self = weak.lock();
@@ -468,7 +465,7 @@ void call_router::send_pieces(peer to) {
 
 /// The waiting coroutine is always resumed, so that it ends on its own executor.
 sink call_router::sink_for(call_name name, any_io_executor const& executor) {
-    return [weak = weak_from_this(), name, executor, to = node_.executor()](std::string bytes) {
+    return [weak = weak_from_this(), name, executor, to = node_.context.executor](std::string bytes) {
         call_start<nothing> begin = [=, bytes = std::move(bytes)](auto who) mutable {
             auto const h = std::make_shared<any_handler_of<nothing>::type>(handler_of(std::move(who)));
             resumer resume = [h](boost::system::error_code ec) { std::move (*h)(ec); };

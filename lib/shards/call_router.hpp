@@ -16,6 +16,9 @@
 
 namespace dunlin::sharding {
 
+/// What dunlin itself and the gateways offer in all sharded spaces.
+using offer_list = std::vector<std::weak_ptr<offers const>>;
+
 class call_router : public std::enable_shared_from_this<call_router> {
 public:
     using peer = std::uint32_t;
@@ -25,9 +28,10 @@ public:
         std::function<shard_keeper*(std::string const& name)> keeper;
         std::function<void(peer, std::string)> send;
         std::function<void()> reach_has_changed;
+        offer_list const& common_offers;
     };
 
-    call_router(node_body& node, host h);
+    call_router(node_parts node, host h);
 
     /// `request` has the names, the shard, the arguments and the deadline. Returns the id of the call.
     std::uint64_t begin(call_message request, handler done);
@@ -85,7 +89,7 @@ private:
         resumer resume{}; // of a stream that waits for `more`; call it on `executor`
     };
 
-    node_body& node_;
+    node_parts const node_;
     host const host_;
     std::map<peer, link> links_;
     std::map<node_id, peer> peers_; // the newest link to each node

@@ -1,7 +1,6 @@
 #include "shard_keeper.hpp"
 #include "../../net/explain.hpp"
 #include "../call/while_alive.hpp"
-#include "../node/node_links.hpp"
 
 namespace dunlin::sharding {
 
@@ -13,7 +12,7 @@ constexpr std::chrono::seconds drop_patience{5};
 bool has_node(std::vector<node_id> const& all, node_id const& n) { return std::ranges::count(all, n) > 0; }
 } // namespace
 
-shard_keeper::shard_keeper(node_body& node, std::string name, shard_options o, host h)
+shard_keeper::shard_keeper(node_parts node, std::string name, shard_options o, host h)
     : node_(node), name_(std::move(name)), options_(std::move(o)), host_(std::move(h)), shards_(options_.shards()) {
     for (std::uint32_t k = 0; k < shards_.size(); ++k) {
         shards_[k].number = k;
@@ -21,11 +20,11 @@ shard_keeper::shard_keeper(node_body& node, std::string name, shard_options o, h
     }
 }
 
-shard_keeper::instant shard_keeper::now() const { return node_.seams().clock.steady_now(); }
+shard_keeper::instant shard_keeper::now() const { return node_.context.now(); }
 
 any_io_executor shard_keeper::executor_of(std::uint32_t number) const {
     auto const& all = options_.executors();
-    return all.empty() ? node_.executor() : all[number % all.size()];
+    return all.empty() ? node_.context.executor : all[number % all.size()];
 }
 
 void shard_keeper::stop() {
@@ -41,7 +40,7 @@ void shard_keeper::stop() {
 /// Nodes without a file hold shards only in a cluster in which no member does.
 std::vector<candidate> shard_keeper::candidates(bool with_self) const {
     auto all = records_.of_nodes;
-    all[node_.id()] = {options_.shards(), node_.settings().zone(), !with_self};
+    all[node_.file.id()] = {options_.shards(), node_.context.settings.zone(), !with_self};
     std::erase_if(all, [&](auto const& one) { return one.second.count != options_.shards(); });
     bool const has_files =
         std::ranges::any_of(all, [&](auto const& one) { return facts_.members.contains(one.first); });
@@ -59,9 +58,9 @@ void shard_keeper::place() {
         candidates_ = std::move(all);
         for (auto& s : shards_) s.wanted = wanted_holders(candidates_, s.space, options_.copies());
     }
-    for (auto& s : shards_) s.holders.assign(s.at == stage::whole ? 1 : 0, node_.id());
+    for (auto& s : shards_) s.holders.assign(s.at == stage::whole ? 1 : 0, node_.file.id());
     for (auto const& [n, r] : records_.of_nodes) {
-        if (n == node_.id() || r.count != options_.shards() ||
+        if (n == node_.file.id() || r.count != options_.shards() ||
             !(facts_.members.contains(n) || facts_.guests.contains(n)))
             continue;
         for (auto const k : r.shards)
@@ -73,12 +72,12 @@ void shard_keeper::place() {
         });
 }
 
-bool shard_keeper::is_wanted(shard const& s) const { return has_node(s.wanted, node_.id()); }
+bool shard_keeper::is_wanted(shard const& s) const { return has_node(s.wanted, node_.file.id()); }
 
 /// If two nodes found a shard, their changes are merged.
 bool shard_keeper::founds(shard const& s) const {
     auto const first = std::ranges::find_if(s.wanted, [&](node_id const& n) { return facts_.reached.contains(n); });
-    return !is_founded(s) && s.holders.empty() && first != s.wanted.end() && *first == node_.id();
+    return !is_founded(s) && s.holders.empty() && first != s.wanted.end() && *first == node_.file.id();
 }
 
 /// With another count, keys would be looked for in other shards.
@@ -91,7 +90,7 @@ bool shard_keeper::check_count() {
     refusal_ =
         reworded(node_errc::bad_option, "the sharded space '" + printable(name_) + "' has " + std::to_string(count) +
                                             " shards, and that cannot change; give every node this number");
-    node_.alarm({alarm_kind::setting, refusal_.message(), severity::error});
+    node_.context.alarm({alarm_kind::setting, refusal_.message(), severity::error});
     for (auto& s : shards_) answer_visitors(s);
     return false;
 }
@@ -104,15 +103,15 @@ bool shard_keeper::look(cluster_facts facts, shard_records records) {
     records_ = std::move(records);
     has_looked_ = true;
     if (!check_count()) return false;
-    if (!node_.links()) {
+    if (!node_.members.links()) {
         for (auto& s : shards_) answer_visitors(s);
         return false;
     }
-    if (!drains_) drains_ = records_.of_nodes[node_.id()].is_draining;
+    if (!drains_) drains_ = records_.of_nodes[node_.file.id()].is_draining;
     place();
     for (auto& s : shards_) {
         s.waits_for.clear();
-        if (s.at == stage::absent && node_.holds(s.space)) take(s);
+        if (s.at == stage::absent && node_.spaces.holds(s.space)) take(s);
     }
     take_some();
     for (auto& s : shards_) {
@@ -126,12 +125,12 @@ bool shard_keeper::look(cluster_facts facts, shard_records records) {
 void shard_keeper::serve_own_copies(shard_record const& common) {
     if (refusal_ || common.count != options_.shards()) return;
     has_looked_ = true;
-    facts_.reached = {node_.id()};
+    facts_.reached = {node_.file.id()};
     for (auto& s : shards_) {
         s.waits_for = "a link to another member";
-        if (s.at == stage::absent && node_.holds(s.space)) take(s);
+        if (s.at == stage::absent && node_.spaces.holds(s.space)) take(s);
         if (s.at == stage::taking && !s.was_probed) probe(s);
-        s.holders.assign(s.at == stage::whole ? 1 : 0, node_.id());
+        s.holders.assign(s.at == stage::whole ? 1 : 0, node_.file.id());
         answer_visitors(s);
     }
 }
@@ -164,8 +163,9 @@ void shard_keeper::take_some() {
 
 void shard_keeper::take(shard& s) {
     try {
-        auto const open = node_.spaces().find(s.space);
-        s.body = open != node_.spaces().end() ? open->second : node_.space_named(s.space, executor_of(s.number)).body();
+        auto const open = node_.spaces.all().find(s.space);
+        s.body =
+            open != node_.spaces.all().end() ? open->second : node_.spaces.named(s.space, executor_of(s.number)).body();
         s.at = stage::taking;
         s.was_probed = false;
         prepare(s);
@@ -219,9 +219,9 @@ std::string shard_keeper::obstacle_to_leaving(shard const& s) const {
 
 /// 0 while the directory does not list it.
 std::uint64_t shard_keeper::own_stay(shard const& s) const {
-    auto const& directory = node_.links()->directory();
+    auto const& directory = node_.members.links()->lines.directory();
     auto const& stays = directory.holders(s.space);
-    auto const own = stays.find(node_.id());
+    auto const own = stays.find(node_.file.id());
     return own == stays.end() || directory.is_pending(s.space) ? 0 : own->second;
 }
 
@@ -234,11 +234,11 @@ void shard_keeper::probe(shard& s) {
         if (found.is_whole) s.marked_stay = stay;
         if (!found.is_whole || s.at != stage::taking) return probed(s, found);
         // Otherwise a crash could leave a shard that was founded, but of which nobody has a whole copy.
-        node_.when_written(while_alive(weak_from_this(), [this, &s, found](error_code failed) {
+        node_.file.when_written(while_alive(weak_from_this(), [this, &s, found](error_code failed) {
             if (!refusal_) probed(s, failed ? probe_result() : found);
         }));
     });
-    auto const done = [take_result, to = node_.executor()](probe_result const& found) {
+    auto const done = [take_result, to = node_.context.executor](probe_result const& found) {
         boost::asio::post(to, [answer = take_result, found]() mutable { answer(found); });
     };
     boost::asio::post(s.body->executor(), [body = s.body, stay, is_founder = founds(s), done] {
@@ -275,13 +275,13 @@ void shard_keeper::drop(shard& s) {
         s.next_step = failed ? now() + std::chrono::seconds(1) : instant();
         host_.wake();
     });
-    node_.end_space(s.body, drop_options().copies_left(options_.copies()).deadline(drop_patience), ended);
+    node_.spaces.end(s.body, drop_options().copies_left(options_.copies()).deadline(drop_patience), ended);
 }
 
 /// Writes what differs from the records. After a start, a shard keeps its line until it was probed.
 void shard_keeper::publish() {
-    auto const& before = records_.of_nodes[node_.id()];
-    shard_record own{options_.shards(), node_.settings().zone(), *drains_};
+    auto const& before = records_.of_nodes[node_.file.id()];
+    shard_record own{options_.shards(), node_.context.settings.zone(), *drains_};
     std::vector<std::uint32_t> founded;
     for (auto const& s : shards_) {
         if (s.at == stage::whole || (s.at == stage::taking && !s.was_probed && before.shards.contains(s.number)))
@@ -289,7 +289,7 @@ void shard_keeper::publish() {
         if (s.at == stage::whole && !is_founded(s)) founded.push_back(s.number);
     }
     if (own != before)
-        host_.write(hex_of(node_.id()) + "/" + name_, [own](shards_entry& e) {
+        host_.write(hex_of(node_.file.id()) + "/" + name_, [own](shards_entry& e) {
             if (e.count.value() != own.count) e.count = own.count;
             if (e.zone.value() != own.zone) e.zone = own.zone;
             if (e.draining.value() != own.is_draining) e.draining = own.is_draining;
@@ -311,13 +311,13 @@ void shard_keeper::publish() {
 std::optional<space> shard_keeper::begin_call(std::uint32_t number) {
     if (refusal_ || !has_looked_ || number >= shards_.size()) return std::nullopt;
     auto& s = shards_[number];
-    if (!node_.links() && s.at == stage::absent && (!is_founded(s) || node_.holds(s.space))) {
+    if (!node_.members.links() && s.at == stage::absent && (!is_founded(s) || node_.spaces.holds(s.space))) {
         take(s);
         if (s.body) s.at = stage::whole;
     }
     if (s.at != stage::whole || node_.readiness() != readiness::ready) return std::nullopt;
     ++s.calls;
-    return space(s.body, node_.weak_from_this());
+    return space(s.body, node_.context.body);
 }
 
 void shard_keeper::end_call(std::uint32_t number) {
@@ -365,11 +365,9 @@ void shard_keeper::answer_visitors(shard& s) {
 shard_keeper::error_code shard_keeper::drain(bool drains) {
     if (refusal_) return refusal_;
     if (auto const left = has_looked_ ? candidates(false).size() : 0; drains && left < options_.copies())
-        return reworded(node_errc::last_copy,
-                        "the sharded space '" + printable(name_) + "' has too few nodes: it needs " +
-                            std::to_string(options_.copies()) + ", and " + std::to_string(left) +
-                            " would remain; add a node first",
-                        explained_by_others);
+        return reworded(node_errc::last_copy, "the sharded space '" + printable(name_) +
+                                                  "' has too few nodes: it needs " + std::to_string(options_.copies()) +
+                                                  ", and " + std::to_string(left) + " would remain; add a node first");
     drains_ = drains;
     host_.wake();
     return {};
@@ -378,7 +376,7 @@ shard_keeper::error_code shard_keeper::drain(bool drains) {
 std::size_t shard_keeper::refound() {
     std::vector<std::uint32_t> lost;
     for (auto const& s : shards_)
-        if (!refusal_ && node_.links() && is_lost(s)) lost.push_back(s.number);
+        if (!refusal_ && node_.members.links() && is_lost(s)) lost.push_back(s.number);
     if (!lost.empty())
         host_.write("/" + name_, [lost](shards_entry& e) {
             for (auto const k : lost) e.shards.erase(k);
@@ -393,7 +391,8 @@ sharded_stats shard_keeper::stats() const {
         one.answering =
             std::size_t(std::ranges::count_if(s.holders, [&](node_id const& n) { return facts_.reached.contains(n); }));
         if (one.is_here && one.waits_for.empty() && !is_wanted(s)) one.waits_for = "ten minutes without a ref";
-        if (!node_.links() && (!is_founded(s) || node_.holds(s.space))) one = {{node_.id()}, 1, true, {}};
+        if (!node_.members.links() && (!is_founded(s) || node_.spaces.holds(s.space)))
+            one = {{node_.file.id()}, 1, true, {}};
     }
     return out;
 }

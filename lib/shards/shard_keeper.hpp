@@ -10,6 +10,7 @@
 // Only that last step protects the data. So nodes may disagree about who is wanted.
 // Threads  Used only on the executor of the node.
 #pragma once
+#include "../node/membership/node_parts.hpp"
 #include "../shard_options.hpp"
 #include "offers.hpp"
 #include "placement.hpp"
@@ -34,7 +35,7 @@ public:
         std::function<void(std::string key, record_change const&)> write; // changes a record
     };
 
-    shard_keeper(node_body& node, std::string name, shard_options o, host h);
+    shard_keeper(node_parts node, std::string name, shard_options o, host h);
 
     /// Takes the next steps. Returns true if some shard waits for something.
     bool look(cluster_facts facts, shard_records records);
@@ -48,7 +49,7 @@ public:
     shard_options const& options() const { return options_; }
     any_io_executor executor_of(std::uint32_t number) const;
     /// Why the sharded space cannot be used at all.
-    error_code const& refusal() const { return refusal_; }
+    error_code refusal() const { return refusal_; }
     sharded_stats stats() const;
 
     // ---- for calls
@@ -90,7 +91,7 @@ private:
         std::string waits_for;
     };
 
-    node_body& node_;
+    node_parts const node_;
     std::string const name_;
     shard_options const options_;
     host const host_;
@@ -101,7 +102,7 @@ private:
     std::vector<candidate> candidates_;
     std::optional<bool> drains_; // empty until the record or the operator has said it
     bool has_looked_ = false;
-    error_code refusal_;
+    owned_error refusal_;
 
     instant now() const;
     bool is_wanted(shard const& s) const;

@@ -1,5 +1,5 @@
 #include "shard_probe.hpp"
-#include "../node/member_names.hpp"
+#include "../members/member_names.hpp"
 #include "../ref.hpp"
 #include "../space/space_body.hpp"
 #include "shard_records.hpp"

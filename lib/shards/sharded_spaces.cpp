@@ -1,22 +1,23 @@
 #include "sharded_spaces.hpp"
 #include "../../net/explain.hpp"
-#include "../call/while_alive.hpp"
-#include "../node/node_links.hpp"
+#include "../space/own_objects.hpp"
 #include <charconv>
 
 namespace dunlin::sharding {
 
-sharded_spaces::sharded_spaces(node_body& node)
-    : node_(node), next_look_(node.seams().clock.make_timer(node.executor())) {
+sharded_spaces::sharded_spaces(node_parts node, offer_list& common_offers)
+    : node_(node), next_look_(node.context.make_timer()) {
     auto const keeper = [this](std::string const& name) {
         auto const it = keepers_.find(name);
         return it == keepers_.end() ? nullptr : it->second.get();
     };
     auto const send = [this](peer_number to, std::string bytes) {
-        node_.send_in_roster(to, word::call{std::move(bytes)});
+        node_.spaces.links->send("dunlin", to, word::call{std::move(bytes)});
     };
-    calls_ = std::make_shared<call_router>(node, call_router::host{keeper, send, [this] { wake(); }});
-    node.shard_offers.emplace_back(own_offers_);
+    calls_ = std::make_shared<call_router>(node, call_router::host{keeper, send, [this] { wake(); }, common_offers});
+    common_offers.emplace_back(own_offers_);
+    node.spaces.shard_executor = [this](std::string const& space) { return executor_of(space); };
+    if (node.context.state.has_ended()) drop();
 }
 
 shard_keeper& sharded_spaces::named(std::string const& name, shard_options const& o) {
@@ -29,7 +30,7 @@ shard_keeper& sharded_spaces::named(std::string const& name, shard_options const
         throw boost::system::system_error(node_errc::bad_option, std::to_string(o.shards()) + " shards with " +
                                                                      std::to_string(o.copies()) +
                                                                      " copies; the limits are 1 to 4,096, and 1 to 9");
-    if (!keepers_.contains(name) && node_.holds(name))
+    if (!keepers_.contains(name) && node_.spaces.holds(name))
         throw boost::system::system_error(node_errc::bad_name,
                                           "sharded space '" + printable(name) + "', which is an ordinary space here");
     auto& keeper = keepers_[name];
@@ -64,8 +65,8 @@ bool sharded_spaces::receive(peer_number from, space_message& content) {
 // ---- life
 
 void sharded_spaces::wake() {
-    if (is_stopping_ || !node_.started() || std::exchange(is_woken_, true)) return;
-    boost::asio::post(node_.executor(), while_alive(weak_from_this(), [this] {
+    if (is_stopping_ || !node_.context.state.has_started() || std::exchange(is_woken_, true)) return;
+    boost::asio::post(node_.context.executor, while_alive(weak_from_this(), [this] {
                           is_woken_ = false;
                           if (is_stopping_) return;
                           if (!roster_) begin();
@@ -74,9 +75,9 @@ void sharded_spaces::wake() {
 }
 
 void sharded_spaces::begin() {
-    roster_ = node_.spaces().at("dunlin");
+    roster_ = node_.spaces.at("dunlin");
     roster_->features().attach(weak_from_this());
-    node_.use_detector("dunlin.shards", true);
+    node_.spaces.use_detector("dunlin.shards", true);
     for (auto const p : roster_->gossip().contact().peers())
         if (auto const n = roster_->machine().node_at(p)) calls_->peer_up(p, *n);
     watch_ = std::make_unique<object_watch>(roster_, nullptr, &roster_->type_of(struct_of<shards_entry>(), true),
@@ -85,14 +86,14 @@ void sharded_spaces::begin() {
 }
 
 /// The node is not ready any more, so it refuses new calls meanwhile.
-void sharded_spaces::stop(std::function<void()> then, std::chrono::milliseconds waited) {
-    constexpr std::chrono::milliseconds pause{5}, patience{1000};
+awaitable<void> sharded_spaces::stop() {
     is_stopping_ = true;
-    calls_->fail_waiting(node_errc::stopped);
-    if (!calls_->is_idle() && waited < patience)
-        return next_look_->expires_after(pause, [=, this] { stop(then, waited + pause); });
-    drop();
-    then();
+    next_look_->cancel();
+    for (auto const deadline = node_.context.now() + std::chrono::seconds(1);;) {
+        calls_->fail_waiting(node_errc::stopped);
+        if (calls_->is_idle() || node_.context.now() >= deadline) co_return drop();
+        co_await node_.context.tasks.sleep(std::chrono::milliseconds(5));
+    }
 }
 
 void sharded_spaces::drop() {
@@ -128,7 +129,8 @@ void sharded_spaces::read_records() {
             is_reading_ = false;
             if (is_stopping_) return;
             // A record that is missing could make this node found a shard again.
-            if (ec) return must_read_ = true, next_look_->expires_after(std::chrono::seconds(1), [this] { look(); });
+            must_read_ = must_read_ || ec;
+            if (ec) return next_look_->expires_after(std::chrono::seconds(1), [this] { look(); });
             records_.clear();
             for (auto const& [key, r] : all) {
                 auto const slash = std::min(key.find('/'), key.size() - 1);
@@ -142,14 +144,10 @@ void sharded_spaces::read_records() {
 
 /// A change that fails is made again by a later look.
 void sharded_spaces::change(std::string key, std::function<void(ref<shards_entry> const&)> const& how) {
-    roster_->open(roster_->type_of(struct_of<shards_entry>(), true), std::move(key),
-                  [space = roster_, how](boost::system::error_code failed, object* o) {
-                      ref<shards_entry> const record(space, o);
-                      try {
-                          if (!failed) how(record);
-                          space->turns().try_seal();
-                      } catch (boost::system::system_error const&) {}
-                  });
+    change_object<shards_entry>(roster_, std::move(key), [space = roster_, how](ref<shards_entry> const& record) {
+        how(record);
+        space->turns().try_seal();
+    });
 }
 
 // ---- the cluster
@@ -160,16 +158,18 @@ void sharded_spaces::look() {
     if (is_reading_) return;
     if (must_read_) return read_records();
     if (watch_->has_answer()) return; // it wakes us
-    auto* const links = node_.links();
-    bool const is_current = !links || (links->cluster().is_known && links->directory().is_current() &&
-                                       (links->is_member(node_.id()) || !node_.has_file()));
+    auto* const links = node_.members.links();
+    bool const is_current = !links || (node_.members.view().is_known && links->lines.directory().is_current() &&
+                                       (node_.members.is_member(node_.file.id()) || !node_.context.has_file()));
     bool is_busy = !is_current;
     if (is_current) {
-        auto const facts = links ? facts_of(links->cluster()) : cluster_facts{{node_.id()}, {}, {node_.id()}, {}};
+        auto const facts =
+            links ? facts_of(node_.members.view()) : cluster_facts{{node_.file.id()}, {}, {node_.file.id()}, {}};
         for (auto const& [name, keeper] : keepers_) is_busy = keeper->look(facts, records_[name]) || is_busy;
         if (links) forget_departed(facts);
         calls_->retry_waiting();
-    } else if (!links->cluster().is_known && links->directory().is_current() && node_.readiness() == readiness::ready) {
+    } else if (!node_.members.view().is_known && links->lines.directory().is_current() &&
+               node_.readiness() == readiness::ready) {
         for (auto const& [name, keeper] : keepers_) keeper->serve_own_copies(records_[name].common);
         calls_->retry_waiting();
     }
@@ -180,7 +180,7 @@ void sharded_spaces::look() {
 cluster_facts sharded_spaces::facts_of(cluster_view const& view) {
     constexpr std::chrono::minutes silence{10};
     cluster_facts facts{view.members, view.others, calls_->reached(), {}};
-    auto const now = node_.seams().clock.steady_now();
+    auto const now = node_.context.now();
     std::erase_if(absent_since_, [&](auto const& one) {
         return facts.reached.contains(one.first) || !view.members.contains(one.first);
     });
@@ -194,7 +194,7 @@ cluster_facts sharded_spaces::facts_of(cluster_view const& view) {
 
 /// If the node is only new, it writes its record again.
 void sharded_spaces::forget_departed(cluster_facts const& facts) {
-    if (*facts.reached.begin() != node_.id()) return;
+    if (*facts.reached.begin() != node_.file.id()) return;
     for (auto const& [name, all] : records_)
         for (auto const& [n, r] : all.of_nodes)
             if (!facts.members.contains(n) && !facts.guests.contains(n) && !facts.reached.contains(n))

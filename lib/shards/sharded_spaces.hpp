@@ -10,7 +10,7 @@ namespace dunlin::sharding {
 
 class sharded_spaces final : public space_observer, public std::enable_shared_from_this<sharded_spaces> {
 public:
-    explicit sharded_spaces(node_body& node);
+    sharded_spaces(node_parts node, offer_list& common_offers);
     virtual ~sharded_spaces() = default;
 
     /// Throws bad_option, or bad_call if the name is in use with other options.
@@ -25,7 +25,7 @@ public:
     /// Called when the node has started, or the cluster may have changed.
     void wake();
     /// Gives open calls a second to end.
-    void stop(std::function<void()> then, std::chrono::milliseconds waited = {});
+    awaitable<void> stop();
     void drop();
 
     void peer_up(peer_number p, node_id const& n) override { calls_->peer_up(p, n); }
@@ -34,7 +34,7 @@ public:
     bool receive(peer_number from, space_message& content) override;
 
 private:
-    node_body& node_;
+    node_parts const node_;
     std::shared_ptr<space_body> roster_; // null until the node has started
     std::map<std::string, std::shared_ptr<shard_keeper>> keepers_;
     std::shared_ptr<call_router> calls_;

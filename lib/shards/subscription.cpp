@@ -29,7 +29,7 @@ std::shared_ptr<subscription> subscription::begin(address in, std::optional<std:
         if (failed) self->fail(failed);
         for (auto k = first; k < end && !self->error_; ++k) self->call(k);
     });
-    node && !node->started() ? node->start(std::move(go)) : go(boost::system::error_code());
+    node && !node->context.state.has_started() ? node->start(std::move(go)) : go(boost::system::error_code());
     return made;
 }
 

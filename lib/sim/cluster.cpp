@@ -67,7 +67,7 @@ std::size_t cluster::twin(std::size_t i, image const& file, bool same_run) {
     if (same_run) {
         m.chance_of = of.name;
         m.runs = of.runs - 1;
-        m.same_run = of.node->body()->writer().run;
+        m.same_run = of.node->body()->file.writer().run;
     }
     return size() - 1;
 }
@@ -161,7 +161,7 @@ std::string cluster::digest(std::size_t i) {
 
 std::map<std::string, std::uint64_t> cluster::vector(std::size_t i, std::string const& space) {
     std::map<std::string, std::uint64_t> all;
-    auto& spaces = node(i).body()->spaces();
+    auto& spaces = node(i).body()->spaces.all();
     auto it = spaces.find(space);
     if (it == spaces.end()) return all;
     auto& known = it->second->known();
@@ -218,7 +218,7 @@ std::string cluster::describe() {
         try {
             out += held(i) ? "held" : digest(i).substr(0, 12); // a node that hold() has paused cannot answer
         } catch (boost::system::system_error const& e) { out += e.what(); }
-        out += std::string(node(i).body()->spaces().at("main")->synced() ? "" : " not synced");
+        out += std::string(node(i).body()->spaces.at("main")->synced() ? "" : " not synced");
         for (auto& a : members_[i]->alarms) out += "\n    " + a;
         out += "\n";
     }

@@ -21,7 +21,7 @@ query_scope scope_named(node_body& node, std::string const& name) {
 template <class Result, class Request>
 awaitable<Result> perform(request const& r, service::operation_of<Result, Request> const& what, Request asked) {
     auto const in = scope_named(r.node(), r.words[1]);
-    if constexpr (requires { asked.arrived; }) asked.arrived = r.node().seams().clock.steady_now();
+    if constexpr (requires { asked.arrived; }) asked.arrived = r.node().context.seams.clock.steady_now();
     return run_on(in.executor(), what(in, std::move(asked)));
 }
 template <class Request>
@@ -30,7 +30,7 @@ awaitable<std::string> perform(request const& r, service::operation_of<std::stri
 }
 
 void refuse_single_shard(request const& r) {
-    if (r.node().is_shard(r.words[1]))
+    if (r.node().spaces.is_shard(r.words[1]))
         throw refusal("this is one shard; name the sharded space, so that each key goes to its own shard");
 }
 

@@ -3,29 +3,16 @@
 #include "../../net/explain.hpp"
 #include "../call/awaited.hpp"
 #include "../decide/decisions_body.hpp"
-#include "../node/decision_report.hpp"
-#include "../node/node_links.hpp"
-#include "../node/node_purge.hpp"
-#include "../node/verify_report.hpp"
 #include "../node/withheld_rights.hpp"
 #include "../shards/sharded_spaces.hpp"
 #include "tool_server.hpp"
+#include "verify_report.hpp"
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 
 namespace dunlin::tooling {
 
 namespace {
-/// Like awaited(), for a callback without an error code.
-template <class Value, class Start> awaitable<Value> result_of(Start start) {
-    return awaited<Value>([start](auto done) { start(std::bind_front(done, boost::system::error_code())); });
-}
-
-std::string text_or_throw(tool_reply reply) {
-    if (reply.failed) throw refusal(reply.text);
-    return std::move(reply.text);
-}
-
 /// True for "begin", false for "report".
 bool asks_to_begin(request const& r) {
     if (r.words[1] != "begin" && r.words[1] != "report") throw refusal(unknown_question);
@@ -48,7 +35,7 @@ std::string_view beginning_of(std::string_view text) {
 
 job_queue queue_of(request const& r) {
     auto& node = r.node();
-    return job_queue({node.spaces().at("main"), node.weak_from_this()}, node.weak_from_this(), r.words[1]);
+    return job_queue({node.spaces.at("main"), node.weak_from_this()}, node.weak_from_this(), r.words[1]);
 }
 
 void require_shards(node_body& node) {
@@ -56,97 +43,61 @@ void require_shards(node_body& node) {
 }
 } // namespace
 
-awaitable<std::string> status(request const& r) {
-    return result_of<std::string>([&node = r.node()](auto done) { node.status_with_digests(done); });
-}
+awaitable<std::string> status(request const& r) { return status_with_digest(r.node()); }
 
 awaitable<std::string> quick_status(request const& r) {
     if (r.words[1] != "quick") throw refusal(unknown_question);
-    co_return r.node().status();
+    co_return status_of(r.node());
 }
 
-awaitable<std::string> schema(request const& r) {
-    return result_of<std::string>([&node = r.node()](auto done) { node.schema(done); });
-}
+awaitable<std::string> schema(request const& r) { return schema_of(r.node()); }
 
 awaitable<std::string> begin_backup(request const& r) {
     auto& server = r.server();
-    auto const is_linked = [&server, tool = r.from] { return server.is_linked(tool); };
-    auto reply = co_await result_of<tool_reply>([&](auto done) { server.backup().begin(is_linked, done); });
-    co_return text_or_throw(std::move(reply));
+    return server.backup().begin([&server] { return server.node().shard_figures(); },
+                                 [&server, tool = r.from] { return server.is_linked(tool); });
 }
 
-awaitable<std::string> read_backup(request const& r) {
-    auto& backup = r.server().backup();
-    auto reply = co_await result_of<tool_reply>([&](auto done) { backup.read(r.words[1], r.words[2], done); });
-    co_return text_or_throw(std::move(reply));
-}
+awaitable<std::string> read_backup(request const& r) { return r.server().backup().read(r.words[1], r.words[2]); }
 
 awaitable<std::string> purge(request const& r) {
-    static constexpr std::chrono::seconds patience{1};
-    bool const begins = asks_to_begin(r);
-    auto& node = r.node();
-    if (node.readiness() == readiness::stopped) throw boost::system::system_error(node_errc::stopped);
-    auto const report = co_await awaited<purge_report>(
-        [&](auto done) { begins ? node.purge().begin(patience, done) : node.purge().await(patience, done); });
+    auto const report = co_await r.node().purge.run(asks_to_begin(r), std::chrono::seconds(1));
     co_return json_text(boost::json::object{{"round", report.round},
                                             {"waits_for", sentences_json(report.waits_for)},
                                             {"remains", sentences_json(report.remains)}});
 }
 
 awaitable<std::string> release(request const& r) {
-    auto& node = r.node();
-    auto const released = co_await awaited<std::int64_t>([&](auto done) { release_withheld(node, done); });
+    auto const released = co_await release_withheld(r.node().parts);
     co_return json_text(boost::json::object{{"released", released}});
 }
 
-awaitable<std::string> repair_status(request const& r) { co_return r.node().repair().status(); }
+awaitable<std::string> repair_status(request const& r) { co_return r.node().repair.status(); }
 
 awaitable<std::string> begin_repair(request const& r) {
-    auto const refused = [](std::string const& why) { return refusal(why + "; nothing was changed"); };
-    auto& node = r.node();
-    auto const& source = r.words[1];
-    node_id id;
-    if (!read_hex(source, id)) throw refused("'" + printable(source) + "' is not the id of a node");
-    if (id == node.id()) throw refused("the source is this node itself: name another node");
-    if (!node.has_file()) throw refused("this node has no data file: restart it, and it begins empty");
-    if (node.repair().is_under_way()) throw refused("a repair of this node is under way already");
-    if (node.readiness() != readiness::ready) throw refused("this node is not ready: see its alarms");
-    auto const links = node.links()->links();
-    auto const link = std::ranges::find_if(links, [&](auto const& l) { return l.node == id && !l.tool; });
-    if (link == links.end()) throw refused("this node is not linked to the source, node " + source);
-    if (!node.links()->is_member(id))
-        throw refused("the source has no data file, so it cannot keep the changes of this node");
-    // The roster has the address at which the source is reached, even if the source listens on all interfaces.
-    std::string address;
-    for (auto const& p : node.links()->roster())
-        if (p.node == id && !p.addresses.empty()) address = p.addresses.front();
-    node.repair().begin(id, address);
-    co_return node.repair().status();
+    auto const why = r.node().repair.begin(r.words[1]);
+    if (!why.empty()) throw refusal(why + "; nothing was changed");
+    return repair_status(r);
 }
 
 awaitable<std::string> verify(request const& r) {
-    auto& node = r.node();
-    if (node.readiness() == readiness::removed) throw boost::system::system_error(node_errc::removed);
-    return result_of<std::string>([&node, begins = asks_to_begin(r)](auto done) { verify_report(node, begins, done); });
+    if (r.node().parts.readiness() == readiness::removed) throw boost::system::system_error(node_errc::removed);
+    return verify_report(r.node(), asks_to_begin(r));
 }
 
 awaitable<std::string> remove_member(request const& r) {
-    auto& links = *r.node().links();
-    auto const outcome = co_await result_of<std::pair<std::string, node_id>>([&](auto done) {
-        links.remove(r.words[1], [done](std::string const& problem, node_id const& n) { done(std::pair(problem, n)); });
-    });
-    if (!outcome.first.empty()) throw refusal(outcome.first);
-    co_return json_text(boost::json::object{{"removed", hex_of(outcome.second)}});
+    auto const removed = co_await r.node().members.remove(r.words[1]);
+    if (!removed.problem.empty()) throw refusal(removed.problem);
+    co_return json_text(boost::json::object{{"removed", hex_of(removed.node)}});
 }
 
 awaitable<std::string> show_decisions(request const& r) {
-    co_return json_text(decisions_json(r.node().decision_figures()));
+    co_return json_text(decisions_json(r.node().decisions.figures()));
 }
 
 awaitable<std::string> force_decisions(request const& r) {
     if (r.words[1] != "force") throw refusal(unknown_question);
-    auto& all = *r.node().decisions();
+    auto& all = *r.node().decisions.body();
     co_await awaited([&](auto done) { all.force(done); });
     co_return co_await show_decisions(r);
 }

@@ -6,33 +6,26 @@
 //   ["backup", id, offset]       answers with the next bytes, at most 512 KiB
 //
 // The snapshot ends with its last bytes, when the tool's link has ended, or when the tool is silent for a minute.
-// Threads  It runs on the executor of the node.
 #pragma once
-#include "../../net/mesh/tool.hpp"
-#include "../node/backup_source.hpp"
+#include "../backup/backup_source.hpp"
 
 namespace dunlin {
 
 class tool_backup {
 public:
-    using reply = std::function<void(tool_reply)>;
-
-    explicit tool_backup(node_body& node) : node_(node) {}
+    explicit tool_backup(node_parts node) : node_(node) {}
     /// `is_linked` says whether the tool is still there.
-    void begin(std::function<bool()> is_linked, reply const& done);
-    void read(std::string const& id, std::string const& offset, reply const& done);
+    awaitable<std::string> begin(shard_lister list_shards, std::function<bool()> is_linked);
+    awaitable<std::string> read(std::string id, std::string offset);
 
 private:
-    node_body& node_;
-    std::shared_ptr<backup_source> source_; // until there is a snapshot
+    node_parts const node_;
     store::snapshot_handle snapshot_;
     std::string id_;
     std::function<bool()> is_linked_;
     std::chrono::nanoseconds heard_{};
-    std::unique_ptr<timer> watch_;
-    std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+    std::unique_ptr<timer> watch_ = node_.context.make_timer();
 
-    tool_reply offer(backup_source::result from);
     void end_if_left();
 };
 

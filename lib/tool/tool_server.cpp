@@ -79,7 +79,8 @@ node_body& request::node() const { return server().node(); }
 } // namespace tooling
 
 tool_server::tool_server(node_body& node, mesh& links)
-    : node_(node), mesh_(links), forget_(node.seams().clock.make_timer(node.executor())), commands_(node.executor()) {
+    : node_(node), mesh_(links), forget_(node.context.seams.clock.make_timer(node.context.executor)),
+      commands_(node.context.executor) {
     mesh_.on_tool([this](tool_question const& q) { on_question(q); });
 }
 

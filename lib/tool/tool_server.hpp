@@ -4,7 +4,9 @@
 //
 // Folder lib/tool/: what a node answers to the program `dunlin`. Read next: the table in tool_server.cpp.
 #pragma once
+#include "../../net/mesh/tool.hpp"
 #include "../../net/system/task_group.hpp"
+#include "../node/node_body.hpp"
 #include "commands.hpp"
 #include "tool_backup.hpp"
 
@@ -28,7 +30,7 @@ private:
 
     node_body& node_;
     mesh& mesh_;
-    tool_backup backup_{node_};
+    tool_backup backup_{node_.parts};
     std::map<link_number, tool_reply> pages_;   // answers that tools fetch page by page
     std::map<link_number, std::string> pieces_; // of questions that tools send piece by piece
     std::unique_ptr<timer> forget_;

@@ -1,6 +1,6 @@
 // Fuzzes the reader of repair orders. It must accept only what write() writes.
 #include "driver.hpp"
-#include <dunlin/lib/node/repair_order.hpp>
+#include <dunlin/lib/node/file/repair_order.hpp>
 
 int fuzz_one(std::uint8_t const* data, std::size_t size) {
     std::string_view bytes(reinterpret_cast<char const*>(data), size);

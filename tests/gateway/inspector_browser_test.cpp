@@ -51,8 +51,8 @@ awaitable<void> place_order(dunlin::node& n, std::string key, std::string note) 
 }
 
 awaitable<void> raise_two_alarms_and_end_one(dunlin::node& n) {
-    auto& alarms = const_cast<dunlin::recent_alarms&>(n.body()->alarms());
-    auto const now = n.body()->seams().clock.wall_now();
+    auto& alarms = const_cast<dunlin::recent_alarms&>(n.body()->context.alarms.recent);
+    auto const now = n.body()->context.seams.clock.wall_now();
     alarms.add({dunlin::severity::error, "file", "<i>lasts", "a"}, now);
     alarms.add({dunlin::severity::error, "link", "<i>is over", "b"}, now);
     alarms.end("link", "b", now);
@@ -92,7 +92,7 @@ awaitable<void> write_many(dunlin::node& n, int count) {
 
 /// Adds `count` members to the roster, as if these nodes had joined and then gone offline.
 awaitable<void> know_many(dunlin::node& n, int count) {
-    auto& roster = *n.body()->spaces().at("dunlin");
+    auto& roster = *n.body()->spaces.at("dunlin");
     auto& type = roster.type_of(dunlin::struct_of<dunlin::roster_entry>(), true);
     for (int k = 0; k < count; ++k) {
         dunlin::node_id id{};

@@ -113,7 +113,7 @@ TEST(inspector, shows_links_with_their_lag_and_alarms) {
     c.partition({0}, {1});
     c.advance(std::chrono::minutes(1));
     write(c, 0, "two", 1);
-    c.node(0).body()->alarm({"<b>something</b> happened"});
+    c.node(0).body()->context.alarm({"<b>something</b> happened"});
     c.advance(std::chrono::seconds(10));
     auto after = figures(c.node(0));
     EXPECT_EQ(after.at("peers").at(0).at("linked"), false);

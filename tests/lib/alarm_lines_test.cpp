@@ -3,7 +3,7 @@
 #include <boost/system/system_error.hpp>
 #include <dunlin/lib/error.hpp>
 #include <dunlin/lib/figures/alarm_lines.hpp>
-#include <dunlin/lib/node/environment.hpp>
+#include <dunlin/lib/node/context/environment.hpp>
 #include <dunlin/lib/options.hpp>
 #include <dunlin/net/error.hpp>
 #include <dunlin/net/explain.hpp>

@@ -1,5 +1,5 @@
 // Which rows each space receives from a file that several spaces share.
-#include <dunlin/lib/node/file_content.hpp>
+#include <dunlin/lib/node/file/file_content.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin {

@@ -38,7 +38,7 @@ started start(options const& o) {
     asio::io_context io;
     started r;
     dunlin::node node{io.get_executor(), o};
-    node.body()->write_lines([&](std::string const& line) { r.lines.push_back(line); });
+    node.body()->context.alarms.write_line = [&](std::string const& line) { r.lines.push_back(line); };
     node.start([&](boost::system::error_code ec) { r.error = ec; });
     io.run();
     return r;
@@ -248,7 +248,7 @@ TEST(messages, of_start_go_to_the_caller_alone_if_there_is_a_handler) {
     words heard, lines;
     boost::system::error_code error;
     dunlin::node node{io.get_executor(), options().listen("foo")};
-    node.body()->write_lines([&](std::string const& line) { lines.push_back(line); });
+    node.body()->context.alarms.write_line = [&](std::string const& line) { lines.push_back(line); };
     node.on_alarm([&](std::string const& text) { heard.push_back(text); });
     node.start([&](boost::system::error_code ec) { error = ec; });
     io.run();
@@ -263,12 +263,12 @@ std::pair<words, words> lines_of_two(std::string const& key_a, std::string const
     asio::io_context io;
     words a_wrote, b_wrote;
     dunlin::node a{io.get_executor(), options().listen("127.0.0.1:0").key_file(key_a)};
-    a.body()->write_lines([&](std::string const& line) { a_wrote.push_back(line); });
+    a.body()->context.alarms.write_line = [&](std::string const& line) { a_wrote.push_back(line); };
     bool ready = false;
     a.start([&](boost::system::error_code) { ready = true; });
     while (!ready) io.run_one();
     dunlin::node b{io.get_executor(), options().join(a.address()).key_file(key_b)};
-    b.body()->write_lines([&](std::string const& line) { b_wrote.push_back(line); });
+    b.body()->context.alarms.write_line = [&](std::string const& line) { b_wrote.push_back(line); };
     b.start([](boost::system::error_code) {});
     while (a_wrote.empty() || b_wrote.empty()) io.run_one();
     expect_words(b_wrote[0], {"link " + a.address() + " (from options.join)", "key file"});

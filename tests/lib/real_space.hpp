@@ -12,7 +12,7 @@
 #pragma once
 #include <dunlin/crdt/object.hpp>
 #include <dunlin/lib/entries/log_row.hpp>
-#include <dunlin/lib/node/file_content.hpp>
+#include <dunlin/lib/node/file/file_content.hpp>
 #include <dunlin/lib/sim/disk.hpp>
 #include <dunlin/lib/sim/node_clock.hpp>
 #include <dunlin/lib/space/space_body.hpp>

@@ -287,7 +287,7 @@ private:
     // ---- checks
     std::map<std::string, std::uint64_t> vector(host& h) {
         std::map<std::string, std::uint64_t> all;
-        auto& spaces = h.node->body()->spaces();
+        auto& spaces = h.node->body()->spaces.all();
         if (auto it = spaces.find("main"); it != spaces.end()) {
             auto& known = it->second->known();
             for (std::uint32_t s = 0; s < known.size(); ++s)

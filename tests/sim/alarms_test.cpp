@@ -10,7 +10,7 @@ using words = std::vector<std::string>;
 
 void write_lines(dunlin::node& n, words& to) {
     n.on_alarm(nullptr);
-    n.body()->write_lines([&to](std::string const& line) { to.push_back(line); });
+    n.body()->context.alarms.write_line = [&to](std::string const& line) { to.push_back(line); };
 }
 
 void expect_one_line(words const& lines, words const& parts) {
@@ -59,14 +59,14 @@ TEST(alarms, of_another_key_make_the_dialling_node_unready) {
     cluster c(1, seed(1));
     guest g(c, true);
     c.advance(1min);
-    EXPECT_EQ(g.node->body()->readiness(), dunlin::readiness::wrong_key);
-    EXPECT_EQ(c.node(0).body()->readiness(), dunlin::readiness::ready);
+    EXPECT_EQ(g.node->body()->parts.readiness(), dunlin::readiness::wrong_key);
+    EXPECT_EQ(c.node(0).body()->parts.readiness(), dunlin::readiness::ready);
 }
 
 TEST(alarms, of_a_peer_that_was_away_end_when_it_returns) {
     cluster c(2, seed(1));
     auto const lasting = [&] {
-        return std::ranges::count_if(c.node(1).body()->alarms(), [](auto const& a) { return !a.ended; });
+        return std::ranges::count_if(c.node(1).body()->context.alarms.recent, [](auto const& a) { return !a.ended; });
     };
     c.advance(2s);
     c.kill(0);
@@ -141,7 +141,7 @@ TEST(alarms, all_go_to_the_handler_that_is_set) {
     cluster c(2, seed(4));
     c.advance(10s);
     words lines;
-    c.node(0).body()->write_lines([&](std::string const& line) { lines.push_back(line); });
+    c.node(0).body()->context.alarms.write_line = [&](std::string const& line) { lines.push_back(line); };
     c.kill(1);
     c.advance(5min);
     EXPECT_EQ(c.alarms(0).size(), 1u) << c.describe();

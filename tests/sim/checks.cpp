@@ -23,7 +23,7 @@ history::history(std::uint64_t s, scenario const* only, std::size_t nodes)
     if (what.closings) c.close_runs(what.closes_runs, what.closes_every);
     c.set_thresholds(what.thresholds);
     c.before_start([this](std::size_t i, dunlin::node& n) {
-        auto& space = *n.body()->spaces().at("main");
+        auto& space = *n.body()->spaces.at("main");
         entry_notes_[i] = std::make_shared<dunlin::entry_observer>([this, &space](bool remote) {
             if (!remote) read.note_last_entry(space);
         });
@@ -82,7 +82,7 @@ bool history::is_safe(std::size_t i) const { return i < what.nodes && (!what.has
 /// Begins to read the objects of node i, to compare them with earlier readings.
 void history::read_objects(std::size_t i) {
     if (!c.running(i) || c.held(i)) return;
-    auto& space = *c.node(i).body()->spaces().at("main");
+    auto& space = *c.node(i).body()->spaces.at("main");
     space.lister().list(nullptr, -1, 100'000,
                         [this, i, &space](auto ec, auto const& page, std::int64_t last, bool end) {
                             if (ec || (i < lives_.size() && is_shut_out(i))) return;
@@ -98,7 +98,7 @@ void history::compare() {
     std::map<std::map<std::string, std::uint64_t>, std::vector<std::size_t>> same;
     for (std::size_t i = 0; i < c.size(); ++i) {
         if (!c.running(i)) continue;
-        for (auto& [name, space] : c.node(i).body()->spaces()) space->check_invariants();
+        for (auto& [name, space] : c.node(i).body()->spaces.all()) space->check_invariants();
         if (lives_[i].record) promised.look(name_of(i), *lives_[i].record, c.node(i));
         if (says(i, "release that is too old")) fail(name_of(i) + " takes a peer for an old release");
         if (says(i, "but differ in")) fail(name_of(i) + " reports a difference");
@@ -120,7 +120,7 @@ void history::compare() {
 /// The digest of node i. Empty if it is not available now, for example because of a failing disk or a damaged row.
 std::string history::digest_soon(std::size_t i) {
     auto answer = std::make_shared<std::optional<std::string>>();
-    dunlin::digest_objects(c.node(i).body()->spaces().at("main"),
+    dunlin::digest_objects(c.node(i).body()->spaces.at("main"),
                            [this, answer](boost::system::error_code ec, std::string digest) {
                                if (ec) tolerate(ec);
                                *answer = std::move(digest);
@@ -135,7 +135,7 @@ std::string history::difference(std::size_t a, std::size_t b) {
     auto all = [this](std::size_t i) {
         auto found = std::make_shared<shown>();
         auto done = std::make_shared<bool>(false);
-        c.node(i).body()->spaces().at("main")->lister().list(
+        c.node(i).body()->spaces.at("main")->lister().list(
             nullptr, -1, 100'000, [found, done](auto ec, auto const& objects, auto, bool) {
                 for (auto& o : objects)
                     if (o->live()) (*found)[o->type->name + " " + o->key] = dunlin::object_json(*o);
@@ -160,7 +160,7 @@ void history::check_bounds(std::size_t i) {
         if (is > most)
             fail(name_of(i) + " has " + std::to_string(is) + " bytes of " + of + ", at most " + std::to_string(most));
     };
-    for (auto& [name, s] : c.node(i).body()->spaces()) {
+    for (auto& [name, s] : c.node(i).body()->spaces.all()) {
         // The margins are needed because open objects, such as `books`, and unsaved objects cannot leave memory.
         over("objects", s->objects().cache().bytes(), what.memory + (1 << 20));
         over("waiting deltas", s->objects().cold().received.bytes(), what.memory / 4 + (8 << 20));
@@ -228,7 +228,7 @@ void history::check_told() {
 /// Puts the ephemeral values of node i into `known`, and checks that its objects in memory show them. True if the node
 /// may have dropped some values.
 bool history::collect_told(std::size_t i, std::map<std::string, std::string>& known) {
-    auto& space = *c.node(i).body()->spaces().at("main");
+    auto& space = *c.node(i).body()->spaces.at("main");
     space.features().ephemerals.table().each(
         [&](dunlin::ephemeral_table::place const& at, dunlin::ephemeral_table::value const& v) {
             if (v.held)

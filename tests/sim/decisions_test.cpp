@@ -90,7 +90,7 @@ TEST(claims, leave_no_object_when_they_are_released) {
     voting_cluster c(3, seed(4));
     auto const objects = [&] {
         c.advance(1s);
-        auto const& space = c.node(1).body()->spaces().at("dunlin.decisions");
+        auto const& space = c.node(1).body()->spaces.at("dunlin.decisions");
         std::ptrdiff_t count = -1;
         space->lister().list(nullptr, -1, 1000, [&](auto, auto const& page, auto, auto) {
             count = std::ranges::count_if(page, [](auto const& o) { return o->live(); });

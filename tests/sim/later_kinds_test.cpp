@@ -3,7 +3,7 @@
 #include "cluster_fixture.hpp"
 #include <boost/json/object.hpp>
 #include <boost/json/parse.hpp>
-#include <dunlin/lib/node/node_body.hpp>
+#include <dunlin/lib/node/node_status.hpp>
 
 using namespace clusters;
 
@@ -53,8 +53,7 @@ std::string read(cluster& c, std::size_t i, std::string key) {
     });
 }
 boost::json::object schema(cluster& c, std::size_t i) {
-    std::string answer;
-    c.node(i).body()->schema([&](std::string text) { answer = std::move(text); });
+    auto const answer = c.run(i, [](dunlin::node& n) { return dunlin::schema_of(*n.body()); });
     c.advance(1s);
     return boost::json::parse(answer).as_object().at("main").as_object();
 }

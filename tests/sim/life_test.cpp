@@ -191,7 +191,7 @@ TEST(life, of_a_space_begins_when_its_file_is_open_and_not_while_that_is_read) {
     l.world.run_until_idle();
     while (l.hand->due.empty()) l.hand->work(); // the store reads the file, as its own thread would
     auto main = l.node->space("main").body();
-    EXPECT_EQ(l.node->body()->spaces().size(), 1u) << "nobody but the node's executor makes spaces";
+    EXPECT_EQ(l.node->body()->spaces.all().size(), 1u) << "nobody but the node's executor makes spaces";
     EXPECT_EQ(main->known().size(), 0u) << "nor tells them anything";
     EXPECT_FALSE(main->find_type("visitor"));
     // These requests arrive before the node has finished starting.

@@ -75,7 +75,7 @@ public:
 
     /// Checks the current heads of all spaces of a node.
     void look(std::string const& who, run_record& run, dunlin::node& n) {
-        for (auto& [name, space] : n.body()->spaces()) look_at(who + " " + name, run, name, *space);
+        for (auto& [name, space] : n.body()->spaces.all()) look_at(who + " " + name, run, name, *space);
     }
 
     /// Checks the `books` object at the end, when no more changes can arrive.

@@ -61,7 +61,7 @@ TEST(rare_histories, a_node_that_has_missed_the_withdrawal_of_a_closing_takes_a_
     ASSERT_SETTLES(c);
     c.advance(5s);
     // A twin makes the writer's run seem to have ended, but does not answer the proposal to close it.
-    auto run = c.node(writer).body()->writer();
+    auto run = c.node(writer).body()->file.writer();
     auto twin = c.twin(writer, c.disk(writer).contents());
     c.partition({writer}, {});
     c.add(writer);
@@ -151,7 +151,7 @@ TEST(rare_histories, a_closing_that_a_dead_twin_has_proposed_does_not_cut_the_or
     c.add(caller);
     ASSERT_SETTLES(c);
     c.advance(5s);
-    auto run = c.node(caller).body()->writer();
+    auto run = c.node(caller).body()->file.writer();
     auto twin = c.twin(caller, c.disk(caller).contents());
     c.partition({caller}, {});
     c.add(caller);

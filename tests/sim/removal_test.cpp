@@ -110,7 +110,7 @@ TEST(removal, leaves_only_the_record_of_a_node) {
     EXPECT_EQ(remove(c, 0, gone), error_code());
     c.advance(5s);
     std::string of_the_node;
-    auto& space = *c.node(1).body()->spaces().at("dunlin");
+    auto& space = *c.node(1).body()->spaces.at("dunlin");
     for (auto& [name, type] : space.types().registry)
         if (name != "dunlin.removed")
             dunlin::list_keys(space, *type, -1, 1000, [&](auto, auto keys, auto, bool) {
@@ -247,7 +247,7 @@ TEST(removal, wins_over_who_adds_the_node_again) {
     c.crash(2);
     c.advance(2min);
     ASSERT_EQ(remove(c, 0, away), error_code());
-    auto space = c.node(1).body()->spaces().at("dunlin");
+    auto space = c.node(1).body()->spaces.at("dunlin");
     space->open(space->type_of(dunlin::struct_of<dunlin::roster_entry>(), true), away, [&](auto, dunlin::object* o) {
         auto& e = *static_cast<dunlin::roster_entry*>(o->value());
         e.name = "n2", e.member = true;

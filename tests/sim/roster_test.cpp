@@ -10,7 +10,7 @@ TEST(roster, of_thousands_of_nodes_leaves_none_without_data) {
     constexpr std::size_t nodes = 8;
     cluster c(nodes, seed(815), {}, false);
     c.restart(0);
-    auto roster = c.node(0).body()->spaces().at("dunlin");
+    auto roster = c.node(0).body()->spaces.at("dunlin");
     auto& type = roster->type_of(dunlin::struct_of<dunlin::roster_entry>(), true);
     for (int k = 0; k < 3000; ++k) {
         auto key = dunlin::to_hex("node " + std::to_string(10'000 + k) + " gone");

@@ -3,7 +3,7 @@
 #include <boost/json/object.hpp>
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
-#include <dunlin/lib/node/node_body.hpp>
+#include <dunlin/lib/node/node_status.hpp>
 
 namespace {
 namespace old_build {
@@ -95,8 +95,7 @@ std::vector<std::string> told(cluster& c, std::size_t i) {
 }
 /// The schema of node i, as tools receive it.
 boost::json::object schema(cluster& c, std::size_t i) {
-    std::string answer;
-    c.node(i).body()->schema([&](std::string text) { answer = std::move(text); });
+    auto const answer = c.run(i, [](dunlin::node& n) { return dunlin::schema_of(*n.body()); });
     c.advance(1s);
     return boost::json::parse(answer).as_object();
 }

@@ -196,7 +196,7 @@ void history::check_till() {
     c.advance(4 * what.closes_every + seconds(10));
     // A crash right after a run's first use of a pocket makes the node withhold it. An operator then releases it.
     for (std::size_t i = 0; i < what.nodes; ++i)
-        if (c.node(i).body()->spaces().at("main")->features().pockets.withheld().rights)
+        if (c.node(i).body()->spaces.at("main")->features().pockets.withheld().rights)
             c.run(i, [](dunlin::node& n) -> awaitable<void> { co_await n.release_rights(); });
     c.run(0, [this](dunlin::node& n) -> awaitable<void> {
         ref<coin_box> t = co_await n.open<coin_box>("till");

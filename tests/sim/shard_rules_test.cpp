@@ -3,7 +3,7 @@
 #include "match_fixture.hpp"
 #include "shard_fixture.hpp"
 #include <boost/asio/co_spawn.hpp>
-#include <dunlin/lib/node/node_links.hpp>
+#include <dunlin/lib/node/node_body.hpp>
 #include <dunlin/lib/shards/sharded_spaces.hpp>
 
 namespace sharded_players {
@@ -43,7 +43,7 @@ struct one_shard : fleet {
     std::set<std::string> marked(std::size_t i) {
         using dunlin::sharding::whole_copies;
         std::set<std::string> all;
-        auto const shard = node(i).body()->spaces().at(the_shard);
+        auto const shard = node(i).body()->spaces.at(the_shard);
         run(i, [&](dunlin::node&) -> awaitable<void> {
             auto& type = shard->type_of(dunlin::struct_of<whole_copies>(), true);
             shard->open(type, "copies", [&](error_code, dunlin::object* o) {
@@ -153,7 +153,7 @@ TEST(shard_taking, does_not_end_with_a_part_that_has_the_mark_of_a_former_stay) 
 /// The node takes calls, and loses power in the same moment. It must take calls again without the other holder.
 void expect_whole_on_disk(one_shard& c, std::size_t taker, std::size_t holder) {
     ASSERT_TRUE(c.reaches([&] { return c.serves(taker); }));
-    auto& shard = *c.node(taker).body()->spaces().at(the_shard);
+    auto& shard = *c.node(taker).body()->spaces.at(the_shard);
     for (std::uint32_t s = 0; s < shard.known().size(); ++s) EXPECT_EQ(shard.durable()[s], shard.known()[s].number);
     c.crash(holder);
     c.crash(taker);
@@ -206,7 +206,7 @@ TEST(shard_taking, is_not_repeated_when_the_only_holder_has_got_a_new_stay) {
     one_shard c(2, seed(6), 1);
     auto const holder = c.ranked[0];
     c.run(holder, [](dunlin::node& n) -> awaitable<void> {
-        n.body()->links()->directory().hold(the_shard, true);
+        n.body()->members.links()->lines.directory().hold(the_shard, true);
         co_return;
     });
     c.advance(3s);
@@ -297,7 +297,7 @@ TEST(shard_leaving, is_not_confirmed_by_a_node_that_is_still_taking) {
     c.node(taker).body()->sharded_spaces().keepers().at("players")->stop(); // so it gets all entries, but no mark
     ASSERT_TRUE(c.reaches([&] { return c.entries_at(taker) == c.entries_at(holder); }));
     // The keeper would begin this drop if it had an old record of the taker.
-    auto const shard = c.node(holder).body()->spaces().at(the_shard);
+    auto const shard = c.node(holder).body()->spaces.at(the_shard);
     matches::begin_drop(c, holder, the_shard);
     c.advance(3s);
     EXPECT_FALSE(shard->stopped());
@@ -308,7 +308,7 @@ TEST(shard_leaving, a_copy_is_a_shard_from_the_moment_of_its_opening) {
     one_shard c(2, seed(1), 2);
     c.crash(0);
     c.restart(0);
-    auto const& spaces = c.node(0).body()->spaces();
+    auto const& spaces = c.node(0).body()->spaces.all();
     ASSERT_TRUE(c.reaches([&] { return spaces.contains(the_shard); }));
     EXPECT_TRUE(spaces.at(the_shard)->context().setup.is_shard);
 }

@@ -250,7 +250,7 @@ TEST(shard_pushes, are_confirmed_within_two_seconds_though_nobody_waits) {
     two_holders c;
     c.write(100, 1ms);
     c.advance(2200ms);
-    auto const& shards = c.node(0).body()->spaces();
+    auto const& shards = c.node(0).body()->spaces.all();
     for (std::uint32_t k = 0; k < 64; ++k) {
         auto& shard = *shards.at("players#" + std::to_string(k));
         auto const& own = shard.context().writer();

@@ -68,7 +68,7 @@ TEST(stalls, a_peer_that_does_not_answer_closed_is_called_too_old_only_if_it_is)
 TEST(stalls, a_peer_is_told_again_how_many_closings_there_are) {
     closing_cluster c(2, seed(3308));
     ASSERT_TRUE(c.close_by(1));
-    dunlin::replication machine(c.main(0), c.node(0).body()->writer());
+    dunlin::replication machine(c.main(0), c.node(0).body()->file.writer());
     dunlin::actions dropped, out;
     dunlin::sim::generator chance(1, "ticks", 1);
     machine.peer_up(1, {9}, false, 1s, dropped);
@@ -170,11 +170,11 @@ TEST(stalls, closings_go_on_after_a_restore_that_follows_quick_restarts) {
         c.restart(restored);
         c.end_runs(restored, 12, 50ms);
         ASSERT_SETTLES(c);
-        auto ahead = c.node(restored).body()->writer().run;
+        auto ahead = c.node(restored).body()->file.writer().run;
         c.stop(restored);
         c.disk(restored).load(backup);
         c.restart(restored);
-        ASSERT_LT(c.node(restored).body()->writer().run, ahead - 1);
+        ASSERT_LT(c.node(restored).body()->file.writer().run, ahead - 1);
         if (writes) c.add(restored);
         c.restart(third);
         for (int k = 0; k < 3; ++k) ASSERT_TRUE(c.close_by(other)) << c.describe();
@@ -182,7 +182,7 @@ TEST(stalls, closings_go_on_after_a_restore_that_follows_quick_restarts) {
         c.add(restored);
         c.stop(restored);
         c.restart(restored);
-        EXPECT_GT(c.node(restored).body()->writer().run, ahead);
+        EXPECT_GT(c.node(restored).body()->file.writer().run, ahead);
         c.add(restored);
         ASSERT_TRUE(c.close_by(other)) << c.describe();
         c.advance(2min);

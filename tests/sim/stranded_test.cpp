@@ -2,7 +2,7 @@
 #include "damage.hpp"
 #include "rights_fixture.hpp"
 #include <boost/json/parse.hpp>
-#include <dunlin/lib/node/file_content.hpp>
+#include <dunlin/lib/node/file/file_content.hpp>
 
 namespace stranded_tests {
 

@@ -1,0 +1,97 @@
+#include "node_decisions.hpp"
+#include "../../net/explain.hpp"
+#include "../space/own_objects.hpp"
+#include "decisions_body.hpp"
+
+namespace dunlin {
+
+std::shared_ptr<deciding::decisions_body> const& node_decisions::body() {
+    thread_check::scope const inside(*node_.context.threads);
+    if (decisions_) return decisions_;
+    auto on_start = node_.context.guarded([this](boost::system::error_code failed) {
+        if (failed) decisions_->refuse_waiting(failed);
+    });
+    auto start_node = node_.context.guarded([this, on_start] {
+        if (!node_.context.state.has_started()) start_node_(on_start);
+    });
+    decisions_ =
+        std::make_shared<deciding::decisions_body>(node_.spaces.open("main", node_.context.executor), start_node);
+    if (node_.context.state.has_ended()) decisions_->refuse(node_errc::stopped);
+    // The program may be inside an atomic, where no space can be opened.
+    boost::asio::post(node_.context.executor, node_.context.guarded([this] { wake(); }));
+    return decisions_;
+}
+
+void node_decisions::wake() {
+    if (!node_.context.state.is(node_stage::running)) return;
+    auto* const links = node_.members.links();
+    // Every member with a file takes part once any node has begun, because it may have to vote.
+    if (links && node_.context.has_file() &&
+        (node_.context.settings.voters() || !links->lines.directory().holders(deciding::space_name).empty()))
+        body();
+    if (!decisions_) return;
+    if (!links) return decide_alone();
+    deciding::cluster_facts facts;
+    auto const& view = node_.members.view();
+    auto& e = facts.electorate;
+    if (node_.context.settings.voters()) e.voters = node_.context.settings.voters();
+    e.members = view.members;
+    e.disks = view.disks;
+    for (auto const& n : view.members)
+        if (!view.older_nodes.contains(n) && !view.without_address.contains(n)) e.candidates.insert(n);
+    facts.older = view.older_nodes;
+    facts.awaits_member = !node_.file.is_alone() && view.members.size() == view.members.count(node_.file.id());
+    e.is_known = view.is_known && view.members.contains(node_.file.id()) && !facts.awaits_member;
+    for (auto const& p : links->roster.nodes()) facts.names[p.node] = node_.members.name_of(p.node);
+    decisions_->cluster_is(std::move(facts));
+    begin();
+}
+
+/// Operators open the old file of a member in this way. That must not send its e-mails again.
+void node_decisions::decide_alone() {
+    if (!node_.members.view().is_known || decisions_->has_begun()) return;
+    auto counted = [this](boost::system::error_code failed, std::map<std::string, bool> const& removed) {
+        if (node_.context.state.has_ended() || decisions_->has_begun()) return;
+        if (failed) return decisions_->refuse(failed);
+        if (!removed.empty() || !node_.members.view().absent.empty())
+            return decisions_->refuse(reworded(
+                node_errc::no_majority, "the data file belongs to a cluster, and this node neither listens nor "
+                                        "joins, so it must not decide alone; set DUNLIN_LISTEN and DUNLIN_JOIN"));
+        decisions_->cluster_is({{true, {node_.file.id()}, {node_.file.id()}, 1}, {}, {}, false});
+        begin();
+    };
+    read_all<removed_entry>(
+        node_.spaces.at("dunlin"), [](removed_entry const&) { return true; }, node_.context.guarded(counted));
+}
+
+void node_decisions::begin() {
+    if (decisions_->has_begun()) return;
+    try {
+        auto const space = node_.spaces.open(deciding::space_name, node_.context.executor);
+        space->stopped() ? decisions_->refuse(node_errc::stopped) : decisions_->begin(space);
+    } catch (boost::system::system_error const& e) { decisions_->refuse(e.code()); }
+}
+
+awaitable<void> node_decisions::stop() {
+    if (decisions_) co_await node_.context.tasks.call(&deciding::decisions_body::stop, decisions_.get());
+}
+
+void node_decisions::drop() {
+    if (decisions_) decisions_->drop();
+}
+
+std::optional<decision_stats> node_decisions::figures() const {
+    if (!decisions_) return std::nullopt;
+    auto figures = decisions_->stats();
+    // Another space may have found the file outdated. The restart then begins empty, so nobody may rely on this disk.
+    figures.is_ready = figures.is_ready && node_.readiness() != readiness::needs_restart;
+    return figures;
+}
+
+std::uint64_t node_decisions::next_job_stamp() {
+    constexpr int counter_bits = 16;
+    return last_job_stamp_ = std::max(last_job_stamp_ + 1, std::uint64_t(node_.context.seams.clock.wall_now().count())
+                                                               << counter_bits);
+}
+
+} // namespace dunlin

@@ -1,0 +1,38 @@
+// Node decisions: begins the decisions of a node when they are first needed, and tells them who may vote.
+#pragma once
+#include "../node/membership/node_parts.hpp"
+
+namespace dunlin {
+
+namespace deciding {
+class decisions_body;
+}
+
+class node_decisions {
+public:
+    /// The first request starts the node, with `start_node`.
+    node_decisions(node_parts node, std::function<void(done_handler)> start_node)
+        : node_(node), start_node_(std::move(start_node)) {}
+
+    /// Made by the first call.
+    std::shared_ptr<deciding::decisions_body> const& body();
+    /// Called when the node has started, or the members may have changed.
+    void wake();
+    std::optional<decision_stats> figures() const;
+    /// Grows with each call, and follows the wall clock.
+    std::uint64_t next_job_stamp();
+    /// Lets running jobs end, and releases what the node owns. That takes at most three seconds.
+    awaitable<void> stop();
+    void drop();
+
+private:
+    node_parts const node_;
+    std::function<void(done_handler)> const start_node_;
+    std::shared_ptr<deciding::decisions_body> decisions_;
+    std::uint64_t last_job_stamp_ = 0;
+
+    void decide_alone();
+    void begin();
+};
+
+} // namespace dunlin

@@ -1,0 +1,37 @@
+#include "settings_check.hpp"
+#include "../../../net/system/address.hpp"
+#include "../../error.hpp"
+#include <filesystem>
+
+namespace dunlin {
+
+void check_settings(options const& o) {
+    auto check = [](char const* option, std::string const& address) {
+        about_setting(setting_text(option, address), address, [&] { (void)parse_address(address); });
+    };
+    auto& listen = o.listen();
+    if (!listen.empty()) check("listen", listen);
+    if (!listen.empty() && !o.announce().empty()) check("announce", o.announce());
+    for (auto& a : o.join()) check("join", a);
+    auto silence = o.remove_after();
+    if (silence != std::chrono::seconds(0) && silence < std::chrono::minutes(1))
+        refuse_start(node_errc::bad_option,
+                     setting_text("remove_after", std::to_string(silence.count())) + " is less than 60 seconds");
+    using namespace std::chrono_literals;
+    if (auto delay = o.save_delay(); delay < 0s || delay > 10s)
+        refuse_start(node_errc::bad_option, setting_text("save_delay", std::to_string(delay.count())) +
+                                                " is not between 0 and 10,000 milliseconds");
+    if (auto timeout = o.presence_timeout(); timeout < 5s || timeout > 90s)
+        refuse_start(node_errc::bad_option, setting_text("presence_timeout", std::to_string(timeout.count())) +
+                                                " is not between 5 and 90 seconds");
+    if (o.voters() > 9)
+        refuse_start(node_errc::bad_option, setting_text("voters", std::to_string(o.voters())) + " is more than 9");
+}
+
+std::string absolute_path(std::string const& path) {
+    std::error_code failed;
+    auto const whole = std::filesystem::absolute(path, failed);
+    return failed ? path : whole.string();
+}
+
+} // namespace dunlin

@@ -1,0 +1,319 @@
+#include "data_file.hpp"
+#include "../../backup/backup_file.hpp"
+#include "../../store/store_aside.hpp"
+#include "../context/settings_check.hpp"
+#include <filesystem>
+
+namespace dunlin {
+
+namespace {
+constexpr char order_note[] = "repair";
+
+/// Returns the number for a new run; `run` is the latest number in the file. Runs are closed in the order of their
+/// numbers (closing.hpp), so a new run needs the greatest number so far. But a file that is new, or an old copy, lacks
+/// the latest numbers. So the result is normally the current time in seconds.
+std::uint32_t number_after(std::uint32_t run, std::chrono::milliseconds wall_now) {
+    auto seconds = wall_now.count() / 1000;
+    // If the clock shows `most` seconds or more, it is ignored, so that greater numbers are left for later runs.
+    constexpr std::int64_t most = 0xFFFF'0000;
+    return seconds > run && seconds < most ? std::uint32_t(seconds) : run + 1;
+}
+
+} // namespace
+
+data_file::data_file(node_context& node)
+    : node_(node), path_(is_simulated() ? node.settings.data() : absolute_path(node.settings.data())) {
+    if (!node.has_file()) {
+        writer_ = {id(), 1, std::uint32_t(node.seams.chance.next())};
+        return;
+    }
+    auto const queue_bytes = std::clamp<std::size_t>(node.settings.memory() / 8, 1u << 20, 64u << 20);
+    store_ = std::make_shared<dunlin::store>(node.executor, node.seams.clock, node.make_runner(), queue_bytes);
+}
+
+void data_file::enter(stage next) {
+    bool const is_retry =
+        (stage_ == stage::failed && next == stage::open) || (stage_ == stage::reopening && next == stage::failed);
+    require(next > stage_ || is_retry, "a data file cannot go from its stage to this one");
+    stage_ = next;
+}
+
+std::string data_file::name() const { return setting_text("data", node_.settings.data()); }
+
+/// Adds the name of the data file to an error. Also adds the reason, if one can be found: SQLite often reports only
+/// that something failed.
+boost::system::error_code data_file::about(boost::system::error_code ec) const {
+    bool in_files = !is_simulated();
+    if (in_files && ec == store_errc::not_a_database && is_backup(path_))
+        return reworded(ec, name() + " is a backup; make a data file of it with `dunlin restore`");
+    bool may_be_seen = in_files && (ec == store_errc::unwritable || ec == store_errc::reopen_needed);
+    auto problem = may_be_seen ? path_problem(node_.settings.data(), file_use::write) : std::string();
+    return explained(problem.empty() ? ec : make_error_code(store_errc::unwritable), name() + problem);
+}
+
+store_options data_file::file_options() const {
+    store_options o;
+    o.path = path_;
+    o.vfs = node_.outside ? node_.outside->vfs : "";
+    if (node_.outside) o.thresholds = node_.outside->thresholds;
+    o.log_budget_bytes = node_.settings.log_budget();
+    o.commit_delay = node_.settings.save_delay();
+    // Keep the cache small: it is not counted in options.memory, and the kernel caches the same pages.
+    o.cache_bytes = std::min(node_.settings.memory() / 4,
+                             std::clamp<std::size_t>(node_.settings.memory() / 16, 16 << 20, 64 << 20));
+    // Replace a damaged file with an empty one only if the node expects peers that can refill it.
+    o.moves_damaged = !is_alone();
+    return o;
+}
+
+// ---- writing
+
+void data_file::when_written(std::function<void(boost::system::error_code)> then) {
+    if (!store_) return then({});
+    store_->write(checkpoint_write{0},
+                  node_.guarded([then = std::move(then)](write_result const& r) { then(r.error); }));
+}
+
+void data_file::write_number(std::uint32_t key, std::uint64_t number) {
+    encoder bytes;
+    bytes.u(number);
+    store_->write(meta_write{key, bytes.take()});
+}
+
+/// Makes the next run get a number above `run`. The spaces may know different runs, so the number only rises.
+void data_file::note_run(std::uint32_t run) {
+    if (!store_ || run <= highest_run() || node_.state.is(repair_stage::ordered)) return;
+    run_noted_ = run;
+    write_number(meta_run, run);
+}
+
+/// The id is queued before any entry of that cluster.
+void data_file::join_cluster(std::uint64_t id) {
+    cluster_ = id;
+    if (id && store_) write_number(meta_cluster, id);
+}
+
+bool data_file::write_order(repair_order const& order) {
+    if (write_note(file_options(), order_note, order.write())) return true;
+    erase_note(file_options(), order_note);
+    return false;
+}
+
+bool data_file::erase_order() {
+    if (!erase_note(file_options(), order_note)) return false;
+    order_.reset();
+    return true;
+}
+
+// ---- opening
+
+void data_file::check_path() const {
+    auto const& given = node_.settings.data();
+    if (!store_ || is_simulated()) return;
+    if (given.starts_with("file:") && !std::filesystem::exists(given))
+        refuse_start(node_errc::bad_option, name() + " is a URI: name the path alone");
+    if (is_no_place_for_a_file(given)) throw boost::system::system_error(about(store_errc::unwritable));
+}
+
+awaitable<std::shared_ptr<file_content>> data_file::open() {
+    store_->on_state(node_.guarded([this](store_state s, error_code ec) { store_is(s, ec); }));
+    auto const note = read_note(file_options(), order_note);
+    if (!note) throw boost::system::system_error(about(store_errc::unwritable));
+    order_ = repair_order::read(*note);
+    auto found = co_await read();
+    for (auto& d : found->damage)
+        node_.alarm({"a row of the file " + node_.settings.data() + " is damaged: place " +
+                         std::to_string(int(d.where)) + ", number " + std::to_string(d.number) +
+                         "; what it held comes back from peers",
+                     severity::warning, "a row is damaged"});
+    if (order_) take_order(found->run);
+    enter(stage::open);
+    began_empty_ = !found->run;
+    if (found->cluster) cluster_ = found->cluster;
+    auto run = number_after(std::max(found->run, run_before_), node_.seams.clock.wall_now());
+    if (node_.outside && node_.outside->run) run = node_.outside->run;
+    writer_ = {id(), run, std::uint32_t(node_.seams.chance.next())};
+    write_number(meta_run, run);
+    co_return found;
+}
+
+/// Scans the file. If the store moves it aside, this goes on with an empty one.
+awaitable<std::shared_ptr<file_content>> data_file::read() {
+    for (bool was_damaged = false;;) {
+        auto found = std::make_shared<file_content>(true);
+        auto o = file_options();
+        // A node without links opens each file, because a person may want to read data that no other node has.
+        if (!node_.is_unlinked())
+            o.moves_as = [found = found.get(), order = order_]() -> char const* {
+                if (found->is_removed || found->is_outdated) return found->is_removed ? "removed" : "outdated";
+                return order && order->replaces(found->run) ? "before-repair" : nullptr;
+            };
+        auto [ec, summary] =
+            co_await node_.tasks.call<error_and<store_summary>>(&dunlin::store::open, store_.get(), o, found);
+        if (!ec && store_->state() == store_state::broken) ec = store_errc::reopen_needed;
+        found->checkpoint_row = summary.checkpoint_row;
+        if (!ec) co_return found;
+        if (!summary.moved_to.empty() && ec == store_errc::reopen_needed)
+            was_moved_aside(*found, summary.moved_to);
+        else if (!summary.moved_to.empty() && !std::exchange(was_damaged, true))
+            node_.alarm({"the file is damaged: it was moved to " + summary.moved_to +
+                         ", this node begins empty and its peers refill it"});
+        else
+            throw boost::system::system_error(about(ec));
+    }
+}
+
+void data_file::was_moved_aside(file_content const& old, std::string const& to) {
+    if (old.is_removed) return identity_.replace(to);
+    if (!old.is_outdated) return node_.alarm({"this node is being repaired: its old file was moved to " + to});
+    // The node keeps its id, so its next run needs a greater number than the runs that the others have closed.
+    run_before_ = old.run;
+    node_.alarm({"this node's copy was older than what the other nodes remember: it begins empty, and they refill it; "
+                 "its old file was moved to " +
+                 to});
+}
+
+/// `run` is the run number in the opened file.
+void data_file::take_order(std::uint32_t run) {
+    if (!node_.is_unlinked()) {
+        run_before_ = std::max(run_before_, order_->run);
+        return node_.state.enter(repair_stage::refilling);
+    }
+    // A node without links cannot be refilled. If it has the old file, it may add changes that the source lacks.
+    if (!std::exchange(order_, std::nullopt)->replaces(run)) return;
+    node_.alarm({"the repair of this node is cancelled, because it was started without links"});
+    if (!erase_order()) throw boost::system::system_error(about(store_errc::unwritable));
+}
+
+/// For a file that has failed while the spaces were starting. It is opened once more, so that it is moved aside if it
+/// is damaged: otherwise every start would fail in the same way. Returns the error for the program.
+awaitable<boost::system::error_code> data_file::give_up(error_code why) {
+    if (stage_ == stage::lost) co_return about(why); // another file is now at this path
+    enter(stage::lost);
+    auto const o = file_options();
+    auto const opened =
+        co_await node_.tasks.call<error_and<store_summary>>(&dunlin::store::open, store_.get(), o, nullptr);
+    co_await close(); // so that a new node can open the file
+    if (opened.second.moved_to.empty()) co_return about(why);
+    auto const text = "pages of " + name() + " are damaged: it was moved to " + opened.second.moved_to +
+                      "; start this node again, it begins empty and its peers refill it";
+    node_.alarm({text, severity::error});
+    co_return reworded(store_errc::damaged_file, text);
+}
+
+// ---- failures
+
+void data_file::store_is(store_state s, error_code ec) {
+    if (s == store_state::disk_full || s == store_state::broken)
+        node_.alarm({"the file: " + about(ec).message(), severity::error, "the file failed"});
+    if (s == store_state::open) node_.alarm(end_of_alarm(alarm_kind::file, "the file failed"));
+    if (s == store_state::open && ec) { // it was deleted, and the store has written it again
+        node_.alarm({"the file: " + about(ec).message()});
+        identity_.write_if_gone();
+    }
+    if (s == store_state::broken) failed(ec);
+    if (s == store_state::disk_full) on_full();
+    if (s == store_state::disk_full && after_full_disk_) after_full_disk_();
+}
+
+/// Plans to open the file again, and waits longer after each failed attempt.
+void data_file::failed(error_code ec) {
+    if (stage_ == stage::closed) return;
+    if (stage_ == stage::open) enter(stage::failed);
+    if (ec == store_errc::replaced_file && stage_ < stage::lost) {
+        enter(stage::lost);
+        node_.state.worsen(node_health::needs_restart);
+    }
+    on_failed(ec);
+    if (node_.state.has_ended() || node_.state.is(node_stage::failed)) return;
+    if (!reopen_timer_) reopen_timer_ = node_.make_timer();
+    reopen_timer_->expires_after(reopen_delay_, [this] { reopen(); });
+    reopen_delay_ = std::min(reopen_delay_ * 2, std::chrono::seconds(60));
+}
+
+void data_file::lose(std::string const& why) {
+    if (stage_ < stage::lost) enter(stage::lost);
+    node_.needs_restart(why);
+}
+
+/// This is no procedure, because a stop must not interrupt it.
+void data_file::reopen() {
+    if ((stage_ != stage::open && stage_ != stage::failed) || store_->state() != store_state::broken) return;
+    enter(stage::reopening);
+    auto const found = std::make_shared<file_content>(false);
+    store_->open(file_options(), found, node_.guarded([this, found](error_code ec, store_summary const& summary) {
+        if (!store_) return;
+        if (stage_ == stage::reopening) enter(stage::failed);
+        reopened(*found, ec, summary);
+        if (after_reopening_) after_reopening_();
+    }));
+}
+
+void data_file::reopened(file_content& found, boost::system::error_code ec, store_summary const& summary) {
+    // The store has moved the damaged file aside. All cold objects are lost with it, so this run cannot go on with a
+    // new file.
+    if (!summary.moved_to.empty()) {
+        return lose("pages of the file are damaged: it was moved to " + summary.moved_to +
+                    ", nothing more is saved; restart this node, it begins empty and its peers refill it");
+    }
+    if (!ec && summary.fresh) {
+        return lose("the file " + node_.settings.data() +
+                    " is gone: nothing more is saved; restart this node, it begins empty and its peers refill it");
+    }
+    if (ec) {
+        node_.alarm({"the file could not be opened again: " + about(ec).message(), severity::error, "the file failed"});
+        return failed(ec);
+    }
+    if (summary.is_short)
+        return lose("the file " + node_.settings.data() +
+                    " has lost what was saved: nothing more is saved; restart this node, and peers refill it");
+    // A later run number in the file shows that another process has used it. This node does not know the entries of
+    // that process, so it must not write to the file any more.
+    if (found.run > highest_run())
+        return lose("another process has used the file " + node_.settings.data() +
+                    " meanwhile: nothing more is saved; restart this node");
+    if (stage_ != stage::failed) return;
+    if (found.run < highest_run()) write_number(meta_run, highest_run());
+    if (cluster_.value_or(0) != found.cluster) join_cluster(cluster_.value_or(0));
+    reopen_delay_ = std::chrono::seconds(1);
+    enter(stage::open);
+    on_reopened(found, summary);
+    node_.alarm({"the file is open again: what it lacked is being written", severity::note});
+}
+
+// ---- stopping
+
+/// If the file has failed, the changes since then are only in memory. This makes one attempt to open it again.
+awaitable<void> data_file::mend() {
+    auto const await_result = [this](auto done) { after_reopening_ = done; };
+    reopen();
+    if (stage_ == stage::reopening) co_await node_.tasks.call(await_result);
+}
+
+/// Like written(), but it waits for a full disk only until the store has tried once more, and at most three seconds.
+awaitable<boost::system::error_code> data_file::save() {
+    auto const is = store_ && stage_ != stage::closing ? store_->state() : store_state::closed;
+    if (is != store_state::open && is != store_state::disk_full) co_return error_code();
+    auto const limit = node_.make_timer();
+    auto const write = [&](auto done) {
+        after_full_disk_ = [done] { done(store_errc::disk_full); };
+        if (is == store_state::disk_full) limit->expires_after(std::chrono::seconds(3), after_full_disk_);
+        when_written(done);
+    };
+    co_return co_await node_.tasks.call<error_code>(write);
+}
+
+awaitable<void> data_file::close() {
+    if (!store_ || stage_ == stage::closing) co_return;
+    enter(stage::closing);
+    auto const is = store_->state();
+    if (is != store_state::broken && is != store_state::closed)
+        co_await node_.tasks.call(&dunlin::store::stop, store_.get());
+}
+
+void data_file::drop() {
+    reopen_timer_.reset();
+    store_.reset();
+}
+
+} // namespace dunlin

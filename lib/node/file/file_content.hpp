@@ -1,0 +1,60 @@
+// File content: collects the data that a scan of the node's file finds, and sorts it by space.
+//
+// A space has no locks, so only its own executor may call it. Therefore the thread of the store fills this object, and
+// each space gets its part afterwards.
+// Size  It is as large as the log above the checkpoint row. The spaces free each row when they have replayed it.
+#pragma once
+#include "../../space/context/stored_space.hpp"
+
+namespace dunlin {
+
+// The keys that the node uses in the table `meta`.
+constexpr std::uint32_t meta_run = 16;      // the number of this node's latest run, written with encoder::u
+constexpr std::uint32_t meta_removed = 17;  // present if this node was removed from the cluster
+constexpr std::uint32_t meta_outdated = 18; // this file is outdated: no other node accepts its changes
+constexpr std::uint32_t meta_cluster = 19;  // the id of a cluster that was restored as a new one, with encoder::u
+/// This key plus the number of a space has the file_runs of that space.
+constexpr std::uint32_t meta_file_runs = 1024;
+/// This key plus the number of a closed space has the last log row at its close, written with encoder::u.
+constexpr std::uint32_t meta_closed_space = 1u << 21;
+/// This key plus the number of a space is not empty until that space has caught up once (first_syncs.hpp).
+constexpr std::uint32_t meta_never_synced = 1u << 22;
+
+/// The name that a dropped space gets in the file. It looks like that of staging rows, which older releases skip.
+std::string dropped_space_name(std::uint32_t number, std::string const& space);
+
+class file_content final : public store_sink {
+public:
+    /// If `with_entries` is false, the bytes of the log rows are not kept, so the rows cannot be replayed.
+    explicit file_content(bool with_entries) : with_entries_(with_entries) {}
+
+    std::map<std::uint32_t, std::string> names;   // the name of each space, by its number
+    std::map<std::uint32_t, std::string> dropped; // the same for dropped spaces
+    std::vector<std::uint32_t> never_synced;      // the numbers of spaces
+    std::uint32_t run = 0;
+    std::uint64_t cluster = 0;
+    bool is_removed = false, is_outdated = false;
+    std::vector<store_damage> damage;
+    std::uint64_t checkpoint_row = 0; // must be set before take() is called
+
+    /// True if the space was closed, and has written nothing since.
+    bool is_closed(std::uint32_t space);
+    /// Moves out the data of the space with this number.
+    stored_space take(std::uint32_t space);
+
+    void on_name(name_kind kind, std::uint32_t number, bytes_view bytes) override;
+    void on_meta(std::uint32_t key, bytes_view value) override;
+    void on_space(std::uint32_t space, std::uint64_t at, bytes_view joined, bytes_view heads) override;
+    void on_log_heads(std::uint64_t row, std::vector<entry_span> const& spans, std::size_t) override;
+    void on_log_row(std::uint64_t row, std::vector<entry_span> const& spans, bytes_view bytes) override;
+    void on_damage(store_damage const& d) override { damage.push_back(d); }
+
+private:
+    bool with_entries_;
+    std::map<std::uint32_t, stored_space> spaces_;
+    std::map<std::uint32_t, std::uint64_t> closed_at_;
+
+    std::uint64_t last_hole(stored_space const& s) const;
+};
+
+} // namespace dunlin

@@ -1,0 +1,330 @@
+#include "departures.hpp"
+#include "../../../net/explain.hpp"
+#include "../../space/own_objects.hpp"
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+
+namespace dunlin {
+
+using namespace std::chrono_literals;
+
+namespace {
+constexpr auto retry = 1000ms, commit = 50ms, look_interval = 10'000ms;
+
+auto const erase_if_there = [](auto const& object) {
+    if (object.exists()) object.erase();
+};
+} // namespace
+
+departures::departures(node_context& node, data_file& file, space_set& spaces, mesh& links)
+    : node_(node), file_(file), spaces_(spaces), links_(links), roster_(spaces.at("dunlin")),
+      removed_type_(roster_->type_of(struct_of<removed_entry>(), true)), attendance_(file.id(), now()),
+      timer_(node.make_timer()) {
+    roster_->type_of(struct_of<silent_entry>(), true);
+    look_at_clock();
+}
+
+std::chrono::milliseconds departures::now() const { return node_.seams.clock.wall_now(); }
+
+/// Detects a jump of the wall clock. Silence is measured with the wall clock, so that all nodes agree on it. After a
+/// jump, peers could wrongly seem to have been silent for days. This happens, for example, when a machine starts
+/// without a network and gets the correct time later.
+void departures::look_at_clock() {
+    auto steady = std::chrono::duration_cast<std::chrono::milliseconds>(node_.now());
+    auto ahead = now() - steady, before = std::exchange(clock_ahead_, ahead).value_or(ahead);
+    if (std::chrono::abs(ahead - before) > std::chrono::seconds(20)) attendance_.clock_was_set(now());
+}
+
+void departures::stop() {
+    stopped_ = true;
+    timer_->cancel();
+    watch_.reset();
+}
+
+// ---- records
+
+void departures::start(std::function<void()> then) {
+    then_ = std::move(then);
+    watch_ = std::make_unique<object_watch>(roster_, nullptr, &removed_type_, object_watch::when::applied);
+    watch_records();
+    load(-1);
+}
+
+void departures::load(std::int64_t after) {
+    roster_->lister().list(
+        &removed_type_, after, 1024,
+        while_alive(std::weak_ptr(alive_), [this](auto ec, auto const& objects, auto last, bool end) {
+            if (stopped_) return;
+            for (auto& o : objects) read(*o);
+            if (!ec && !end) return load(last);
+            if (auto then = std::exchange(then_, nullptr)) then();
+            if (!ec) return advance();
+            // The records cannot be read while the space waits for the state of a peer. Try again
+            // later.
+            unread_ = true;
+            wake(retry);
+        }));
+}
+
+void departures::watch_records() {
+    watch_->next([this, alive = std::weak_ptr(alive_)](auto ec, std::optional<change_record> c) {
+        if (!alive.lock() || stopped_ || ec || !c) return;
+        watch_records();
+        node_id n;
+        // If more records have changed than the watch can list, the key is not a node id. Then read all records again.
+        if (!read_hex(c->key, n)) return load(-1);
+        roster_->open(removed_type_, c->key, [this, alive, space = roster_](auto failed, object* o) {
+            if (failed) return;
+            if (alive.lock() && !stopped_) {
+                read(*o);
+                advance();
+            }
+            space->unpin(*o);
+        });
+    });
+}
+
+void departures::read(object const& o) {
+    node_id n, by;
+    if (!o.live() || !read_hex(o.key, n)) return;
+    auto& e = *static_cast<removed_entry const*>(o.value());
+    removals::record r;
+    if (!read_hex(e.heir.value(), r.heir)) return;
+    for (auto [key, text] : e.answers)
+        if (read_hex(key, by)) r.answers[by] = text.value();
+    for (auto [key, text] : e.ends)
+        if (read_hex(key, by)) r.ends[by] = text.value();
+    auto heir = r.heir;
+    bool fresh = !removals_.contains(n);
+    removals_.read(n, std::move(r));
+    leaving_.erase(n);
+    under_way_.erase(n);
+    if (removals_.ended_by(n))
+        open_.erase(n);
+    else
+        open_.insert(n);
+    if (n == file_.id()) return on_own_removal(heir);
+    if (fresh) {
+        links_.turn_away(n);
+        ids_.erase(n);
+        on_removed();
+    }
+    apply(n);
+}
+
+// ---- the steps of a removal
+
+/// Takes the next step of every removal that is not complete. Each step relies on the earlier ones. So this function
+/// waits until the roster is on this node's disk, where a crash cannot undo the earlier steps.
+void departures::advance() {
+    if (stopped_ || open_.empty()) return;
+    if (!roster_->synced() || roster_->overloaded()) return wake(retry);
+    roster_->log().hurry();
+    if (!roster_->log().all_saved()) return wake(commit);
+    auto all = open_;
+    for (auto& n : all)
+        if (auto what = removals_.next(n, file_.id(), ids_);
+            what != removals::step::none && under_way_.insert(n).second)
+            node_.tasks.spawn(answer(n, what));
+}
+
+/// Writes this node's next step into the record. That change starts the step after it.
+awaitable<void> departures::answer(node_id n, removals::step what) {
+    bool const tells = what == removals::step::tell;
+    std::string text;
+    bool is_possible = true;
+    if (what != removals::step::know) {
+        auto const here = co_await gather(n, tells);
+        is_possible = here && (tells || covers(*here, removals_.has_been_told(n)));
+        if (is_possible) text = removals::write(tells ? *here : removals_.has_been_told(n));
+    }
+    if (text.size() > (512u << 10)) { // too large for the record, so the removal stays incomplete
+        node_.alarm({alarm_kind::membership, "the removal of node " + hex_of(n) +
+                                                 " cannot end, because it has written in too many spaces; "
+                                                 "drop some of them here, and restart this node"});
+        co_return;
+    }
+    // The record may have changed meanwhile, so check that this step is not written yet.
+    auto const write = [self = hex_of(file_.id()), what, text](removed_entry& e) {
+        auto const mine = e.answers.find(self);
+        if (e.ends.contains(self)) return;
+        if (what == removals::step::know) {
+            if (!mine || !mine->value().starts_with(removals::told)) e.answers[self] = std::string(removals::known);
+        } else if (what == removals::step::tell) {
+            if (!mine || !mine->value().starts_with(removals::told)) e.answers[self] = removals::told + text;
+        } else {
+            e.ends[self] = text;
+            e.answers.clear();
+        }
+    };
+    if (is_possible) {
+        auto const failed = co_await change_record_of(n, write);
+        if (!failed) co_return;
+    }
+    under_way_.erase(n);
+    wake(retry);
+}
+
+awaitable<boost::system::error_code> departures::change_record_of(node_id const& n,
+                                                                  std::function<void(removed_entry&)> how) {
+    return node_.tasks.call<boost::system::error_code>([this, n, how](auto done) {
+        change_object<removed_entry>(
+            roster_, hex_of(n), [how](auto const& e) { how(*e); }, done);
+    });
+}
+
+// ---- which nodes are present
+
+void departures::linked(node_id const& n, bool up) {
+    auto ago = std::chrono::duration_cast<std::chrono::milliseconds>(node_.now() - links_.last_heard());
+    up ? attendance_.linked(n, now()) : attendance_.unlinked(n, now() - ago);
+    if (!up) wake(look_interval);
+}
+
+void departures::look(std::vector<known_peer> const& roster, std::set<node_id> const& members) {
+    known_ = roster;
+    members_ = members;
+    ids_.clear();
+    for (auto& p : known_) ids_.insert(p.node);
+    auto line_of = [](silent_entry const& e) {
+        return attendance::line{std::chrono::milliseconds(e.since_ms.value()), e.others.value()};
+    };
+    read_all<silent_entry>(roster_, line_of, while_alive(std::weak_ptr(alive_), [this](auto ec, auto const& lines) {
+                               if (!stopped_ && !ec) lines_read(lines);
+                           }));
+    advance();
+}
+
+/// Passes the records of silent nodes ("lines") to attendance_. Each record says since when a node is silent.
+void departures::lines_read(std::map<std::string, attendance::line> const& lines) {
+    std::map<node_id, attendance::line> in_roster;
+    for (auto& [key, line] : lines)
+        if (node_id n; read_hex(key, n)) in_roster[n] = line;
+    attendance_.read_roster(ids_, in_roster, now());
+    if (!attendance_.all_there()) wake(look_interval);
+}
+
+void departures::write_lines() {
+    for (auto& [n, line] : attendance_.news(now()))
+        change_object<silent_entry>(roster_, hex_of(n), [line = line](ref<silent_entry> const& e) {
+            if (!line.since.count()) return erase_if_there(e);
+            e->since_ms = line.since.count();
+            e->others = line.others;
+        });
+}
+
+void departures::remove_silent() {
+    std::chrono::milliseconds most = time_span<std::chrono::milliseconds>(node_.settings.remove_after());
+    if (most == std::chrono::seconds(0)) return;
+    roster_->gossip().check_suspension();
+    // Remove nobody while this node lacks entries of its peers. These entries may show that a silent node is back.
+    if (!roster_->machine().linked().empty() && !roster_->gossip().contact().hears_somebody()) return wake(retry);
+    for (auto& n : attendance_.gone(now(), most)) {
+        if (!ids_.contains(n) || !leaving_.insert(n).second) continue;
+        auto minutes = std::to_string(
+            std::chrono::duration_cast<std::chrono::minutes>(now() - attendance_.last_heard(n, now())).count());
+        node_.alarm(
+            {alarm_kind::membership,
+             "node " + hex_of(n) + " was silent for " + minutes + " minutes and is removed from the cluster for good",
+             severity::note});
+        node_.tasks.spawn(write_removal(n), [](auto, auto) {}); // the next look tries again
+    }
+}
+
+/// Makes sure that the timer fires within `after`.
+void departures::wake(std::chrono::milliseconds after) {
+    auto at = node_.now() + after;
+    if (stopped_ || timer_at_ <= at) return;
+    timer_at_ = at;
+    timer_->expires_after(after, [this] {
+        timer_at_ = std::chrono::nanoseconds::max();
+        look_at_clock();
+        if (std::exchange(unread_, false)) return load(-1);
+        if (!roster_->synced() || roster_->overloaded()) return wake(retry);
+        write_lines();
+        remove_silent();
+        advance();
+        if (attendance_.all_there()) return;
+        wake(look_interval);
+        if (on_silence) on_silence();
+    });
+}
+
+// ---- removing
+
+std::string departures::problem_with(std::string const& member, node_id& found) const {
+    auto text = "member '" + printable(member) + "' ";
+    std::vector<node_id> present;
+    for (auto& p : known_)
+        if (!is_removed(p.node)) present.push_back(p.node);
+    auto match = match_member(member, present, removals_.all());
+    if (!match.problem.empty()) return text + match.problem;
+    found = match.node;
+    if (found == file_.id()) return text + "is the node that was asked: ask another one";
+    for (auto& l : links_.links())
+        if (l.node == found && !l.tool)
+            return text +
+                   "is connected right now: stop it first; a machine that is gone counts as connected for 90 seconds";
+    if (!roster_->synced()) return text + "cannot be removed yet: this node has not heard from the others; try again";
+    if (roster_->overloaded()) return text + "cannot be removed now: the disk of this node is behind; try again";
+    return {};
+}
+
+awaitable<member_match> departures::remove(std::string member) {
+    member_match found;
+    found.problem = problem_with(member, found.node);
+    if (found.problem.empty()) found.problem = co_await write_removal(found.node);
+    co_return found;
+}
+
+/// Writes the removal record of `n`, and erases `n` from the roster. The heir is a node with a file, if there is one.
+/// Once the record is written, the other nodes can complete the removal without this node.
+awaitable<std::string> departures::write_removal(node_id n) {
+    auto heir = file_.id();
+    for (auto& m : members_)
+        if (!members_.contains(heir) && m != n && !is_removed(m)) heir = m;
+    auto const name_heir = [heir](removed_entry& e) {
+        if (e.heir.value().empty()) e.heir = hex_of(heir);
+    };
+    auto const key = hex_of(n);
+    auto const unwritten = co_await change_record_of(n, name_heir);
+    leaving_.erase(n);
+    if (unwritten) co_return "member '" + key + "' cannot be removed now: the disk of this node is behind; try again";
+    auto const erase = [&](auto done) {
+        change_object<silent_entry>(roster_, key, erase_if_there);
+        change_object<reader_entry>(roster_, key, erase_if_there);
+        change_object<guest_entry>(roster_, key, erase_if_there);
+        change_object<disk_entry>(roster_, key, erase_if_there);
+        change_object<roster_entry>(roster_, key, erase_if_there, done);
+    };
+    co_await node_.tasks.call<boost::system::error_code>(erase);
+    roster_->seal();
+    dot const last(roster_->self(), roster_->known()[roster_->self()].number);
+    auto const unsaved =
+        co_await node_.tasks.call<boost::system::error_code>(&space_waits::for_saving, &roster_->waits(), last);
+    if (unsaved) co_return "the removal is known to the cluster, but was not saved here: " + unsaved.message();
+    co_return std::string();
+}
+
+// ---- status
+
+void departures::show(boost::json::object& status) const {
+    for (auto& one : status["roster"].as_array()) {
+        auto& o = one.as_object();
+        node_id n;
+        if (!read_hex(o["node"].as_string().c_str(), n)) continue;
+        auto heard = attendance_.last_heard(n, now());
+        o["last_heard"] = heard.count() ? boost::json::value(time_text(heard)) : boost::json::value();
+    }
+    status["removed"] = removals_.size();
+    auto& list = status["being_removed"].emplace_array();
+    for (auto& n : open_) {
+        if (list.size() == 64) break;
+        auto& one = list.emplace_back(boost::json::object()).as_object();
+        one["node"] = hex_of(n);
+        auto& waits = one["waits_for"].emplace_array();
+        for (auto& m : removals_.missing(n, ids_)) waits.push_back(boost::json::string(hex_of(m)));
+    }
+}
+
+} // namespace dunlin

@@ -1,0 +1,96 @@
+// Departures: removes nodes from the cluster for good, by command or after a long silence, and completes each removal.
+//
+// Each removal has a record: a replicated object in which the nodes write how far they have got. This class reacts to
+// three events:
+//
+//   - remove() is called. It writes the record and changes the roster. From then on, no node links to the removed node,
+//     counts it, or adds it to the roster again.
+//   - The roster changes. attendance.hpp then decides which nodes are silent, since when, and which for too long.
+//   - A record changes. removals.hpp then decides what this node must write next. Each space is told which entries of
+//     the removed node it may still accept (removed_nodes.hpp, departures_spaces.cpp).
+//
+// attendance.hpp and removals.hpp contain only the rules, and do no I/O. This class applies the rules to the roster,
+// the links and the spaces of the node.
+// Cost     A change of a record takes time linear in the number of answers in it. The start reads all records once.
+#pragma once
+#include "../../../net/mesh/mesh.hpp"
+#include "../../members/attendance.hpp"
+#include "../../members/member_names.hpp"
+#include "../../members/removals.hpp"
+#include "../../members/roster.hpp"
+#include "../spaces/space_set.hpp"
+
+namespace dunlin {
+
+class departures {
+public:
+    departures(node_context& node, data_file& file, space_set& spaces, mesh& links);
+
+    /// Called when a node was removed. The owner must then read the roster again.
+    std::function<void()> on_removed;
+    std::function<void(node_id const& by)> on_own_removal;
+    std::function<void()> on_silence; // called now and then while a node is silent
+
+    /// Reads the records of all removed nodes, then calls `then` once, also if they cannot be read.
+    void start(std::function<void()> then);
+    void stop();
+    bool is_removed(node_id const& n) const { return removals_.contains(n); }
+    void linked(node_id const& n, bool up);
+    /// Returns the nodes that were silent for `most` or longer. In a cluster where no node has a file, it returns only
+    /// those that this side of a network partition may remove (attendance::gone). Otherwise the smaller side would
+    /// conclude that the larger side is gone.
+    std::set<node_id> silent_for(std::chrono::milliseconds most) {
+        look_at_clock();
+        return members_.empty() ? attendance_.gone(now(), most) : attendance_.silent(now(), most);
+    }
+    /// Call this after each read of the roster. The arguments must not contain removed nodes.
+    void look(std::vector<known_peer> const& roster, std::set<node_id> const& members);
+    /// Tells a new space about all removed nodes.
+    void inform(std::shared_ptr<space_body> const& s);
+    /// Removes a member from the cluster. `member` is a prefix of its id in hex. A problem is a whole sentence.
+    awaitable<member_match> remove(std::string member);
+    void show(boost::json::object& status) const;
+
+private:
+    node_context& node_;
+    data_file& file_;
+    space_set& spaces_;
+    mesh& links_;
+    std::shared_ptr<space_body> roster_;
+    object_type& removed_type_;
+    removals removals_;
+    std::map<node_id, node_holdings> accepted_; // the entries of each removed node that spaces may accept, decoded once
+    attendance attendance_;
+    std::optional<std::chrono::milliseconds> clock_ahead_; // how far the wall clock is ahead of the steady one
+    std::vector<known_peer> known_;
+    std::set<node_id> ids_, members_;
+    std::set<node_id> open_;      // removed nodes whose removal is not complete
+    std::set<node_id> under_way_; // open removals whose next step this node is writing
+    std::set<node_id> leaving_;   // nodes that this node is removing, until their removal record is written
+    std::unique_ptr<object_watch> watch_;
+    std::unique_ptr<timer> timer_;
+    std::function<void()> then_;
+    std::chrono::nanoseconds timer_at_ = std::chrono::nanoseconds::max(); // when timer_ fires
+    bool unread_ = false, stopped_ = false;
+    std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+
+    std::chrono::milliseconds now() const;
+    void look_at_clock();
+    void load(std::int64_t after);
+    void watch_records();
+    void read(object const& o);
+    void apply(node_id const& n);
+    void apply(node_id const& n, std::shared_ptr<space_body> const& s);
+    void advance();
+    awaitable<void> answer(node_id n, removals::step what);
+    awaitable<std::optional<node_holdings>> gather(node_id n, bool limit);
+    awaitable<boost::system::error_code> change_record_of(node_id const& n, std::function<void(removed_entry&)> how);
+    void lines_read(std::map<std::string, attendance::line> const& lines);
+    void write_lines();
+    void remove_silent();
+    awaitable<std::string> write_removal(node_id n);
+    std::string problem_with(std::string const& member, node_id& found) const;
+    void wake(std::chrono::milliseconds after);
+};
+
+} // namespace dunlin

@@ -1,0 +1,94 @@
+#include "link_alarms.hpp"
+#include "../../../net/error.hpp"
+#include "../../../net/explain.hpp"
+#include "../../../net/system/address.hpp"
+#include "../context/environment.hpp"
+
+namespace dunlin {
+
+/// The errors in the list `lasting` below stay until a person fixes them, so they raise an alarm at once. Most other
+/// errors may end by themselves, for example when a peer restarts. They raise an alarm only after 3 seconds.
+node_alarm link_alarm(std::string const& address, std::string const& setting, boost::system::error_code ec,
+                      std::string const& text) {
+    constexpr net_error lasting[] = {
+        net_error::not_dunlin,       net_error::wrong_version,   net_error::wrong_key,
+        net_error::peer_without_key, net_error::key_missing,     net_error::insecure_not_loopback,
+        net_error::cluster_full,     net_error::too_many_spaces, net_error::other_cluster};
+    node_alarm a;
+    a.kind = alarm_kind::link;
+    a.cause = "link " + address;
+    a.patience = std::chrono::seconds(3);
+    a.text = "link " + address + (setting.empty() ? "" : " (from " + setting + ")") + ": ";
+    bool thrown = text.find(ec.message()) != text.npos;
+    if (ec == net_error::copied) {
+        a.text = "node " + to_hex(text) + " at " + address + ": " + ec.message(); // `text` is the node's id
+        a.cause = "copy of " + text;
+        a.patience = std::chrono::seconds(0);
+        return a;
+    }
+    if (ec == net_error::refused && !thrown && !text.empty()) {
+        a.text += "the other node has ended it, and says: " + text;
+        a.cause = text;
+        a.patience = std::chrono::seconds(0);
+        return a;
+    }
+    a.text += ec.message();
+    if (auto advice = advice_for(ec); !advice.empty()) a.text += "; " + advice + "; it is tried again";
+    if (!thrown && !text.empty()) a.text += " (" + text + ")";
+    if (ec == boost::system::errc::too_many_files_open) a.patience = std::chrono::seconds(0);
+    if (std::any_of(std::begin(lasting), std::end(lasting), [&](net_error e) { return ec == e; })) {
+        // Either node may connect, each time from another port. Errors with the same `cause` raise only one alarm, so
+        // leave the port out of it.
+        auto remote = subject_of(ec, text);
+        a.cause = std::string(host_of(remote.empty() ? address : remote)) + " " + std::string(net_error_name(ec));
+        a.patience = std::chrono::seconds(0);
+    }
+    return a;
+}
+
+link_alarms::link_alarms(node_context& node, mesh& links, std::set<node_id> const& members)
+    : node_(node), mesh_(links) {
+    troubles_.on_end = [this](std::string const& cause) { node_.alarm(end_of_alarm(alarm_kind::link, cause)); };
+    mesh_.on_fault([this, &members](std::string const& address, boost::system::error_code ec, std::string const& text) {
+        refusing_.erase(address);
+        if (!ec) return troubles_.over("link " + address);
+        auto& joined = node_.settings.join();
+        bool was_set = std::find(joined.begin(), joined.end(), address) != joined.end();
+        bool const is_about_keys =
+            ec == net_error::wrong_key || ec == net_error::key_missing || ec == net_error::peer_without_key;
+        if (is_about_keys && (was_set || node_at(address))) refusing_.insert(address);
+        auto a = link_alarm(address, was_set ? setting_name("join", address) : std::string(), ec, text);
+        // Find the node at this address, so that failures at all its addresses raise only one alarm.
+        auto gone = a.patience.count() ? node_at(address) : std::nullopt;
+        if (gone) a.cause = hex_of(*gone);
+        if (!troubles_.is_news(a.cause, a.patience, node_.now())) return;
+        if (gone && members.contains(*gone)) a.text += "; if this member never returns, `dunlin remove` it";
+        a.patience = std::chrono::seconds(0);
+        node_.alarm(std::move(a));
+    });
+}
+
+void link_alarms::linked(known_peer const& p, bool up) {
+    if (up) {
+        refusing_.clear();
+        troubles_.over(hex_of(p.node));
+        for (auto& a : p.addresses) {
+            troubles_.over_at(std::string(host_of(a)));
+            troubles_.over("link " + a);
+        }
+    }
+    auto id = hex_of(p.node);
+    node_alarm a{alarm_kind::event, (up ? "linked to node " : "the link has ended to node ") + id, severity::note};
+    a.fields = {{"peer", id}, {"address", p.addresses.empty() ? std::string() : p.addresses.front()}};
+    if (!node_.state.has_ended()) node_.alarm(std::move(a));
+}
+
+std::optional<node_id> link_alarms::node_at(std::string const& address) const {
+    for (auto& l : mesh_.links())
+        if (l.address == address) return l.node;
+    for (auto& p : mesh_.known())
+        if (std::find(p.addresses.begin(), p.addresses.end(), address) != p.addresses.end()) return p.node;
+    return {};
+}
+
+} // namespace dunlin

@@ -1,0 +1,30 @@
+// Node parts: what the decisions, the shards, a backup, a purge and a repair use of their node.
+#pragma once
+#include "membership.hpp"
+
+namespace dunlin {
+
+struct node_parts {
+    node_context& context;
+    data_file& file;
+    space_set& spaces;
+    membership& members;
+
+    dunlin::readiness readiness() const {
+        using is = dunlin::readiness;
+        auto const& state = context.state;
+        if (state.has_ended()) return is::stopped;
+        if (state.is(node_health::removed)) return is::removed;
+        if (state.is(node_health::needs_restart) || state.is(node_stage::failed)) return is::needs_restart;
+        if (!state.is(node_stage::running)) return is::starting;
+        auto const saving = file.store() ? file.store()->state() : store_state::open;
+        if (saving != store_state::open && saving != store_state::disk_full) return is::file_failed;
+        if (state.repair() > repair_stage::checking) return is::repairing;
+        auto const* const links = members.links();
+        if (links && links->roster.linked().empty() && links->alarms.is_refused()) return is::wrong_key;
+        bool const has_waited = context.now() - context.started_at >= context.sync_deadline();
+        return has_waited || spaces.at("main")->synced() ? is::ready : is::awaiting_cluster;
+    }
+};
+
+} // namespace dunlin

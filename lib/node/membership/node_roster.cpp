@@ -1,0 +1,396 @@
+#include "node_roster.hpp"
+#include "../../../net/system/address.hpp"
+#include "../../space/own_objects.hpp"
+
+namespace dunlin {
+
+namespace {
+constexpr std::chrono::milliseconds new_cluster_pause{20};
+/// How long a node with an unreadable roster waits for a peer to connect. It is twice the longest pause between two
+/// attempts of a peer to connect.
+constexpr std::chrono::seconds roster_wait{60};
+
+/// How long changes of the roster are collected before it is read again. A linked peer that is not registered yet can
+/// use no other space, so then the pause is short. After this node's own change there is no pause, because that change
+/// has probably added the peer.
+std::chrono::milliseconds roster_pause(bool peer_waits, bool is_remote) {
+    return std::chrono::milliseconds(!peer_waits ? 50 : is_remote ? 5 : 0);
+}
+
+/// How long a node waits after a new link before it adds the peer to the roster. One node is enough, so they take
+/// turns, in the order of their ids from the peer's id on. A node whose roster is not up to date waits one `step`
+/// longer, so that the peer's first messages can arrive.
+std::chrono::milliseconds sponsor_pause(node_id const& self, node_id const& peer,
+                                        std::map<node_id, known_peer> const& linked, bool has_whole_roster) {
+    constexpr std::chrono::milliseconds step{5};
+    auto const place = [&](node_id const& n) { return std::pair(n < peer, n); };
+    auto const is_ahead = [&](auto& one) { return one.first != peer && place(one.first) < place(self); };
+    return step * (std::ranges::count_if(linked, is_ahead) + (has_whole_roster ? 0 : 1));
+}
+
+/// Reports the changes of the roster's space, except those of the directory. These come with each new space, and must
+/// not make the node read the whole roster.
+class roster_changes final : public space_observer {
+    object_type const& directory_;
+    std::function<void(bool remote)> f_;
+
+public:
+    roster_changes(object_type const& directory, std::function<void(bool remote)> f)
+        : directory_(directory), f_(std::move(f)) {}
+
+    void delta_arrived(object_type& type, std::string_view, bytes_view, entry const&) override {
+        if (&type != &directory_) f_(true);
+    }
+    void object_changed(object& o, object_change const& change) override {
+        if (!change.remote && o.type != &directory_) f_(false);
+    }
+    void state_joined(std::map<std::string, changes_by_key> const&) override { f_(true); }
+};
+
+/// A handler that makes this change unless the step before has failed, and then calls `next`.
+template <class Struct, class How>
+after_change change_step(std::shared_ptr<space_body> const& in, std::string const& key, How how, after_change next) {
+    return [=](boost::system::error_code failed) {
+        if (!failed) change_object<Struct>(in, key, how, next);
+    };
+}
+} // namespace
+
+node_roster::node_roster(node_context& node, data_file& file, space_set& spaces, mesh& links, departures& removals)
+    : node_(node), file_(file), spaces_(spaces), mesh_(links), departures_(removals) {
+    for (auto const type : {struct_of<roster_entry>, struct_of<guest_entry>, struct_of<reader_entry>})
+        roster_space_->type_of(type(), true);
+    departures_.on_removed = [this] { refresh_soon(std::chrono::milliseconds(0)); };
+    departures_.on_silence = [this] { tell_cluster(); };
+}
+
+void node_roster::start() {
+    auto changed = [this](bool is_remote) { refresh_soon(roster_pause(!all_registered(), is_remote)); };
+    roster_observer_ =
+        std::make_shared<roster_changes>(roster_space_->type_of(struct_of<holder_entry>(), true), changed);
+    roster_space_->features().attach(roster_observer_);
+    refresh_soon(std::chrono::milliseconds(0));
+}
+
+void node_roster::peer_is(known_peer const& p, bool up) {
+    linked_.erase(p.node);
+    sponsor_at_.erase(p.node);
+    if (up) linked_[p.node] = p;
+    departures_.linked(p.node, up);
+    tell_cluster();
+    if (!up) return;
+    auto const pause = sponsor_pause(file_.id(), p.node, linked_, whole_);
+    sponsor_at_[p.node] = node_.now() + pause;
+    refresh_soon(pause); // adds the peer to the roster if it is new
+}
+
+/// A member keeps its place while it is away. A node without a file has one only while it is linked.
+bool node_roster::has_room_for(node_id const& n) const {
+    if (members_.contains(n) || linked_.contains(n)) return true;
+    auto is_guest = [this](auto& one) { return !members_.contains(one.first); };
+    auto others = members_.size() - members_.count(file_.id()) + std::size_t(std::ranges::count_if(linked_, is_guest));
+    return others + 1 < node_.thresholds().cluster_nodes;
+}
+
+void node_roster::refresh_soon(std::chrono::milliseconds delay) {
+    auto at = node_.now() + delay;
+    if (at >= refresh_at_ || leaving_) return;
+    refresh_at_ = at;
+    refresh_->expires_after(delay, [this] {
+        refresh_at_ = std::chrono::nanoseconds::max();
+        refresh();
+    });
+}
+
+/// Reads the roster again when its space is synced or `at_most` has passed. The timeout is needed because the roster
+/// can become complete without a sync.
+void node_roster::refresh_when_synced(std::chrono::milliseconds at_most) {
+    if (std::exchange(awaits_sync_, true)) return;
+    auto until = node_.now() + at_most;
+    roster_space_->waits().for_sync(at_most, while_alive(std::weak_ptr(alive_), [this, until](auto ec) {
+                                        awaits_sync_ = false;
+                                        // A space that has stopped fails at once. Reading at once would never end.
+                                        auto left = until - node_.now();
+                                        if (!ec || left < left.zero()) left = left.zero();
+                                        refresh_soon(std::chrono::ceil<std::chrono::milliseconds>(left));
+                                    }));
+}
+
+// A node that is missing among the guests counts as a member, and one without a reader_entry as an older release. So a
+// failure of the file ends the reading, and a damaged row leaves what was known.
+void node_roster::refresh(std::function<void()> then) {
+    auto end = [this, then = std::move(then)](boost::system::error_code ec, roster_rows const& rows) {
+        if (ec && !leaving_) roster_unreadable(ec);
+        if (!ec && !leaving_) {
+            read_roster(rows);
+            sponsor();
+        }
+        if (then) then();
+    };
+    auto guests_read = [this, end](boost::system::error_code ec, std::map<std::string, bool> const& guests) {
+        if (ec.category() == store_category()) return end(ec, {});
+        if (!ec) guests_.clear();
+        for (auto& [key, is] : guests)
+            if (node_id n; read_hex(key, n)) guests_.insert(n);
+        read_rows(end);
+    };
+    read_all<guest_entry>(
+        roster_space_, [](guest_entry const&) { return true; }, while_alive(std::weak_ptr(alive_), guests_read));
+}
+
+/// A node's reader_entry is written before its roster_entry, so it must be read after it.
+void node_roster::read_rows(rows_read const& done) {
+    auto row_of = [](roster_entry const& e) { return roster_row{e.name.value(), e.address.value(), bool(e.member)}; };
+    auto roster_read = [this, done](boost::system::error_code ec, roster_rows rows) {
+        if (ec) return done(ec, rows);
+        auto readers_read = [this, done, rows = std::move(rows)](auto readers_ec, auto const& readers) {
+            if (readers_ec.category() == store_category()) return done(readers_ec, rows);
+            has_all_readers_ = !readers_ec;
+            note_readers(readers, rows);
+            read_disks(done, rows);
+        };
+        read_all<reader_entry>(
+            roster_space_, [](reader_entry const& e) { return e.kinds.value(); },
+            while_alive(std::weak_ptr(alive_), std::move(readers_read)));
+    };
+    read_all<roster_entry>(roster_space_, row_of, while_alive(std::weak_ptr(alive_), roster_read));
+}
+
+void node_roster::read_disks(rows_read const& done, roster_rows const& rows) {
+    auto disks_read = [this, done, rows](boost::system::error_code ec, std::map<std::string, std::string> const& all) {
+        if (ec.category() == store_category()) return done(ec, rows);
+        if (!ec) disks_.clear();
+        for (auto const& [key, name] : all)
+            if (node_id n; read_hex(key, n) && !name.empty()) disks_[n] = name;
+        done({}, rows);
+    };
+    read_all<disk_entry>(
+        roster_space_, [](disk_entry const& e) { return e.name.value(); },
+        while_alive(std::weak_ptr(alive_), std::move(disks_read)));
+}
+
+bool node_roster::has_new_disk() const {
+    auto const known = disks_.find(file_.id());
+    return node_.has_file() && node_.settings.disk() != (known == disks_.end() ? "" : known->second);
+}
+
+/// A guest may have erased both of its objects since `roster` was read. So a record stays while the roster names it.
+void node_roster::note_readers(std::map<std::string, std::uint64_t> const& readers, roster_rows const& roster) {
+    auto before = std::exchange(readers_, {});
+    for (auto& [key, row] : roster)
+        if (node_id n; read_hex(key, n) && before.contains(n)) readers_[n] = before[n];
+    for (auto& [key, kinds] : readers)
+        if (node_id n; read_hex(key, n)) readers_[n] = kinds;
+}
+
+/// Which kinds of fields a node in the roster can read. Only a node of the first release has no reader_entry. But while
+/// a row is damaged, a missing one proves nothing. A node then counts as it did before, or else as up to date.
+std::uint64_t node_roster::kinds_of(node_id const& n) const {
+    if (auto reader = readers_.find(n); reader != readers_.end()) return reader->second;
+    if (has_all_readers_) return 0;
+    auto before = std::ranges::find(roster_, n, &known_peer::node);
+    return before == roster_.end() ? kinds_known : before->kinds;
+}
+
+/// Called when the roster's space has lost entries and waits for the state of a peer. A node without `join` addresses
+/// knows other nodes only from the roster, so it must wait until one of them connects. If none has connected after
+/// `roster_wait`, the space continues with the entries that it has.
+void node_roster::roster_unreadable(boost::system::error_code ec) {
+    bool is_file_error = ec.category() == store_category(); // file errors raise their own alarm
+    if (!is_file_error && !std::exchange(reported_unreadable_, true))
+        node_.alarm({alarm_kind::membership, "the roster cannot be read: " + ec.message()});
+    if (file_.is_alone() && linked_.empty() && node_.now() - node_.started_at >= roster_wait)
+        boost::asio::post(roster_space_->executor(), [s = roster_space_] { s->recovery().nobody_else(); });
+    refresh_soon(std::chrono::seconds(1));
+}
+
+void node_roster::read_roster(roster_rows const& rows) {
+    std::vector<known_peer> now;
+    std::set<node_id> members;
+    for (auto& [key, e] : rows) {
+        node_id id;
+        // Skip removed nodes: a node of an older release may have added them to the roster again.
+        if (!read_hex(key, id) || departures_.is_removed(id)) continue;
+        known_peer p;
+        p.node = id;
+        p.name = e.name;
+        if (!e.address.empty()) p.addresses.push_back(e.address);
+        if (e.member) members.insert(id);
+        p.kinds = kinds_of(id);
+        if (id != file_.id()) mesh_.learn(p, peers::source::roster);
+        now.push_back(std::move(p));
+    }
+    std::set<node_id> all;
+    for (auto& p : now) all.insert(p.node);
+    for (auto& before : roster_)
+        if (!all.contains(before.node)) mesh_.forget(before.node);
+    roster_ = std::move(now);
+    members_ = std::move(members);
+    departures_.look(roster_, members_);
+    whole_ = file_.is_alone() || roster_space_->synced();
+    bool is_new = roster_.empty() && !linked_.empty();
+    if (!whole_) refresh_when_synced(is_new ? new_cluster_pause : std::chrono::seconds(1));
+    if (roster_.size() == 1 && roster_.front().node == file_.id() && linked_.empty())
+        spaces_.tell([](space_body& s) { s.recovery().nobody_else(); });
+    on_read();
+    tell_cluster();
+    register_nodes();
+}
+
+/// True if every linked peer is in the roster that this node has on its disk.
+bool node_roster::all_registered() const {
+    return std::all_of(linked_.begin(), linked_.end(), [&](auto& one) { return registered_.contains(one.first); });
+}
+
+/// A peer may use the other spaces only when it is in the roster and the roster is on disk. So a crash cannot make this
+/// node forget a peer that may have entries of a run. This matters because a run is closed only when all such peers
+/// have agreed (closing.hpp).
+void node_roster::register_nodes() {
+    std::set<node_id> all;
+    for (auto& p : roster_) all.insert(p.node);
+    if (all == registered_) return;
+    file_.when_written(while_alive(std::weak_ptr(alive_), [this, all](boost::system::error_code ec) {
+        if (leaving_) return;
+        if (ec) return refresh_soon(std::chrono::seconds(1));
+        registered_ = all;
+        mesh_.register_nodes(all);
+    }));
+}
+
+/// True if this node has to found the roster, by adding itself as the first node. If all nodes have `join` addresses,
+/// the node with the smallest id does that.
+bool node_roster::founds_the_roster() const {
+    return file_.is_alone() || (roster_.empty() && !linked_.empty() && file_.id() < linked_.begin()->first);
+}
+
+/// Adds linked nodes that are not yet in the roster, and keeps this node's own roster_entry up to date.
+void node_roster::sponsor() {
+    // Do nothing until the roster is synced, or until this node has all entries of its linked peers. The second case is
+    // for a new cluster, in which no node is synced in the first second.
+    if (!roster_space_->synced() && (linked_.empty() || !roster_space_->gossip().is_level())) return;
+    auto in_roster = [&](node_id const& n) {
+        return std::find_if(roster_.begin(), roster_.end(), [&](auto& p) { return p.node == n; });
+    };
+    known_peer self;
+    self.node = file_.id();
+    self.name = node_.settings.name();
+    self.kinds = kinds_known;
+    if (auto const listens = mesh_.local_address(); !listens.empty())
+        self.addresses.push_back(node_.settings.announce().empty() ? listens : node_.settings.announce());
+    auto mine = in_roster(self.node);
+    bool known = mine != roster_.end();
+    // A node that listens on all interfaces (0.0.0.0) does not know its address. Its peers see it, and write it to the
+    // roster. After a start the node writes 0.0.0.0 once, so that the peers write the address again.
+    bool peers_say = !self.addresses.empty() && is_everywhere(self.addresses.front()) && known;
+    if (peers_say && std::exchange(has_moved_, false) == false) self.addresses = mine->addresses;
+    // A new node is added to the roster by a linked peer. So this node writes its own roster_entry only to found the
+    // roster, or to update its data.
+    if (!known ? founds_the_roster()
+               : mine->addresses != self.addresses || mine->name != self.name || mine->kinds != self.kinds ||
+                     members_.contains(self.node) != node_.has_file() || has_new_disk())
+        write(self, node_.has_file());
+    if (known) on_listed();
+    if (known && !node_.has_file() && !guests_.contains(self.node))
+        change_object<guest_entry>(roster_space_, hex_of(self.node), [](auto const& e) { e->here = true; });
+    if (!known && !founds_the_roster()) return refresh_soon(std::chrono::milliseconds(1000));
+    auto const now = node_.now();
+    for (auto& [n, p] : linked_) {
+        auto const it = in_roster(n);
+        bool const lacks_data = it == roster_.end() || p.kinds < it->kinds ||
+                                (!it->addresses.empty() && is_everywhere(it->addresses.front()));
+        if (!lacks_data) continue;
+        auto const left = std::chrono::ceil<std::chrono::milliseconds>(sponsor_at_[n] - now);
+        left > left.zero() ? refresh_soon(left) : write(p, false);
+    }
+}
+
+/// The roster_entry comes last. Otherwise the node would briefly look like one of the first release, or like one with a
+/// disk of its own.
+void node_roster::write(known_peer const& who, bool member) {
+    // An overloaded space throws on a change. So retry when it has room, unless 256 callers already wait on the space.
+    if (roster_space_->overloaded()) {
+        if (roster_space_->waits().size() < 256)
+            roster_space_->waits().for_room(while_alive(std::weak_ptr(alive_), [this, who, member](auto ec) {
+                if (!ec) write(who, member);
+            }));
+        return;
+    }
+    auto const key = hex_of(who.node);
+    auto const fill_in = [who, member](ref<roster_entry> const& e) {
+        auto const address = who.addresses.empty() ? std::string() : who.addresses.front();
+        if (e->name.value() != who.name || !e.exists()) e->name = who.name;
+        if (e->address.value() != address) e->address = address;
+        if (member && !e->member) e->member = true;
+    };
+    auto steps = change_step<roster_entry>(roster_space_, key, fill_in, {});
+    if (who.node == file_.id() && has_new_disk()) {
+        auto const name_disk = [name = node_.settings.disk()](ref<disk_entry> const& e) { e->name = name; };
+        steps = change_step<disk_entry>(roster_space_, key, name_disk, steps);
+    }
+    auto known = readers_.find(who.node);
+    // A node without a file erases both objects when it leaves. readers_ may not show that yet.
+    bool may_be_erased = who.kinds && std::ranges::none_of(roster_, [&](auto& p) { return p.node == who.node; });
+    if (may_be_erased || (known == readers_.end() ? 0 : known->second) != who.kinds) {
+        auto const name_kinds = [kinds = who.kinds](ref<reader_entry> const& e) { e->kinds = kinds; };
+        steps = change_step<reader_entry>(roster_space_, key, name_kinds, steps);
+    }
+    steps({});
+}
+
+/// The objects of a node without a file are in memory. One entry erases them all: a roster_entry without the others
+/// would look like a node of the first release.
+void node_roster::leave() {
+    leaving_ = true;
+    refresh_->cancel();
+    roster_observer_.reset();
+    auto& space = *roster_space_;
+    if (node_.has_file() || space.stopped() || space.overloaded()) return;
+    for (auto const type : {struct_of<roster_entry>, struct_of<reader_entry>, struct_of<guest_entry>})
+        if (auto o = space.find(space.type_of(type(), true), hex_of(file_.id())); o && o->live())
+            space.turns().erase(*o);
+    space.seal();
+}
+
+/// Tells the spaces which nodes may still write. A run is closed only when all these nodes have agreed. A node without
+/// a file counts as gone after a day of silence. A new node is assumed to have a file until it says otherwise.
+void node_roster::tell_cluster() {
+    cluster_view view;
+    name_older_nodes(view);
+    view.disks = disks_;
+    if (!node_.settings.disk().empty()) view.disks[file_.id()] = node_.settings.disk();
+    if (!view.disks.empty()) { // then a node that is not listed counts as no copy: its disk is not known yet
+        view.disks.try_emplace(file_.id(), hex_of(file_.id()));
+        for (auto const& n : members_) view.disks.try_emplace(n, hex_of(n));
+    }
+    for (auto& p : roster_)
+        if (p.addresses.empty()) view.without_address.insert(p.node);
+    if (whole_) name_nodes(view);
+    view_ = std::move(view);
+    on_view();
+}
+
+void node_roster::name_nodes(cluster_view& view) const {
+    view.is_known = true;
+    auto silent = departures_.silent_for(std::chrono::hours(24));
+    for (auto& p : roster_) {
+        bool member = members_.contains(p.node), here = p.node == file_.id() || linked_.contains(p.node);
+        bool gone = !member && !here && silent.contains(p.node);
+        bool may_have_file = member || !(here || gone || guests_.contains(p.node));
+        if (!gone) (may_have_file ? view.members : view.others).insert(p.node);
+        if (may_have_file && !here) view.absent.insert(p.node);
+    }
+}
+
+/// A node of the first release refuses every entry that has a text or a list, so errors name one such node.
+void node_roster::name_older_nodes(cluster_view& view) const {
+    for (auto& p : roster_) {
+        auto linked = linked_.find(p.node);
+        auto kinds = linked == linked_.end() ? p.kinds : linked->second.kinds;
+        if (p.node == file_.id() || kinds >= kinds_with_holders) continue;
+        view.older_nodes.insert(p.node);
+        if (kinds < kinds_with_sequences && view.older.empty())
+            view.older = p.name + (p.addresses.empty() ? " " + hex_of(p.node) : " at " + p.addresses.front());
+    }
+}
+
+} // namespace dunlin

@@ -1,0 +1,88 @@
+// Node roster: keeps the list of the nodes in the cluster up to date.
+//
+// refresh() runs after a peer was linked, and after the roster has changed. It calls two functions:
+//   read_roster()   reads the list and makes the view of the cluster from it. When the list is on the disk, the peers
+//                   in it may use the other spaces (register_nodes)
+//   sponsor()       adds linked peers that are not in the list yet, and updates the data of this node
+#pragma once
+#include "departures.hpp"
+
+namespace dunlin {
+
+class node_roster {
+public:
+    node_roster(node_context& node, data_file& file, space_set& spaces, mesh& links, departures& removals);
+
+    std::function<void()> on_read;   // the list was read
+    std::function<void()> on_view;   // the view may have changed
+    std::function<void()> on_listed; // this node is in the list, and has caught up with it
+
+    std::vector<known_peer> const& nodes() const { return roster_; }
+    /// The nodes that have said that they have a file.
+    std::set<node_id> const& members() const { return members_; }
+    std::map<node_id, known_peer> const& linked() const { return linked_; }
+    cluster_view const& view() const { return view_; }
+    /// True if the roster was read and is up to date.
+    bool is_whole() const { return whole_; }
+    bool has_left() const { return leaving_; }
+    bool has_room_for(node_id const& n) const;
+
+    void start();
+    void peer_is(known_peer const& p, bool up);
+    void refresh(std::function<void()> then = {});
+    void refresh_soon(std::chrono::milliseconds delay);
+    void tell_cluster();
+    /// Called when the node stops. A node without a file erases itself.
+    void leave();
+
+private:
+    struct roster_row {
+        std::string name, address;
+        bool member = false;
+    };
+    using roster_rows = std::map<std::string, roster_row>; // by the key of the object
+    using rows_read = std::function<void(boost::system::error_code, roster_rows const&)>;
+
+    node_context& node_;
+    data_file& file_;
+    space_set& spaces_;
+    mesh& mesh_;
+    departures& departures_;
+    std::shared_ptr<space_body> roster_space_ = spaces_.at("dunlin");
+    std::shared_ptr<space_observer> roster_observer_; // null after the stop
+    std::vector<known_peer> roster_;
+    /// For a node that listens on 0.0.0.0: true until sponsor() has made the peers write its address to the roster
+    /// again. The address may have changed since the last start.
+    bool has_moved_ = true;
+    std::set<node_id> members_, guests_;
+    std::map<node_id, std::uint64_t> readers_; // which kinds of fields each node can read
+    std::set<node_id> registered_;             // the nodes in the roster, as it is on the disk of this node
+    std::map<node_id, known_peer> linked_;
+    std::map<node_id, std::chrono::nanoseconds> sponsor_at_; // when it is this node's turn to add each linked peer
+    std::map<node_id, std::string> disks_;
+    cluster_view view_;
+    std::unique_ptr<timer> refresh_ = node_.make_timer();
+    std::chrono::nanoseconds refresh_at_ = std::chrono::nanoseconds::max();
+    bool leaving_ = false, reported_unreadable_ = false, whole_ = false, awaits_sync_ = false;
+    /// False if damage has hidden some reader_entry from the last reading of the roster.
+    bool has_all_readers_ = true;
+    std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+
+    void refresh_when_synced(std::chrono::milliseconds at_most);
+    void roster_unreadable(boost::system::error_code ec);
+    bool all_registered() const;
+    void read_rows(rows_read const& done);
+    void read_disks(rows_read const& done, roster_rows const& rows);
+    void note_readers(std::map<std::string, std::uint64_t> const& readers, roster_rows const& roster);
+    bool has_new_disk() const;
+    std::uint64_t kinds_of(node_id const& n) const;
+    void read_roster(roster_rows const& rows);
+    void register_nodes();
+    void name_nodes(cluster_view& view) const;
+    void name_older_nodes(cluster_view& view) const;
+    void sponsor();
+    bool founds_the_roster() const;
+    void write(known_peer const& who, bool member);
+};
+
+} // namespace dunlin

@@ -1,0 +1,87 @@
+// Space directory: reads and writes the list of the nodes that hold each space. All nodes hold `main` and `dunlin`, so
+// these two are not listed.
+//
+// The list consists of holder_entry objects in the roster's space (lib/members/roster.hpp). Each node writes only its
+// own. An entry names one stay: the time from taking a space until dropping it. When a node has listed all its spaces,
+// it writes an entry without a space. A node without that entry may hold any space.
+// Cost     A change of one entry takes logarithmic time. A start reads all entries.
+// Threads  It runs on the executor of the node.
+#pragma once
+#include "../../members/roster.hpp"
+#include "../../space/space_body.hpp"
+
+namespace dunlin {
+
+class space_directory {
+public:
+    using stays = std::map<node_id, std::uint64_t>;
+
+    /// `on_current` is called each time the directory has caught up with the roster's space.
+    space_directory(std::shared_ptr<space_body> roster, std::function<void()> on_current);
+    void stop();
+
+    static bool lists(std::string const& space) { return space != "main" && space != "dunlin"; }
+
+    // ---- reading
+    /// False while the roster's space has changes that were not read yet.
+    bool is_current() const { return watch_ && !is_reading_ && !watch_->has_answer(); }
+    stays const& holders(std::string const& space) const;
+    std::map<std::string, stays> const& all() const { return holders_; }
+    bool has_listed_all(node_id const& n) const { return holders({}).contains(n); }
+    /// The spaces whose holders have changed since the last call. An empty name means that has_listed_all() has.
+    std::set<std::string> take_changed() { return std::exchange(changed_, {}); }
+    /// Makes take_changed() name the space, and calls `on_current` soon.
+    void mark_changed(std::string const& space);
+    std::vector<node_id> nodes() const;
+
+    // ---- writing
+    /// Lists this node as a holder. If `is_new_stay` is false, an existing entry is kept.
+    void hold(std::string const& space, bool is_new_stay);
+    void release(std::string const& space);
+    /// True until the last hold() or release() of the space has been written and read back.
+    bool is_pending(std::string const& space) const { return wanted_.contains(space); }
+    /// Nothing is written before this call. Call it when this node is in the roster, and has caught up with it.
+    void allow_writes();
+    /// Erases the entries of a node that has left the roster.
+    void forget(node_id const& n);
+
+private:
+    struct row {
+        std::string space;
+        std::uint64_t stay = 0; // 0: the object is absent
+    };
+    struct wish {
+        std::uint64_t stay = 0; // 0: no entry
+        bool is_any_stay_enough = false, is_being_written = false;
+    };
+    std::shared_ptr<space_body> roster_;
+    object_type& type_;
+    std::function<void()> on_current_;
+    std::unique_ptr<object_watch> watch_;
+    std::unique_ptr<timer> read_again_, write_again_;
+    std::map<node_id, std::map<std::string, std::string>> entries_; // for each node: the space of each object key
+    std::map<std::string, stays> holders_;
+    std::set<std::string> changed_;
+    std::map<std::string, wish> wanted_; // what the entries of this node must become
+    std::set<std::string> unwritten_;    // the wishes that write() has to look at
+    std::set<node_id> being_forgotten_;
+    bool is_reading_ = true, may_write_ = false, is_write_posted_ = false;
+    std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+
+    node_id const& self() const { return roster_->context().setup.node; }
+    template <class F> auto while_running(F f) { return while_alive(std::weak_ptr(alive_), std::move(f)); }
+    void read_everything();
+    void read_next_change();
+    static row row_of(holder_entry const& e) { return {e.space.value(), e.stay.value()}; }
+    void read(std::string const& key, row const& content);
+    void erase(node_id const& n, std::string const& key);
+    void has_read();
+    void want(std::string const& space, wish what);
+    bool is_fulfilled(std::string const& space, wish const& what) const;
+    void write_soon();
+    void write();
+    void write(std::string const& space);
+    void change(object_type& type, std::string const& key, std::function<void(object*)> how);
+};
+
+} // namespace dunlin

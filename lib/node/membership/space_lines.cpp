@@ -1,0 +1,264 @@
+#include "space_lines.hpp"
+#include "../../ref.hpp"
+#include "../../shards/shard_records.hpp"
+
+namespace dunlin {
+
+/// Passes the events and messages of the mesh to one space, on the executor of that space.
+class space_peers final : public space_side {
+    std::shared_ptr<space_body> space_;
+    std::set<node_id> counted_;
+
+public:
+    explicit space_peers(std::shared_ptr<space_body> s) : space_(std::move(s)) {}
+    void peer_up(peer_number p, node_id const& node) override {
+        space_->gossip().peer_up(p, node, counted_.contains(node));
+    }
+    void peer_down(peer_number p) override { space_->gossip().peer_down(p); }
+    void receive(peer_number from, space_message&& content) override { space_->receive(from, std::move(content)); }
+    void congested(peer_number p, bool is) override { space_->gossip().congested(p, is); }
+    void idle(peer_number p) override { space_->features().ephemerals.idle(p); }
+    void suspected(peer_number p, bool is) override { space_->gossip().suspected(p, is); }
+    void await_only(std::set<node_id> const& holders) { space_->gossip().await_only(holders); }
+    /// Tells the space who the members are now. `guests`: how many other nodes have no file. `whole`: the roster was
+    /// read and is up to date.
+    void count(std::set<node_id> const& members, std::size_t guests, bool whole);
+    void cluster_is(cluster_view view) {
+        space_->gossip().relay_between(view.without_address);
+        space_->features().closer.cluster_is(std::move(view));
+    }
+    any_io_executor executor() const { return space_->executor(); }
+};
+
+void space_peers::count(std::set<node_id> const& members, std::size_t guests, bool whole) {
+    for (auto& n : counted_)
+        if (!members.contains(n)) space_->gossip().count(n, false);
+    for (auto& n : members)
+        if (!counted_.contains(n)) space_->gossip().count(n, true);
+    counted_ = members;
+    if (whole) space_->gossip().members_are(members.size(), guests);
+}
+
+space_lines::space_lines(node_context& node, data_file& file, space_set& spaces, mesh& links, departures& removals,
+                         node_roster& roster, std::function<void()> on_change)
+    : node_(node), file_(file), spaces_(spaces), mesh_(links), departures_(removals), roster_(roster),
+      on_change_(std::move(on_change)) {
+    roster.on_listed = [this] { directory_.allow_writes(); };
+    roster.on_read = [this] {
+        for (auto const name : {"dunlin", "main"})
+            if (auto const l = lines_.find(name); l != lines_.end()) send_members(l->second.side);
+    };
+    roster.on_view = [this] {
+        for (auto const name : {"dunlin", "main"})
+            if (auto const l = lines_.find(name); l != lines_.end())
+                boost::asio::post(node_.executor,
+                                  [side = l->second.side, view = roster_.view()] { side->cluster_is(view); });
+        on_change_();
+        tell_holders();
+    };
+    for (auto& [name, s] : spaces_.all())
+        if (space_directory::lists(name)) directory_.hold(name, false);
+    for (auto& [name, held] : spaces_.ended().closed()) directory_.hold(name, false);
+}
+
+void space_lines::start() {
+    open_space(roster_space_);
+    // Open the spaces only after the removed nodes are known. Otherwise a space could accept their entries.
+    departures_.start([this] {
+        open_ = true;
+        for (auto& [name, s] : spaces_.all()) open_space(s);
+    });
+}
+
+void space_lines::open_space(std::shared_ptr<space_body> const& s) {
+    if (!open_ && s != roster_space_) return;
+    auto& l = lines_[s->name()];
+    if (l.side) return;
+    departures_.inform(s);
+    l.side = std::make_shared<space_peers>(s);
+    if (space_directory::lists(s->name())) {
+        l.out = mesh_.open_space(s->name(), s->executor(), l.side, space_access::holders);
+        if (spaces_.is_shard(s->name())) l.out->gather_pushes();
+        return directory_.mark_changed(s->name());
+    }
+    send_members(l.side);
+    auto access = s == roster_space_ ? space_access::everybody : space_access::registered;
+    l.out = mesh_.open_space(s->name(), s->executor(), l.side, access);
+    roster_.tell_cluster();
+}
+
+void space_lines::opened(std::shared_ptr<space_body> const& s, bool is_new_stay) {
+    directory_.hold(s->name(), is_new_stay);
+    open_space(s);
+}
+
+void space_lines::closed(std::string const& name) {
+    mesh_.close_space(name);
+    lines_.erase(name);
+}
+
+void space_lines::send(std::string const& space, peer_number to, space_message&& content) {
+    if (auto it = lines_.find(space); it != lines_.end() && it->second.out)
+        it->second.out->send(to, std::move(content));
+}
+
+void space_lines::when_idle(std::string const& space, peer_number p) {
+    if (auto it = lines_.find(space); it != lines_.end() && it->second.out) it->second.out->when_idle(p);
+}
+
+void space_lines::fall_silent() {
+    open_ = false;
+    for (auto& [name, s] : spaces_.all()) mesh_.close_space(name);
+}
+
+void space_lines::send_members(std::shared_ptr<space_peers> const& side) {
+    auto others = roster_.members();
+    others.erase(file_.id());
+    auto is_guest = [&](known_peer const& p) { return p.node != file_.id() && !others.contains(p.node); };
+    auto guests = std::size_t(std::count_if(roster_.nodes().begin(), roster_.nodes().end(), is_guest));
+    boost::asio::post(side->executor(),
+                      [side, others, guests, whole = roster_.is_whole()] { side->count(others, guests, whole); });
+}
+
+// ---- holders
+
+bool space_lines::has_other_holders(std::string const& space) const {
+    auto& all = directory_.holders(space);
+    return all.size() > std::size_t(all.contains(file_.id()));
+}
+
+/// The nodes that count as holders of every space, because they have not listed theirs.
+std::set<node_id> space_lines::unlisted_nodes() const {
+    std::set<node_id> all;
+    for (auto& p : roster_.nodes())
+        if (p.node != file_.id() && (roster_.view().older_nodes.contains(p.node) || !directory_.has_listed_all(p.node)))
+            all.insert(p.node);
+    return all;
+}
+
+/// Passes on what has changed in the directory, the roster or the links. An old directory may lack holders, so this
+/// waits until it is current.
+void space_lines::tell_holders() {
+    if (roster_.has_left() || !directory_.is_current()) return;
+    auto changed = directory_.take_changed();
+    changed.erase("");
+    if (std::ranges::any_of(changed, [](auto const& name) { return name.starts_with("dunlin"); })) on_change_();
+    for (auto& name : changed) match_own_entry(name);
+    unadmitted_.insert(changed.begin(), changed.end());
+
+    holder_basis now{roster_.view(), roster_.members(), unlisted_nodes(), {}};
+    for (auto& p : roster_.nodes())
+        if (!roster_.members().contains(p.node)) now.guests.emplace(p.node, roster_.linked().contains(p.node));
+    if (now != basis_) {
+        basis_ = std::move(now);
+        for (auto& [name, l] : lines_)
+            if (space_directory::lists(name)) changed.insert(name);
+    }
+    for (auto& name : changed) tell_holders(name);
+    admit_holders();
+    forget_departed();
+}
+
+/// The directory and the file may disagree after the file was restored or lost, or after a crash during a drop.
+void space_lines::match_own_entry(std::string const& name) {
+    if (directory_.is_pending(name)) return;
+    bool const is_listed = directory_.holders(name).contains(file_.id());
+    if (!is_listed && !spaces_.holds(name) && node_.settings.all_spaces()) return take_unless_shard(name);
+    if (is_listed == spaces_.holds(name)) return;
+    if (!is_listed) return directory_.hold(name, true);
+    if (!name.starts_with("dunlin")) spaces_.take_up(name);
+}
+
+/// The record of a sharded space is written before any of its shards is listed.
+void space_lines::take_unless_shard(std::string const& name) {
+    if (name.starts_with("dunlin") || !has_other_holders(name)) return;
+    std::function<void()> const take = while_alive(std::weak_ptr(alive_), [this, name] {
+        if (!roster_.has_left() && !spaces_.holds(name)) spaces_.take_up(name);
+    });
+    auto const mark = name.rfind('#');
+    if (mark == name.npos) return boost::asio::post(node_.executor, take);
+    auto& type = roster_space_->type_of(struct_of<sharding::shards_entry>(), true);
+    roster_space_->open(type, "/" + name.substr(0, mark), [space = roster_space_, take](auto failed, object* o) {
+        ref<sharding::shards_entry> const record(space, o);
+        if (!failed && !record.exists()) boost::asio::post(space->executor(), take);
+    });
+}
+
+void space_lines::tell_holders(std::string const& name) {
+    auto of_space = lines_.find(name);
+    if (of_space == lines_.end()) return;
+    auto& all = basis_.cluster;
+    cluster_view view;
+    view.is_known = all.is_known;
+    view.older = all.older;
+    view.older_nodes = all.older_nodes;
+    view.disks = all.disks;
+    view.absent_anywhere = all.absent;
+    std::set<node_id> members, awaited;
+    std::size_t guests = 0;
+    std::set<node_id> holders = basis_.unlisted;
+    holders.insert(file_.id());
+    for (auto& [n, stay] : directory_.holders(name)) {
+        holders.insert(n);
+        view.stays += stay;
+    }
+    for (auto& n : holders) {
+        for (auto list :
+             {&cluster_view::members, &cluster_view::others, &cluster_view::absent, &cluster_view::without_address})
+            if ((all.*list).contains(n)) (view.*list).insert(n);
+        if (n == file_.id()) continue;
+        if (basis_.members.contains(n)) members.insert(n);
+        guests += basis_.guests.count(n);
+        // A guest that is not linked may be gone for good. A node without `join` addresses waits only for sure holders.
+        bool const is_doubtful = file_.is_alone() && basis_.unlisted.contains(n);
+        if ((view.members.contains(n) || roster_.linked().contains(n)) && !is_doubtful) awaited.insert(n);
+    }
+    bool const may_sync = view.is_known && of_space->second.is_listed;
+    boost::asio::post(of_space->second.side->executor(), [side = of_space->second.side, members, guests, view,
+                                                          awaited = may_sync ? std::optional(awaited) : std::nullopt] {
+        side->count(members, guests, view.is_known);
+        side->cluster_is(view);
+        if (awaited) side->await_only(*awaited);
+    });
+}
+
+void space_lines::admit_holders() {
+    struct admission {
+        std::string name;
+        std::shared_ptr<space_peers> side;
+        std::set<node_id> nodes;
+    };
+    std::vector<admission> all;
+    for (auto& name : std::exchange(unadmitted_, {})) {
+        auto of_space = lines_.find(name);
+        auto& holders = directory_.holders(name);
+        if (of_space == lines_.end() || directory_.is_pending(name) || !holders.contains(file_.id())) continue;
+        auto& one = all.emplace_back(admission{name, of_space->second.side, {}});
+        for (auto& [n, stay] : holders) one.nodes.insert(n);
+    }
+    if (all.empty()) return;
+    file_.when_written(while_alive(std::weak_ptr(alive_), [this, all = std::move(all)](boost::system::error_code ec) {
+        for (auto& [name, side, nodes] : all) {
+            auto of_space = lines_.find(name);
+            if (of_space == lines_.end() || of_space->second.side != side) continue;
+            if (ec) {
+                unadmitted_.insert(name);
+                roster_.refresh_soon(std::chrono::seconds(1));
+                continue;
+            }
+            mesh_.admit(name, nodes);
+            if (!std::exchange(of_space->second.is_listed, true)) directory_.mark_changed(name);
+        }
+    }));
+}
+
+/// One node erases the entries of the nodes that have left: the one with the smallest id.
+void space_lines::forget_departed() {
+    if (!roster_.is_whole() || (!roster_.linked().empty() && roster_.linked().begin()->first < file_.id())) return;
+    for (auto& n : directory_.nodes())
+        if (n != file_.id() && !roster_.members().contains(n) && !basis_.guests.contains(n) &&
+            !roster_.linked().contains(n))
+            directory_.forget(n);
+}
+
+} // namespace dunlin

@@ -1,0 +1,77 @@
+// Space lines: connects each space to the mesh, tells it who its members are, and lets only these nodes use it.
+//
+// All nodes hold `main` and `dunlin`. About any other space, a node talks only with the holders that the directory on
+// its disk names, and only when it is named there itself. So a crash cannot make it forget a node that has entries of
+// the space (lib/members/closing.hpp).
+#pragma once
+#include "node_roster.hpp"
+#include "space_directory.hpp"
+#include <unordered_map>
+
+namespace dunlin {
+
+class space_peers;
+
+class space_lines final : public space_links {
+public:
+    /// `on_change` is called when the members may have changed, or the holders of a space of dunlin itself.
+    space_lines(node_context& node, data_file& file, space_set& spaces, mesh& links, departures& removals,
+                node_roster& roster, std::function<void()> on_change);
+
+    space_directory& directory() { return directory_; }
+    void start();
+    /// For a node that was removed: peers that do not know of the removal yet must receive nothing more.
+    void fall_silent();
+
+    void opened(std::shared_ptr<space_body> const& s, bool is_new_stay) override;
+    void closed(std::string const& name) override;
+    void dropped(std::string const& name) override { directory_.release(name); }
+    bool has_other_holders(std::string const& space) const override;
+    void send(std::string const& space, peer_number to, space_message&& content) override;
+    void when_idle(std::string const& space, peer_number p) override;
+    void renew(std::chrono::nanoseconds older_than) override {
+        if (!roster_.has_left()) mesh_.renew(older_than);
+    }
+    void detect_failures(bool on) override { mesh_.detect_failures(on); }
+
+private:
+    struct line {
+        std::shared_ptr<space_peers> side;
+        std::unique_ptr<space_line> out;
+        bool is_listed = false; // the directory on this node's disk names this node as a holder
+    };
+    /// What the members of a listed space depend on, besides its holders.
+    struct holder_basis {
+        cluster_view cluster;
+        std::set<node_id> members, unlisted;
+        std::map<node_id, bool> guests; // and whether each is linked
+        bool operator==(holder_basis const&) const = default;
+    };
+
+    node_context& node_;
+    data_file& file_;
+    space_set& spaces_;
+    mesh& mesh_;
+    departures& departures_;
+    node_roster& roster_;
+    std::function<void()> on_change_;
+    std::shared_ptr<space_body> roster_space_ = spaces_.at("dunlin");
+    space_directory directory_{roster_space_, [this] { tell_holders(); }};
+    std::unordered_map<std::string, line> lines_;
+    holder_basis basis_;               // as the listed spaces were last told
+    std::set<std::string> unadmitted_; // the spaces whose holders the mesh has to be told
+    bool open_ = false;                // the removed nodes are known, so the spaces may use the links
+    std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+
+    void open_space(std::shared_ptr<space_body> const& s);
+    void send_members(std::shared_ptr<space_peers> const& side);
+    std::set<node_id> unlisted_nodes() const;
+    void tell_holders();
+    void tell_holders(std::string const& name);
+    void match_own_entry(std::string const& name);
+    void take_unless_shard(std::string const& name);
+    void admit_holders();
+    void forget_departed();
+};
+
+} // namespace dunlin

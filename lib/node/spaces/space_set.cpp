@@ -1,0 +1,387 @@
+#include "space_set.hpp"
+#include "../../../net/explain.hpp"
+#include "../../entries/log_row.hpp"
+#include "../context/environment.hpp"
+
+namespace dunlin {
+
+namespace {
+/// Replays one row and posts the next one: there may be many rows, and the executor has other work too.
+void replay_log(std::shared_ptr<space_body> const& s, std::shared_ptr<stored_space> const& held,
+                std::function<void()> const& then) {
+    if (s->stopped()) return; // a stopped space may no longer have its store
+    if (held->replay.empty()) return then();
+    auto row = std::move(held->replay.front());
+    held->replay.pop_front();
+    each_series(row.spans, row.bytes, [&](std::uint32_t, series const& one) { s->recovery().replay(row.row, one); });
+    boost::asio::post(s->executor(), [s, held, then] { replay_log(s, held, then); });
+}
+} // namespace
+
+space_set::space_set(node_context& node, data_file& file) : node_(node), file_(file) {
+    file.on_full = [this] { tell([](space_body& s) { s.objects().disk_is_full(); }); };
+    file.on_reopened = [this](file_content& found, store_summary const& summary) {
+        ended_.resume();
+        for (auto const& [name, s] : open_) {
+            auto held = found.take(file_.store()->find(name_kind::space, name));
+            boost::asio::post(s->executor(),
+                              [s = s, held = std::move(held), summary] { s->recovery().reopened(held, summary); });
+        }
+    };
+}
+
+void space_set::tell(std::function<void(space_body&)> const& f) const {
+    for (auto const& [name, s] : open_) boost::asio::post(s->executor(), [s = s, f] { f(*s); });
+}
+
+awaitable<bool> space_set::all_are(std::function<bool(space_body&)> f) {
+    auto const answers = co_await each(f);
+    co_return std::ranges::all_of(answers, [](auto const& one) { return one.second; });
+}
+
+bool space_set::has_data() const {
+    return !ended_.closed().empty() || std::ranges::any_of(open_, [this](auto const& one) {
+        auto const& [name, s] = one;
+        if (name.starts_with("dunlin")) return false;
+        if (s->executor() == node_.executor) return s->known().size() || s->known().closed().closing();
+        auto const it = figures_.find(name);
+        return !file_.began_empty() ||
+               (it != figures_.end() && it->second.shown.changes_made + it->second.shown.changes_received > 0);
+    });
+}
+
+void space_set::use_detector(std::string const& user, bool is_needed) {
+    detector_users_.erase(user);
+    if (is_needed) detector_users_.insert(user);
+    links->detect_failures(needs_detector());
+}
+
+/// Asks the largest spaces to evict, because all together are above options.node_memory.
+void space_set::divide_memory() {
+    constexpr std::chrono::milliseconds pause{10}; // this looks at all spaces, so it must not run for each object
+    if (node_.state.has_ended()) return;
+    if (!divide_timer_) divide_timer_ = node_.make_timer();
+    divide_timer_->expires_after(pause, [this] {
+        auto const size_of = [](auto& s) { return s->context().setup.memory_account->evictable(); };
+        std::vector<std::size_t> sizes;
+        sizes.reserve(open_.size());
+        for (auto& [name, s] : open_) sizes.push_back(size_of(s));
+        auto const share = memory_->divide(std::move(sizes));
+        for (auto& [name, s] : open_)
+            if (size_of(s) > share) boost::asio::post(s->executor(), [s = s] { s->objects().make_room(); });
+    });
+}
+
+// ---- making a space
+
+space_setup space_set::plain_setup(std::string const& name, any_io_executor executor) const {
+    space_setup setup;
+    setup.name = name;
+    setup.executor = std::move(executor);
+    setup.clock = &node_.seams.clock;
+    setup.chance = &node_.seams.chance;
+    setup.keep = node_.machine;
+    setup.node = file_.id();
+    return setup;
+}
+
+std::shared_ptr<space_body> space_set::make_space(std::string const& name, any_io_executor executor) {
+    if (auto it = open_.find(name); it != open_.end()) return it->second;
+    auto setup = plain_setup(name, executor);
+    if (executor == node_.executor) setup.threads = node_.threads;
+    setup.store = file_.store().get();
+    if (file_.store()) setup.file = file_.name();
+    setup.memory_bytes = node_.settings.memory();
+    setup.memory_setting = setting_text("memory", std::to_string(node_.settings.memory()));
+    setup.log_bytes = node_.settings.log_budget();
+    setup.alone = is_alone_in(name);
+    setup.is_shard = is_shard(name);
+    setup.has_own_members = name != "main" && name != "dunlin";
+    setup.presence_timeout = node_.settings.presence_timeout();
+    setup.release_after_crash = node_.settings.release_after_crash();
+    if (node_.outside) setup.thresholds = node_.outside->thresholds;
+    if (node_.outside && node_.outside->closes_runs)
+        setup.closing = {node_.outside->closes_runs, node_.outside->closes_every, 16 * node_.outside->closes_runs};
+    if (node_.outside) setup.comparing = node_.outside->comparing;
+    setup.comparing_budget = comparing_budget_;
+    route_to_node(setup);
+    auto s = std::make_shared<space_body>(std::move(setup));
+    if (!file_.store()) s->own(writer_for(name));
+    std::lock_guard lock(mutex_);
+    open_[name] = s;
+    return s;
+}
+
+/// Sets the functions by which a space calls its node. The space may call them on another executor, and after the node
+/// is gone.
+void space_set::route_to_node(space_setup& setup) {
+    auto& name = setup.name;
+    auto& executor = setup.executor;
+    auto on_node = [to = node_.executor, weak = node_.body](auto f) {
+        boost::asio::post(to, while_alive(weak, std::move(f)));
+    };
+    if (file_.store())
+        setup.run_has_ended = [this, on_node, store = std::weak_ptr(file_.store())](std::uint32_t run,
+                                                                                    bool is_file_spoilt) {
+            auto file = store.lock();
+            if (file && is_file_spoilt) file->write(meta_write{meta_outdated, std::string(1, '\1')});
+            on_node([this, run] { file_.note_run(run); });
+        };
+    if (auto limit = node_.settings.node_memory()) {
+        if (!memory_)
+            memory_ = std::make_shared<memory_pool>(limit, [this, on_node] { on_node([this] { divide_memory(); }); });
+        setup.memory_account = std::make_shared<memory_pool::account>(memory_);
+        setup.node_memory_setting = setting_text("node_memory", std::to_string(limit));
+    }
+    setup.needs_detector = [this, on_node, name](bool is) { on_node([this, name, is] { use_detector(name, is); }); };
+    setup.is_restored = [this, weak = node_.body] { return !weak.expired() && file_.cluster().value_or(0) != 0; };
+    setup.needs_restart = [this, on_node] { on_node([this] { node_.state.worsen(node_health::needs_restart); }); };
+    setup.alarm = [this, on_node](node_alarm a) {
+        on_node([this, a = std::move(a)] { node_.alarms.report(a, node_.seams.clock); });
+    };
+    setup.on_long_log = [this, on_node] {
+        on_node([this] {
+            if (!node_.state.has_ended()) tell([](space_body& s) { s.checkpoints().log_is_long(); });
+        });
+    };
+    setup.renew_links = [this, on_node, &clock = node_.seams.clock] {
+        on_node([this, older_than = clock.steady_now()] { links->renew(older_than); });
+    };
+    if (executor == node_.executor) {
+        setup.when_idle = node_.guarded([this, name](peer_number p) { links->when_idle(name, p); });
+        setup.send = node_.guarded(
+            [this, name](peer_number to, space_message&& content) { links->send(name, to, std::move(content)); });
+    } else {
+        setup.on_executor = [executor](std::function<void()> f) { boost::asio::post(executor, std::move(f)); };
+        setup.on_figures = [this, on_node, name](space_figures&& f) {
+            on_node([this, name, f = std::move(f)]() mutable {
+                if (open_.contains(name)) figures_[name] = std::move(f);
+            });
+        };
+        setup.when_idle = [this, on_node, name](peer_number p) {
+            on_node([this, name, p] { links->when_idle(name, p); });
+        };
+        setup.send = [this, on_node, name](peer_number to, space_message&& content) {
+            on_node([this, name, to, content = std::move(content)]() mutable {
+                links->send(name, to, std::move(content));
+            });
+        };
+    }
+}
+
+space_set::body space_set::stopped_space(std::string const& name, any_io_executor executor, error_code why) {
+    auto s = std::make_shared<space_body>(plain_setup(name, std::move(executor)));
+    s->own(file_.writer());
+    s->context().stop_reason = why;
+    s->stop();
+    return s;
+}
+
+writer_id space_set::writer_for(std::string const& name) {
+    auto const run = ended_.least_run(name);
+    if (run <= file_.writer().run) return file_.writer();
+    file_.note_run(run);
+    return {file_.id(), run, std::uint32_t(node_.seams.chance.next())};
+}
+
+any_io_executor space_set::usual_executor(std::string const& name) const {
+    return shard_executor ? shard_executor(name).value_or(node_.executor) : node_.executor;
+}
+
+// ---- opening
+
+space space_set::named(std::string const& name, any_io_executor executor) {
+    if (name.empty() || name.size() > 512 || !is_utf8(name) || name.starts_with("dunlin"))
+        throw boost::system::system_error(node_errc::bad_name, "space '" + printable(name) + "'");
+    std::unique_lock lock(mutex_);
+    auto it = open_.find(name);
+    if (it != open_.end()) {
+        if (it->second->executor() != executor)
+            throw_bad_call("space '" + name + "' has another executor: always name it with the same one, first " +
+                           "before the node starts");
+        return {it->second, node_.body};
+    }
+    lock.unlock();
+    // The thread check comes only here, because any thread may look up a space that already exists.
+    thread_check::scope inside(*node_.threads);
+    if (node_.state.is(node_health::removed) && node_.state.opens_spaces())
+        return {stopped_space(name, executor, removed_error()), node_.body};
+    return {open(name, executor), node_.body};
+}
+
+space_set::body space_set::open(std::string const& name, any_io_executor executor) {
+    if (auto const it = open_.find(name); it != open_.end()) return it->second;
+    if (!node_.state.opens_spaces()) return stopped_space(name, executor, node_errc::stopped);
+    return has_begun_ ? open_while_running(name, executor) : make_space(name, executor);
+}
+
+space_set::body space_set::open_while_running(std::string const& name, any_io_executor executor) {
+    auto const& file = file_.store();
+    bool const is_new_stay = !ended_.closed().contains(name);
+    // The heads of a closed space would claim rows that the file may have lost.
+    if (!is_new_stay && file_.is_doubtful())
+        return stopped_space(name, std::move(executor), file_.about(store_errc::reopen_needed));
+    if (open_.size() >= wire_bounds::held_spaces_max || (file && !file->intern(name_kind::space, name)))
+        throw_bad_call("the node has no room for the space '" + printable(name) + "': close or drop other spaces");
+    auto s = make_space(name, std::move(executor));
+    if (file) start_space(s, ended_.take(name), is_new_stay && !is_alone_in(name), [] {});
+    links->opened(s, is_new_stay);
+    return s;
+}
+
+void space_set::take_up(std::string const& name) {
+    if (ended_.completes_drop(name)) return;
+    try {
+        named(name, usual_executor(name));
+    } catch (boost::system::system_error const& e) {
+        node_.alarm(
+            {alarm_kind::membership, "a space that this node has held cannot be opened: " + std::string(e.what())});
+    }
+}
+
+void space_set::begin() {
+    make_space("dunlin", node_.executor);
+    has_begun_ = true;
+}
+
+awaitable<void> space_set::start(file_content& found) {
+    if (auto const& order = file_.order())
+        for (auto const& name : order->spaces) make_space(name, node_.executor);
+    for (auto const& [number, name] : found.names)
+        if (!found.is_closed(number)) make_space(name, usual_executor(name));
+    first_syncs_.found(found.never_synced);
+    ended_.found(found, open_);
+    begin();
+    auto const start_one = [&](body const& s, std::function<void(bool)> const& done) {
+        auto const number = file_.store()->intern(name_kind::space, s->name());
+        start_space(s, found.take(number), !file_.is_alone() && !found.names.contains(number), [done] { done(true); });
+    };
+    co_await gather<bool>(start_one);
+}
+
+/// On its own executor, the space loads its heads, replays the log above the checkpoint row, and starts.
+void space_set::start_space(std::shared_ptr<space_body> const& s, stored_space stored, bool needs_filling,
+                            std::function<void()> done) {
+    if (!is_shard(s->name())) first_syncs_.watch(s, needs_filling); // a shard has a mark of its own
+    auto held = std::make_shared<stored_space>(std::move(stored));
+    if (held->objects_hold)
+        node_.alarm({"the file " + node_.settings.data() + " lacks the newest heads of space " + s->name() +
+                     ", which an earlier release could not save: they are made from its log"});
+    auto const& order = file_.order();
+    auto const source = order && order->spaces.contains(s->name()) ? std::optional(order->source) : std::nullopt;
+    auto then = [s, me = writer_for(s->name()), waits = !file_.is_alone(), source, done = std::move(done)] {
+        if (waits) s->context().setup.alone = false;
+        s->own(me);
+        if (source) s->machine().refill_from(*source);
+        s->recovery().start(done);
+    };
+    boost::asio::post(s->executor(), [s, held, then = std::move(then)] {
+        if (s->stopped()) return;
+        s->recovery().found(*held);
+        replay_log(s, held, then);
+    });
+}
+
+// ---- ending one space
+
+void space_set::end(std::shared_ptr<space_body> const& s, std::optional<drop_options> drop, ending_answer done) {
+    thread_check::scope inside(*node_.threads);
+    auto const it = open_.find(s->name());
+    if (node_.state.has_ended()) return done(node_errc::stopped);
+    if (it == open_.end() || it->second != s) return done(drop ? node_errc::closed : boost::system::error_code());
+    if (!node_.state.is(repair_stage::none))
+        return done(
+            reworded(node_errc::bad_call, "no space can be closed or dropped during a repair; try again later"));
+    // The caller gets only the first answer.
+    auto answer = [done = std::make_shared<ending_answer>(std::move(done))](boost::system::error_code ec) {
+        if (auto once = std::exchange(*done, nullptr)) once(ec);
+    };
+    auto on_node = [to = node_.executor](auto f) { boost::asio::post(to, std::move(f)); };
+    space_ending::order what{drop || !file_.store(), drop.value_or(drop_options()), {}, {}, {}};
+    what.refused =
+        what.late = [on_node, answer](boost::system::error_code ec) { on_node([answer, ec] { answer(ec); }); };
+    what.ended = [this, on_node, answer, drops = what.drops, weak = node_.body, &space = *s](stored_space held) {
+        on_node([this, answer, drops, weak, name = space.name(), run = space.context().writer().run,
+                 held = std::move(held)] {
+            auto const alive = weak.lock();
+            if (!alive || node_.state.has_ended()) return answer(node_errc::stopped);
+            unlink(name, run);
+            drops ? ended_.mark_dropped(name, answer) : ended_.mark_closed(name, held, answer);
+        });
+    };
+    boost::asio::post(s->executor(), [s, what = std::move(what)] { s->ending().begin(what); });
+}
+
+void space_set::unlink(std::string const& name, std::uint32_t run) {
+    ended_.run_has_ended(name, run);
+    figures_.erase(name);
+    links->closed(name);
+    std::lock_guard lock(mutex_);
+    auto s = std::move(open_.extract(name).mapped());
+    auto const executor = s->executor();
+    boost::asio::post(executor, [s = std::move(s)] {}); // a space must be destroyed on its own executor
+}
+
+// ---- ending all
+
+boost::system::error_code space_set::removed_error() const {
+    return explained(node_errc::removed, !node_.has_file() ? "node " + hex_of(file_.id()) : file_.name());
+}
+
+void space_set::shut_out(error_code why) {
+    tell([why](space_body& s) {
+        if (s.name() != "dunlin") s.runs().shut_out(why);
+    });
+}
+
+/// Gives up the spaces whose executor does not answer for ten seconds. The program may have ended its thread already.
+awaitable<void> space_set::leave_silent() {
+    auto const answer = [](body const&, auto const& done) { done(true); };
+    auto const answered = co_await ask<bool>(answer, std::chrono::seconds(10));
+    std::lock_guard const lock(mutex_);
+    std::erase_if(open_, [&](auto const& one) {
+        if (answered.contains(one.first) || one.second->executor() == node_.executor) return false;
+        node_.alarm({"the node stops without space " + one.first +
+                         ", whose executor does not run: what was changed last in it may be "
+                         "lost; let the executor run until stop() has ended",
+                     severity::error});
+        silent_.push_back(one.second);
+        return true;
+    });
+}
+
+/// Makes each space queue its changes for the file, and refuse new ones. If the file has just been opened again, the
+/// space first writes what the file lacks.
+awaitable<void> space_set::end_changes() {
+    auto const end_one = [](body const& s, std::function<void(bool)> const& done) {
+        s->recovery().after_reopening([s, done] {
+            boost::asio::post(s->executor(), [s, done] {
+                s->end_changes();
+                done(true);
+            });
+        });
+    };
+    co_await ask<bool>(end_one);
+}
+
+/// Waits until the spaces on other executors have stopped. drop() stops the others at once.
+awaitable<void> space_set::stop() {
+    auto const stop_one = [here = node_.executor](space_body& s) {
+        if (s.executor() != here) s.stop();
+        return true;
+    };
+    co_await all_are(stop_one);
+}
+
+void space_set::drop() {
+    divide_timer_.reset();
+    for (auto const& [name, s] : open_)
+        if (s->executor() == node_.executor)
+            s->stop();
+        else // the handler keeps the store alive, because the space may use it until it has stopped
+            boost::asio::post(s->executor(), [s = s, world = node_.machine, file = file_.store()] { s->stop(); });
+    open_.clear();
+    ended_.drop();
+}
+
+} // namespace dunlin

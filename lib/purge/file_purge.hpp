@@ -1,0 +1,25 @@
+// File purge: removes from the file of this node all that its spaces have erased or overwritten so far. The steps are:
+//
+//   settle       waits until no state is being received, and the rows of dropped spaces are deleted
+//   collect      frees the tombstones of counters, because they keep the keys of erased objects and elements. Those
+//                of an ended run need a closing, so it requests one and tries again
+//   checkpoint   writes all objects, so that the log up to now is not needed any more
+//   rewrite      replaces the rows that have deltas (lib/space/row_rewriter.hpp), one space after the other
+//   scrub        cuts that log, and writes the file anew without its free room (store_file::scrub)
+//
+// Each step may be repeated, so a purge that has failed or was interrupted begins again.
+#pragma once
+#include "../node/membership/node_parts.hpp"
+
+namespace dunlin {
+
+/// Thrown by a step of a purge that must be tried again.
+struct purge_obstacle {
+    std::string why;
+    std::chrono::milliseconds pause = std::chrono::seconds(10);
+};
+
+/// Returns one sentence for each thing that it cannot reach.
+awaitable<std::vector<std::string>> purge_file(node_parts node);
+
+} // namespace dunlin

@@ -1,0 +1,42 @@
+// Own objects: how dunlin reads and changes the objects of its own types, such as those of the roster.
+#pragma once
+#include "../ref.hpp"
+#include "space_body.hpp"
+
+namespace dunlin {
+
+/// Passes `done` a map from the key of each live object to copy(its struct). The objects themselves cannot be kept,
+/// because they may be evicted after their page. If the space is destroyed first, `done` is not called. A damaged row
+/// ends with the error object_unknown, but all others are read.
+template <class Struct, class Copy, class Done, class Value = std::invoke_result_t<Copy, Struct const&>>
+void read_all(std::shared_ptr<space_body> const& from, Copy copy, Done done, std::int64_t after = -1,
+              std::map<std::string, Value> found = {}, boost::system::error_code damage = {}) {
+    constexpr std::size_t page_objects = 1024;
+    auto add = [weak = std::weak_ptr(from), copy, done = std::move(done), found = std::move(found), after,
+                damage](boost::system::error_code ec, auto const& page, std::int64_t last, bool end) mutable {
+        for (auto& o : page)
+            if (o->live()) found.emplace(o->key, copy(*static_cast<Struct const*>(std::as_const(*o).value())));
+        if (ec == node_errc::object_unknown && last > after) damage = std::exchange(ec, {});
+        if (ec || end) return done(ec ? ec : damage, std::move(found));
+        if (auto space = weak.lock()) read_all<Struct>(space, copy, std::move(done), last, std::move(found), damage);
+    };
+    from->lister().list(&from->type_of(struct_of<Struct>(), true), after, page_objects, std::move(add));
+}
+
+using after_change = std::function<void(boost::system::error_code)>;
+
+/// Opens the object, and calls `how` with a ref to it, if the space takes changes now.
+template <class Struct, class How>
+void change_object(std::shared_ptr<space_body> const& in, std::string key, How how, after_change then = {}) {
+    in->open(in->type_of(struct_of<Struct>(), true), std::move(key), [=](boost::system::error_code ec, object* o) {
+        ref<Struct> const opened(in, o);
+        if (!ec && in->stopped()) ec = node_errc::stopped;
+        if (!ec && in->overloaded()) ec = node_errc::overloaded;
+        try {
+            if (!ec) how(opened);
+        } catch (boost::system::system_error const& e) { ec = e.code(); }
+        if (then) then(ec);
+    });
+}
+
+} // namespace dunlin
