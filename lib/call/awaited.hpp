@@ -13,7 +13,7 @@ namespace dunlin {
 /// Makes a call that takes any completion token. `start` gets a callback that can be copied.
 template <class Value, class Start> call_start<Value> call_with_callback(Start start) {
     return [start = std::move(start)](std::unique_ptr<waiter_for<Value>> who) {
-        auto const handler = std::make_shared<typename any_handler_of<Value>::type>(handler_of(std::move(who)));
+        auto const handler = shared_handler_of(std::move(who));
         start(
             [handler](boost::system::error_code ec, auto... value) { std::move (*handler)(ec, std::move(value)...); });
     };

@@ -7,7 +7,7 @@ using namespace std::chrono_literals;
 
 decisions_body::decisions_body(std::shared_ptr<space_body> main, std::function<void()> start_node)
     : main_(std::move(main)), start_node_(std::move(start_node)), timer_(context().make_timer()),
-      stop_timer_(context().make_timer()) {}
+      open_again_(context().make_timer()) {}
 
 // ---- life
 
@@ -28,7 +28,7 @@ void decisions_body::open_group() {
         ref<group_entry> entry(space, o);
         auto const alive = weak.lock();
         if (!alive || !takes_owners_ || refusal()) return;
-        if (failed) return stop_timer_->expires_after(1s, [this] { open_group(); });
+        if (failed) return open_again_->expires_after(1s, [this] { open_group(); });
         group_ = std::make_shared<group>(space, std::move(entry), facts_.electorate, calls_,
                                          [this](std::string_view key) { owned_.record_changed(key); });
         space->features().attach(group_);
@@ -50,34 +50,26 @@ void decisions_body::refuse(error_code why) {
         context().setup.alarm({alarm_kind::job, "no job runs on this node: " + why.message(), severity::error});
 }
 
-void decisions_body::stop(std::function<void()> then) {
+awaitable<void> decisions_body::stop(procedures& tasks) {
+    auto const is_busy = [this] { return std::ranges::any_of(duties_, [](auto const& d) { return d->is_busy(); }); };
     for (auto const& d : duties_) d->halt();
-    await_duties(context().now(), [this, then = std::move(then)] {
-        bool const is_busy = std::ranges::any_of(duties_, [](auto const& d) { return d->is_busy(); });
-        // The next owner of a queue should see which jobs are done.
-        main_->turns().try_seal();
-        if (main_->gossip().has_machine())
-            main_->gossip().run([](auto& machine, auto& out) { machine.push_gathered(out); });
-        takes_owners_ = false;
-        auto const lease = owned_.close(node_errc::stopped);
-        std::function<void()> const end = while_alive(weak_from_this(), [this, then] {
-            if (group_) group_->retire();
-            refuse(node_errc::stopped);
-            then();
-        });
-        // If a job still runs, the other nodes must wait until the lease is over.
-        if (!lease || is_busy) return end();
-        ask({.operation = operation::end_lease, .lease = lease}, deadline_after(1s),
-            [to = context().setup.executor, end](error_code, result const&) { boost::asio::post(to, end); });
-    });
-}
-
-void decisions_body::await_duties(instant since, std::function<void()> const& then) {
-    auto const waited = context().now() - since;
-    if (waited >= 2s || std::ranges::none_of(duties_, [](auto const& d) { return d->is_busy(); })) return then();
-    if (waited >= 1s)
-        for (auto const& d : duties_) d->cancel();
-    stop_timer_->expires_after(5ms, [this, since, then] { await_duties(since, then); });
+    for (auto const since = context().now(); is_busy() && context().now() - since < 2s;) {
+        if (context().now() - since >= 1s)
+            for (auto const& d : duties_) d->cancel();
+        co_await tasks.sleep(5ms);
+    }
+    // If a job still runs, the other nodes must wait until the lease is over.
+    bool const may_release = !is_busy();
+    // The next owner of a queue should see which jobs are done.
+    main_->turns().try_seal();
+    if (main_->gossip().has_machine())
+        main_->gossip().run([](auto& machine, auto& out) { machine.push_gathered(out); });
+    takes_owners_ = false;
+    request const release{.operation = operation::end_lease, .lease = owned_.close(node_errc::stopped)};
+    if (release.lease && may_release)
+        co_await tasks.call<error_and<result>>(&decisions_body::ask, this, release, deadline_after(1s));
+    if (group_) group_->retire();
+    refuse(node_errc::stopped);
 }
 
 void decisions_body::drop() {
@@ -86,7 +78,7 @@ void decisions_body::drop() {
     for (auto const& d : std::exchange(duties_, {})) d->cancel();
     group_.reset();
     timer_->cancel();
-    stop_timer_->cancel();
+    open_again_->cancel();
 }
 
 // ---- requests

@@ -4,6 +4,7 @@
 // Threads  Used only on the executor of the node.
 #pragma once
 #include "../../net/owned_error.hpp"
+#include "../call/procedures.hpp"
 #include "duty.hpp"
 #include "group.hpp"
 #include "number_blocks.hpp"
@@ -43,7 +44,7 @@ public:
     /// Fails all requests from now on, and ends all ownerships. It tells nobody.
     void refuse(error_code why);
     /// Lets the duties end, releases all names, and gives up the office. That takes at most three seconds.
-    void stop(std::function<void()> then);
+    awaitable<void> stop(procedures& tasks);
     void drop();
     decision_stats stats() const;
 
@@ -79,7 +80,7 @@ private:
     number_blocks numbers_{*this};
     std::vector<std::shared_ptr<duty>> duties_;
     std::shared_ptr<group> group_;
-    std::unique_ptr<timer> timer_, stop_timer_;
+    std::unique_ptr<timer> timer_, open_again_;
     instant timer_at_ = instant::max(), next_alarm_ = instant::min();
     owned_error refusal_;
     bool takes_owners_ = true;
@@ -91,7 +92,6 @@ private:
     std::string names_of(node_set const& nodes) const;
     /// Empty if no obstacle is known.
     std::string trouble() const;
-    void await_duties(instant since, std::function<void()> const& then);
 };
 
 } // namespace dunlin::deciding

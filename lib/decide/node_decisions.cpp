@@ -73,7 +73,7 @@ void node_decisions::begin() {
 }
 
 awaitable<void> node_decisions::stop() {
-    if (decisions_) co_await node_.context.tasks.call(&deciding::decisions_body::stop, decisions_.get());
+    if (decisions_) co_await decisions_->stop(node_.context.tasks);
 }
 
 void node_decisions::drop() {

@@ -1,5 +1,5 @@
 #include "pocket_record.hpp"
-#include "../node/file/file_content.hpp"
+#include "../space/context/stored_space.hpp"
 
 namespace dunlin {
 

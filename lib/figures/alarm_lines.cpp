@@ -106,12 +106,6 @@ std::string log_line(severity s, std::string const& text, log_fields const& fiel
     return line;
 }
 
-std::string alarm_lines::line(node_alarm const& alarm, std::string const& node, nanoseconds now,
-                              std::chrono::milliseconds since_1970) {
-    auto f = fields(alarm, node, now, since_1970);
-    return f ? log_line(alarm.severity, alarm.text, *f) : std::string();
-}
-
 void log_to_standard_error(severity s, std::string const& text, log_fields const& fields) {
     write_to_standard_error(log_line(s, text, fields));
 }

@@ -68,9 +68,6 @@ public:
     /// Counts the alarm and returns its log fields (log.hpp). Returns nothing if the alarm must not be written now.
     std::optional<log_fields> fields(node_alarm const& alarm, std::string const& node, std::chrono::nanoseconds now,
                                      std::chrono::milliseconds since_1970);
-    /// The line for `alarm`; empty if it is not to be written now.
-    std::string line(node_alarm const& alarm, std::string const& node, std::chrono::nanoseconds now,
-                     std::chrono::milliseconds since_1970);
 
 private:
     struct cause {

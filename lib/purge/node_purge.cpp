@@ -222,13 +222,9 @@ awaitable<std::optional<node_purge::records>> node_purge::read() {
         for (auto const& [space, entries] : e.latest_entries) r.latest_entries.emplace(space, entries.value());
         return r;
     };
-    auto const list = [&](auto done) { read_all<purge_entry>(node_.spaces.at("dunlin"), copy, done); };
-    auto const found = co_await node_.context.tasks.call<error_and<std::map<std::string, record>>>(list);
-    if (found.first || !node_.members.view().is_known) co_return std::nullopt;
-    records all;
-    for (auto const& [key, r] : found.second)
-        if (node_id n; read_hex(key, n)) all.emplace(n, r);
-    co_return all;
+    auto const found = co_await read_by_node<purge_entry>(node_.context.tasks, node_.spaces.at("dunlin"), copy);
+    if (found.error || !node_.members.view().is_known) co_return std::nullopt;
+    co_return found.all;
 }
 
 /// Changes this node's record.

@@ -1,5 +1,7 @@
 // Own objects: how dunlin reads and changes the objects of its own types, such as those of the roster.
 #pragma once
+#include "../call/procedures.hpp"
+#include "../members/member_names.hpp"
 #include "../ref.hpp"
 #include "space_body.hpp"
 
@@ -21,6 +23,22 @@ void read_all(std::shared_ptr<space_body> const& from, Copy copy, Done done, std
         if (auto space = weak.lock()) read_all<Struct>(space, copy, std::move(done), last, std::move(found), damage);
     };
     from->lister().list(&from->type_of(struct_of<Struct>(), true), after, page_objects, std::move(add));
+}
+
+template <class T> struct node_records {
+    boost::system::error_code error;
+    std::map<node_id, T> all;
+};
+
+/// Like read_all(), for objects whose keys are node ids.
+template <class Struct, class Copy, class T = std::invoke_result_t<Copy, Struct const&>>
+awaitable<node_records<T>> read_by_node(procedures& tasks, std::shared_ptr<space_body> roster, Copy copy) {
+    auto const list = [&](auto done) { read_all<Struct>(roster, copy, done); };
+    auto found = co_await tasks.call<error_and<std::map<std::string, T>>>(list);
+    node_records<T> records{found.first, {}};
+    for (auto& [key, one] : found.second)
+        if (node_id n; read_hex(key, n)) records.all.emplace(n, std::move(one));
+    co_return records;
 }
 
 using after_change = std::function<void(boost::system::error_code)>;

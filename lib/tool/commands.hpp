@@ -21,6 +21,8 @@ struct request {
     /// These throw `stopped` if the server is gone.
     tool_server& server() const;
     node_body& node() const;
+    /// True for the argument "begin", false for "report".
+    bool asks_to_begin() const;
 };
 
 /// An error whose text the tool prints as it is.
@@ -31,7 +33,7 @@ using command = awaitable<std::string>(request const&);
 // object_commands.cpp
 command list_types, list_fields, list_objects, show_usage, get_object, set_object, erase_object, import_objects,
     watch_object, start_jobs;
-// operator_commands.cpp
+// operator_commands.cpp and verify_report.cpp
 command status, quick_status, schema, begin_backup, read_backup, purge, release, repair_status, begin_repair, verify,
     remove_member, show_decisions, force_decisions, failed_jobs, retry_job, show_shards, drain, refound;
 

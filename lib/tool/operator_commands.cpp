@@ -3,22 +3,16 @@
 #include "../../net/explain.hpp"
 #include "../call/awaited.hpp"
 #include "../decide/decisions_body.hpp"
+#include "../node/node_status.hpp"
 #include "../node/withheld_rights.hpp"
 #include "../shards/sharded_spaces.hpp"
 #include "tool_server.hpp"
-#include "verify_report.hpp"
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 
 namespace dunlin::tooling {
 
 namespace {
-/// True for "begin", false for "report".
-bool asks_to_begin(request const& r) {
-    if (r.words[1] != "begin" && r.words[1] != "report") throw refusal(unknown_question);
-    return r.words[1] == "begin";
-}
-
 boost::json::array sentences_json(std::vector<std::string> const& sentences) {
     boost::json::array all;
     for (auto const& one : sentences) all.emplace_back(json_name(one));
@@ -43,6 +37,11 @@ void require_shards(node_body& node) {
 }
 } // namespace
 
+bool request::asks_to_begin() const {
+    if (words[1] != "begin" && words[1] != "report") throw refusal(unknown_question);
+    return words[1] == "begin";
+}
+
 awaitable<std::string> status(request const& r) { return status_with_digest(r.node()); }
 
 awaitable<std::string> quick_status(request const& r) {
@@ -61,7 +60,7 @@ awaitable<std::string> begin_backup(request const& r) {
 awaitable<std::string> read_backup(request const& r) { return r.server().backup().read(r.words[1], r.words[2]); }
 
 awaitable<std::string> purge(request const& r) {
-    auto const report = co_await r.node().purge.run(asks_to_begin(r), std::chrono::seconds(1));
+    auto const report = co_await r.node().purge.run(r.asks_to_begin(), std::chrono::seconds(1));
     co_return json_text(boost::json::object{{"round", report.round},
                                             {"waits_for", sentences_json(report.waits_for)},
                                             {"remains", sentences_json(report.remains)}});
@@ -78,11 +77,6 @@ awaitable<std::string> begin_repair(request const& r) {
     auto const why = r.node().repair.begin(r.words[1]);
     if (!why.empty()) throw refusal(why + "; nothing was changed");
     return repair_status(r);
-}
-
-awaitable<std::string> verify(request const& r) {
-    if (r.node().parts.readiness() == readiness::removed) throw boost::system::system_error(node_errc::removed);
-    return verify_report(r.node(), asks_to_begin(r));
 }
 
 awaitable<std::string> remove_member(request const& r) {

@@ -1,5 +1,7 @@
-#include "verify_report.hpp"
+// Verify report: answers `dunlin verify` (docs/verify.md). "begin" first begins to compare all spaces with all peers.
 #include "../../crdt/json/json_text.hpp"
+#include "../node/node_status.hpp"
+#include "commands.hpp"
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 
@@ -65,8 +67,10 @@ std::string report_text(results_by_space const& results, std::vector<peer_stats>
 }
 } // namespace
 
-awaitable<std::string> verify_report(node_body& node, bool begins) {
-    auto const compare = [begins](space_body& s) -> std::vector<comparison_result> {
+awaitable<std::string> tooling::verify(request const& r) {
+    auto& node = r.node();
+    if (node.parts.readiness() == readiness::removed) throw boost::system::system_error(node_errc::removed);
+    auto const compare = [begins = r.asks_to_begin()](space_body& s) -> std::vector<comparison_result> {
         if (begins && !s.stopped()) s.features().comparisons.hurry();
         return s.features().comparisons.machine().hurried();
     };

@@ -17,7 +17,10 @@ namespace {
 struct written {
     alarm_lines lines;
     std::chrono::nanoseconds now = 5s;
-    std::string operator()(node_alarm const& a) { return lines.line(a, "127.0.0.1:7700", now, 1766086327000ms); }
+    std::string operator()(node_alarm const& a) {
+        auto const fields = lines.fields(a, "127.0.0.1:7700", now, 1766086327000ms);
+        return fields ? dunlin::log_line(a.severity, a.text, *fields) : std::string();
+    }
 };
 bool has(std::string const& text, std::string_view part) { return text.find(part) != text.npos; }
 } // namespace

@@ -3,7 +3,7 @@
 #include "cluster_fixture.hpp"
 #include <boost/asio/post.hpp>
 #include <dunlin/lib/any_objects.hpp>
-#include <dunlin/lib/node/node_body.hpp>
+#include <dunlin/lib/node/node_status.hpp>
 #include <dunlin/lib/store/store_runner.hpp>
 
 using namespace clusters;
@@ -138,9 +138,22 @@ TEST(life, of_a_node_may_end_at_any_step_of_its_stop) {
     for (auto& o : all_kinds) destroyed_at_every_step(o, true, stop);
 }
 
+TEST(life, of_a_node_ends_within_a_minute_of_its_stop_if_the_disk_hangs) {
+    std::optional<boost::system::error_code> stopped;
+    lone l;
+    l.make(on_file(), true);
+    l.complete([](dunlin::node& n) -> awaitable<void> { co_await n.start(); });
+    l.node->stop([&](boost::system::error_code ec) { stopped = ec; });
+    l.world.run_for(50s);
+    ASSERT_TRUE(stopped);
+    EXPECT_EQ(*stopped, dunlin::node_errc::timed_out);
+}
+
 TEST(life, of_a_node_may_end_while_a_tool_asks_for_its_status) {
     for (auto& o : all_kinds) {
-        destroyed_at_every_step(o, true, [](dunlin::node& n, auto done) { n.body()->status_with_digests(done); });
+        destroyed_at_every_step(o, true, [](dunlin::node& n, auto done) {
+            n.body()->context.tasks.spawn(dunlin::status_with_digest(*n.body()), done);
+        });
         destroyed_at_every_step(o, true, [](dunlin::node& n, auto done) {
             n.local<player>("alice");
             dunlin::any_objects(n.space("main")).open("player", "alice", done);
@@ -151,7 +164,7 @@ TEST(life, of_a_node_may_end_while_a_tool_asks_for_its_status) {
 TEST(life, of_a_node_may_end_while_a_tool_asks_and_the_node_stops) {
     for (auto& o : {in_memory(), on_file()})
         destroyed_at_every_step(o, true, [](dunlin::node& n, auto done) {
-            n.body()->status_with_digests([](auto const&) {});
+            n.body()->context.tasks.spawn(dunlin::status_with_digest(*n.body()), [](auto, auto) {});
             n.stop(done);
         });
 }

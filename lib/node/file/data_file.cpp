@@ -74,6 +74,16 @@ void data_file::when_written(std::function<void(boost::system::error_code)> then
                   node_.guarded([then = std::move(then)](write_result const& r) { then(r.error); }));
 }
 
+awaitable<boost::system::error_code> data_file::written(std::optional<std::chrono::seconds> patience) {
+    auto const limit = node_.make_timer();
+    auto const write = [&](auto done) {
+        give_up_writing_ = [done] { done(node_errc::timed_out); };
+        if (patience) limit->expires_after(*patience, give_up_writing_);
+        when_written(done);
+    };
+    co_return co_await node_.tasks.call<error_code>(write);
+}
+
 void data_file::write_number(std::uint32_t key, std::uint64_t number) {
     encoder bytes;
     bytes.u(number);
@@ -213,7 +223,7 @@ void data_file::store_is(store_state s, error_code ec) {
     }
     if (s == store_state::broken) failed(ec);
     if (s == store_state::disk_full) on_full();
-    if (s == store_state::disk_full && after_full_disk_) after_full_disk_();
+    if (s == store_state::disk_full && node_.state.has_ended() && give_up_writing_) give_up_writing_();
 }
 
 /// Plans to open the file again, and waits longer after each failed attempt.
@@ -294,13 +304,9 @@ awaitable<void> data_file::mend() {
 awaitable<boost::system::error_code> data_file::save() {
     auto const is = store_ && stage_ != stage::closing ? store_->state() : store_state::closed;
     if (is != store_state::open && is != store_state::disk_full) co_return error_code();
-    auto const limit = node_.make_timer();
-    auto const write = [&](auto done) {
-        after_full_disk_ = [done] { done(store_errc::disk_full); };
-        if (is == store_state::disk_full) limit->expires_after(std::chrono::seconds(3), after_full_disk_);
-        when_written(done);
-    };
-    co_return co_await node_.tasks.call<error_code>(write);
+    auto const patience = is == store_state::disk_full ? std::optional(std::chrono::seconds(3)) : std::nullopt;
+    auto const ec = co_await written(patience);
+    co_return ec == node_errc::timed_out ? store_errc::disk_full : ec;
 }
 
 awaitable<void> data_file::close() {

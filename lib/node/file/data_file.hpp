@@ -50,7 +50,8 @@ public:
 
     /// Calls `then` when all writes so far are on disk, or have failed. Without a file, calls it at once.
     void when_written(std::function<void(error_code)> then);
-    awaitable<error_code> written() { return node_.tasks.call<error_code>(&data_file::when_written, this); }
+    /// The same for a procedure. Returns timed_out after `patience`.
+    awaitable<error_code> written(std::optional<std::chrono::seconds> patience = {});
     void note_run(std::uint32_t run);
     void join_cluster(std::uint64_t id);
     [[nodiscard]] bool write_order(repair_order const& order);
@@ -83,7 +84,7 @@ private:
     bool began_empty_ = true; // no earlier run has used the file
     std::unique_ptr<timer> reopen_timer_;
     std::chrono::seconds reopen_delay_{1};
-    std::function<void()> after_reopening_, after_full_disk_; // for mend() and save()
+    std::function<void()> after_reopening_, give_up_writing_; // they end the waits of mend() and written()
 
     void enter(stage next);
     store_options file_options() const;

@@ -145,16 +145,14 @@ awaitable<void> departures::answer(node_id n, removals::step what) {
         co_return;
     }
     // The record may have changed meanwhile, so check that this step is not written yet.
-    auto const write = [self = hex_of(file_.id()), what, text](removed_entry& e) {
+    auto const write = [self = hex_of(file_.id()), what, tells, text](removed_entry& e) {
         auto const mine = e.answers.find(self);
         if (e.ends.contains(self)) return;
-        if (what == removals::step::know) {
-            if (!mine || !mine->value().starts_with(removals::told)) e.answers[self] = std::string(removals::known);
-        } else if (what == removals::step::tell) {
-            if (!mine || !mine->value().starts_with(removals::told)) e.answers[self] = removals::told + text;
-        } else {
+        if (what != removals::step::know && !tells) {
             e.ends[self] = text;
             e.answers.clear();
+        } else if (!mine || !mine->value().starts_with(removals::told)) {
+            e.answers[self] = tells ? removals::told + text : std::string(removals::known);
         }
     };
     if (is_possible) {
@@ -182,25 +180,21 @@ void departures::linked(node_id const& n, bool up) {
 }
 
 void departures::look(std::vector<known_peer> const& roster, std::set<node_id> const& members) {
-    known_ = roster;
     members_ = members;
     ids_.clear();
-    for (auto& p : known_) ids_.insert(p.node);
-    auto line_of = [](silent_entry const& e) {
-        return attendance::line{std::chrono::milliseconds(e.since_ms.value()), e.others.value()};
-    };
-    read_all<silent_entry>(roster_, line_of, while_alive(std::weak_ptr(alive_), [this](auto ec, auto const& lines) {
-                               if (!stopped_ && !ec) lines_read(lines);
-                           }));
+    for (auto& p : roster) ids_.insert(p.node);
+    node_.tasks.spawn(read_lines());
     advance();
 }
 
 /// Passes the records of silent nodes ("lines") to attendance_. Each record says since when a node is silent.
-void departures::lines_read(std::map<std::string, attendance::line> const& lines) {
-    std::map<node_id, attendance::line> in_roster;
-    for (auto& [key, line] : lines)
-        if (node_id n; read_hex(key, n)) in_roster[n] = line;
-    attendance_.read_roster(ids_, in_roster, now());
+awaitable<void> departures::read_lines() {
+    auto line_of = [](silent_entry const& e) {
+        return attendance::line{std::chrono::milliseconds(e.since_ms.value()), e.others.value()};
+    };
+    auto const lines = co_await read_by_node<silent_entry>(node_.tasks, roster_, line_of);
+    if (stopped_ || lines.error) co_return;
+    attendance_.read_roster(ids_, lines.all, now());
     if (!attendance_.all_there()) wake(look_interval);
 }
 
@@ -254,10 +248,7 @@ void departures::wake(std::chrono::milliseconds after) {
 
 std::string departures::problem_with(std::string const& member, node_id& found) const {
     auto text = "member '" + printable(member) + "' ";
-    std::vector<node_id> present;
-    for (auto& p : known_)
-        if (!is_removed(p.node)) present.push_back(p.node);
-    auto match = match_member(member, present, removals_.all());
+    auto match = match_member(member, {ids_.begin(), ids_.end()}, removals_.all());
     if (!match.problem.empty()) return text + match.problem;
     found = match.node;
     if (found == file_.id()) return text + "is the node that was asked: ask another one";

@@ -62,7 +62,6 @@ private:
     std::map<node_id, node_holdings> accepted_; // the entries of each removed node that spaces may accept, decoded once
     attendance attendance_;
     std::optional<std::chrono::milliseconds> clock_ahead_; // how far the wall clock is ahead of the steady one
-    std::vector<known_peer> known_;
     std::set<node_id> ids_, members_;
     std::set<node_id> open_;      // removed nodes whose removal is not complete
     std::set<node_id> under_way_; // open removals whose next step this node is writing
@@ -85,7 +84,7 @@ private:
     awaitable<void> answer(node_id n, removals::step what);
     awaitable<std::optional<node_holdings>> gather(node_id n, bool limit);
     awaitable<boost::system::error_code> change_record_of(node_id const& n, std::function<void(removed_entry&)> how);
-    void lines_read(std::map<std::string, attendance::line> const& lines);
+    awaitable<void> read_lines();
     void write_lines();
     void remove_silent();
     awaitable<std::string> write_removal(node_id n);

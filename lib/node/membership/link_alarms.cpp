@@ -48,10 +48,9 @@ node_alarm link_alarm(std::string const& address, std::string const& setting, bo
 
 link_alarms::link_alarms(node_context& node, mesh& links, std::set<node_id> const& members)
     : node_(node), mesh_(links) {
-    troubles_.on_end = [this](std::string const& cause) { node_.alarm(end_of_alarm(alarm_kind::link, cause)); };
     mesh_.on_fault([this, &members](std::string const& address, boost::system::error_code ec, std::string const& text) {
         refusing_.erase(address);
-        if (!ec) return troubles_.over("link " + address);
+        if (!ec) return end_troubles([&](auto const& cause) { return cause == "link " + address; });
         auto& joined = node_.settings.join();
         bool was_set = std::find(joined.begin(), joined.end(), address) != joined.end();
         bool const is_about_keys =
@@ -61,21 +60,39 @@ link_alarms::link_alarms(node_context& node, mesh& links, std::set<node_id> cons
         // Find the node at this address, so that failures at all its addresses raise only one alarm.
         auto gone = a.patience.count() ? node_at(address) : std::nullopt;
         if (gone) a.cause = hex_of(*gone);
-        if (!troubles_.is_news(a.cause, a.patience, node_.now())) return;
+        if (!is_news(a)) return;
         if (gone && members.contains(*gone)) a.text += "; if this member never returns, `dunlin remove` it";
         a.patience = std::chrono::seconds(0);
         node_.alarm(std::move(a));
     });
 }
 
+bool link_alarms::is_news(node_alarm const& a) {
+    auto const now = node_.now();
+    if (troubles_.size() >= 1024 && !troubles_.contains(a.cause))
+        troubles_.erase(std::ranges::min_element(troubles_, {}, [](auto const& one) { return one.second.last; }));
+    auto& t = troubles_.try_emplace(a.cause, trouble{now, now}).first->second;
+    if (now - std::exchange(t.last, now) > std::chrono::minutes(10)) t = {now, now};
+    return now - t.first >= a.patience && !std::exchange(t.reported, true);
+}
+
+void link_alarms::end_troubles(std::function<bool(std::string const& cause)> const& is_over) {
+    std::erase_if(troubles_, [&](auto const& t) {
+        if (!is_over(t.first)) return false;
+        if (t.second.reported) node_.alarm(end_of_alarm(alarm_kind::link, t.first));
+        return true;
+    });
+}
+
 void link_alarms::linked(known_peer const& p, bool up) {
     if (up) {
         refusing_.clear();
-        troubles_.over(hex_of(p.node));
-        for (auto& a : p.addresses) {
-            troubles_.over_at(std::string(host_of(a)));
-            troubles_.over("link " + a);
-        }
+        end_troubles([&](std::string const& cause) {
+            auto const names = [&](auto& a) {
+                return cause == "link " + a || cause.starts_with(std::string(host_of(a)) + " ");
+            };
+            return cause == hex_of(p.node) || std::ranges::any_of(p.addresses, names);
+        });
     }
     auto id = hex_of(p.node);
     node_alarm a{alarm_kind::event, (up ? "linked to node " : "the link has ended to node ") + id, severity::note};

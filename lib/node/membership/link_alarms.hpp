@@ -1,8 +1,10 @@
 // Link alarms: turns the errors of the mesh into alarms, and ends these when the links work again.
+//
+// A cause of errors raises its alarm if it still occurs when the time `patience` has passed since its first error. The
+// cause is forgotten when the link works, or after 10 minutes without an error. Then it can raise a new alarm.
 #pragma once
 #include "../../../net/mesh/mesh.hpp"
 #include "../context/node_context.hpp"
-#include "link_troubles.hpp"
 
 namespace dunlin {
 
@@ -20,11 +22,17 @@ public:
     bool is_refused() const { return !refusing_.empty(); }
 
 private:
+    struct trouble {
+        std::chrono::nanoseconds first{}, last{};
+        bool reported = false;
+    };
     node_context& node_;
     mesh& mesh_;
-    link_troubles troubles_;
+    std::map<std::string, trouble> troubles_; // by cause; at most 1,024
     std::set<std::string> refusing_; // the addresses whose last answer was that they have another key
 
+    bool is_news(node_alarm const& a);
+    void end_troubles(std::function<bool(std::string const& cause)> const& is_over);
     std::optional<node_id> node_at(std::string const& address) const;
 };
 

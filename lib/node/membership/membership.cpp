@@ -127,7 +127,7 @@ awaitable<member_match> membership::remove(std::string member) {
     member_match const refused{{}, "member '" + printable(member) + "' cannot be removed by a node that has no links"};
     if (node_.state.has_ended()) throw boost::system::system_error(node_errc::stopped);
     if (!links_) co_return refused;
-    co_await node_.tasks.call(&node_roster::refresh, &links_->roster);
+    co_await links_->roster.refresh();
     co_return co_await links_->departures.remove(member);
 }
 

@@ -98,7 +98,7 @@ void node_roster::refresh_soon(std::chrono::milliseconds delay) {
     refresh_at_ = at;
     refresh_->expires_after(delay, [this] {
         refresh_at_ = std::chrono::nanoseconds::max();
-        refresh();
+        node_.tasks.spawn(refresh());
     });
 }
 
@@ -116,71 +116,43 @@ void node_roster::refresh_when_synced(std::chrono::milliseconds at_most) {
                                     }));
 }
 
-// A node that is missing among the guests counts as a member, and one without a reader_entry as an older release. So a
-// failure of the file ends the reading, and a damaged row leaves what was known.
-void node_roster::refresh(std::function<void()> then) {
-    auto end = [this, then = std::move(then)](boost::system::error_code ec, roster_rows const& rows) {
-        if (ec && !leaving_) roster_unreadable(ec);
-        if (!ec && !leaving_) {
-            read_roster(rows);
-            sponsor();
-        }
-        if (then) then();
+/// A node that is missing among the guests counts as a member, and one without a reader_entry as an older release. So a
+/// failure of the file ends the reading, and a damaged row leaves what was known.
+awaitable<void> node_roster::refresh() {
+    auto const is_here = [](guest_entry const&) { return true; };
+    auto const row_of = [](roster_entry const& e) {
+        return roster_row{e.name.value(), e.address.value(), bool(e.member)};
     };
-    auto guests_read = [this, end](boost::system::error_code ec, std::map<std::string, bool> const& guests) {
-        if (ec.category() == store_category()) return end(ec, {});
-        if (!ec) guests_.clear();
-        for (auto& [key, is] : guests)
-            if (node_id n; read_hex(key, n)) guests_.insert(n);
-        read_rows(end);
-    };
-    read_all<guest_entry>(
-        roster_space_, [](guest_entry const&) { return true; }, while_alive(std::weak_ptr(alive_), guests_read));
-}
-
-/// A node's reader_entry is written before its roster_entry, so it must be read after it.
-void node_roster::read_rows(rows_read const& done) {
-    auto row_of = [](roster_entry const& e) { return roster_row{e.name.value(), e.address.value(), bool(e.member)}; };
-    auto roster_read = [this, done](boost::system::error_code ec, roster_rows rows) {
-        if (ec) return done(ec, rows);
-        auto readers_read = [this, done, rows = std::move(rows)](auto readers_ec, auto const& readers) {
-            if (readers_ec.category() == store_category()) return done(readers_ec, rows);
-            has_all_readers_ = !readers_ec;
-            note_readers(readers, rows);
-            read_disks(done, rows);
-        };
-        read_all<reader_entry>(
-            roster_space_, [](reader_entry const& e) { return e.kinds.value(); },
-            while_alive(std::weak_ptr(alive_), std::move(readers_read)));
-    };
-    read_all<roster_entry>(roster_space_, row_of, while_alive(std::weak_ptr(alive_), roster_read));
-}
-
-void node_roster::read_disks(rows_read const& done, roster_rows const& rows) {
-    auto disks_read = [this, done, rows](boost::system::error_code ec, std::map<std::string, std::string> const& all) {
-        if (ec.category() == store_category()) return done(ec, rows);
-        if (!ec) disks_.clear();
-        for (auto const& [key, name] : all)
-            if (node_id n; read_hex(key, n) && !name.empty()) disks_[n] = name;
-        done({}, rows);
-    };
-    read_all<disk_entry>(
-        roster_space_, [](disk_entry const& e) { return e.name.value(); },
-        while_alive(std::weak_ptr(alive_), std::move(disks_read)));
+    auto const kinds_in = [](reader_entry const& e) { return e.kinds.value(); };
+    auto const name_in = [](disk_entry const& e) { return e.name.value(); };
+    bool const was_synced = roster_space_->synced();
+    auto guests = co_await read_by_node<guest_entry>(node_.tasks, roster_space_, is_here);
+    auto const rows = co_await read_by_node<roster_entry>(node_.tasks, roster_space_, row_of);
+    // These two are written before the roster_entry, so they must be read after it.
+    auto readers = co_await read_by_node<reader_entry>(node_.tasks, roster_space_, kinds_in);
+    auto disks = co_await read_by_node<disk_entry>(node_.tasks, roster_space_, name_in);
+    if (leaving_) co_return;
+    if (rows.error) co_return roster_unreadable(rows.error);
+    for (auto const ec : {guests.error, readers.error, disks.error})
+        if (ec.category() == store_category()) co_return roster_unreadable(ec);
+    if (guests.error) guests.all.merge(guests_);
+    guests_ = std::move(guests.all);
+    if (disks.error) disks.all.merge(disks_);
+    disks_ = std::move(disks.all);
+    std::erase_if(disks_, [](auto const& one) { return one.second.empty(); });
+    // A guest may have erased its objects between two reads. So its record stays while the roster names it.
+    std::erase_if(readers_, [&](auto const& one) { return !rows.all.contains(one.first); });
+    readers.all.merge(readers_);
+    readers_ = std::move(readers.all);
+    has_all_readers_ = !readers.error;
+    whole_ = file_.is_alone() || (was_synced && roster_space_->synced());
+    read_roster(rows.all);
+    sponsor();
 }
 
 bool node_roster::has_new_disk() const {
     auto const known = disks_.find(file_.id());
     return node_.has_file() && node_.settings.disk() != (known == disks_.end() ? "" : known->second);
-}
-
-/// A guest may have erased both of its objects since `roster` was read. So a record stays while the roster names it.
-void node_roster::note_readers(std::map<std::string, std::uint64_t> const& readers, roster_rows const& roster) {
-    auto before = std::exchange(readers_, {});
-    for (auto& [key, row] : roster)
-        if (node_id n; read_hex(key, n) && before.contains(n)) readers_[n] = before[n];
-    for (auto& [key, kinds] : readers)
-        if (node_id n; read_hex(key, n)) readers_[n] = kinds;
 }
 
 /// Which kinds of fields a node in the roster can read. Only a node of the first release has no reader_entry. But while
@@ -204,13 +176,12 @@ void node_roster::roster_unreadable(boost::system::error_code ec) {
     refresh_soon(std::chrono::seconds(1));
 }
 
-void node_roster::read_roster(roster_rows const& rows) {
+void node_roster::read_roster(std::map<node_id, roster_row> const& rows) {
     std::vector<known_peer> now;
     std::set<node_id> members;
-    for (auto& [key, e] : rows) {
-        node_id id;
+    for (auto& [id, e] : rows) {
         // Skip removed nodes: a node of an older release may have added them to the roster again.
-        if (!read_hex(key, id) || departures_.is_removed(id)) continue;
+        if (departures_.is_removed(id)) continue;
         known_peer p;
         p.node = id;
         p.name = e.name;
@@ -227,12 +198,10 @@ void node_roster::read_roster(roster_rows const& rows) {
     roster_ = std::move(now);
     members_ = std::move(members);
     departures_.look(roster_, members_);
-    whole_ = file_.is_alone() || roster_space_->synced();
     bool is_new = roster_.empty() && !linked_.empty();
     if (!whole_) refresh_when_synced(is_new ? new_cluster_pause : std::chrono::seconds(1));
     if (roster_.size() == 1 && roster_.front().node == file_.id() && linked_.empty())
         spaces_.tell([](space_body& s) { s.recovery().nobody_else(); });
-    on_read();
     tell_cluster();
     register_nodes();
 }

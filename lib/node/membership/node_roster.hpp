@@ -13,7 +13,6 @@ class node_roster {
 public:
     node_roster(node_context& node, data_file& file, space_set& spaces, mesh& links, departures& removals);
 
-    std::function<void()> on_read;   // the list was read
     std::function<void()> on_view;   // the view may have changed
     std::function<void()> on_listed; // this node is in the list, and has caught up with it
 
@@ -22,14 +21,12 @@ public:
     std::set<node_id> const& members() const { return members_; }
     std::map<node_id, known_peer> const& linked() const { return linked_; }
     cluster_view const& view() const { return view_; }
-    /// True if the roster was read and is up to date.
-    bool is_whole() const { return whole_; }
     bool has_left() const { return leaving_; }
     bool has_room_for(node_id const& n) const;
 
     void start();
     void peer_is(known_peer const& p, bool up);
-    void refresh(std::function<void()> then = {});
+    awaitable<void> refresh();
     void refresh_soon(std::chrono::milliseconds delay);
     void tell_cluster();
     /// Called when the node stops. A node without a file erases itself.
@@ -40,8 +37,6 @@ private:
         std::string name, address;
         bool member = false;
     };
-    using roster_rows = std::map<std::string, roster_row>; // by the key of the object
-    using rows_read = std::function<void(boost::system::error_code, roster_rows const&)>;
 
     node_context& node_;
     data_file& file_;
@@ -54,7 +49,8 @@ private:
     /// For a node that listens on 0.0.0.0: true until sponsor() has made the peers write its address to the roster
     /// again. The address may have changed since the last start.
     bool has_moved_ = true;
-    std::set<node_id> members_, guests_;
+    std::set<node_id> members_;
+    std::map<node_id, bool> guests_;
     std::map<node_id, std::uint64_t> readers_; // which kinds of fields each node can read
     std::set<node_id> registered_;             // the nodes in the roster, as it is on the disk of this node
     std::map<node_id, known_peer> linked_;
@@ -71,12 +67,9 @@ private:
     void refresh_when_synced(std::chrono::milliseconds at_most);
     void roster_unreadable(boost::system::error_code ec);
     bool all_registered() const;
-    void read_rows(rows_read const& done);
-    void read_disks(rows_read const& done, roster_rows const& rows);
-    void note_readers(std::map<std::string, std::uint64_t> const& readers, roster_rows const& roster);
     bool has_new_disk() const;
     std::uint64_t kinds_of(node_id const& n) const;
-    void read_roster(roster_rows const& rows);
+    void read_roster(std::map<node_id, roster_row> const& rows);
     void register_nodes();
     void name_nodes(cluster_view& view) const;
     void name_older_nodes(cluster_view& view) const;

@@ -5,7 +5,7 @@
 namespace dunlin {
 
 /// Passes the events and messages of the mesh to one space, on the executor of that space.
-class space_peers final : public space_side {
+class space_peers final : public space_side, public std::enable_shared_from_this<space_peers> {
     std::shared_ptr<space_body> space_;
     std::set<node_id> counted_;
 
@@ -19,40 +19,36 @@ public:
     void congested(peer_number p, bool is) override { space_->gossip().congested(p, is); }
     void idle(peer_number p) override { space_->features().ephemerals.idle(p); }
     void suspected(peer_number p, bool is) override { space_->gossip().suspected(p, is); }
-    void await_only(std::set<node_id> const& holders) { space_->gossip().await_only(holders); }
-    /// Tells the space who the members are now. `guests`: how many other nodes have no file. `whole`: the roster was
-    /// read and is up to date.
-    void count(std::set<node_id> const& members, std::size_t guests, bool whole);
-    void cluster_is(cluster_view view) {
-        space_->gossip().relay_between(view.without_address);
-        space_->features().closer.cluster_is(std::move(view));
+    /// Posts who the other members are. `guests`: how many other nodes have no file. `awaited`: whom a sync needs.
+    void tell(cluster_view view, std::set<node_id> members, std::size_t guests,
+              std::optional<std::set<node_id>> awaited) {
+        boost::asio::post(space_->executor(), [=, this, alive = shared_from_this()] {
+            auto& gossip = space_->gossip();
+            for (auto& n : counted_)
+                if (!members.contains(n)) gossip.count(n, false);
+            for (auto& n : members)
+                if (!counted_.contains(n)) gossip.count(n, true);
+            counted_ = members;
+            if (view.is_known) gossip.members_are(members.size(), guests);
+            gossip.relay_between(view.without_address);
+            space_->features().closer.cluster_is(view);
+            if (awaited) gossip.await_only(*awaited);
+        });
     }
-    any_io_executor executor() const { return space_->executor(); }
 };
-
-void space_peers::count(std::set<node_id> const& members, std::size_t guests, bool whole) {
-    for (auto& n : counted_)
-        if (!members.contains(n)) space_->gossip().count(n, false);
-    for (auto& n : members)
-        if (!counted_.contains(n)) space_->gossip().count(n, true);
-    counted_ = members;
-    if (whole) space_->gossip().members_are(members.size(), guests);
-}
 
 space_lines::space_lines(node_context& node, data_file& file, space_set& spaces, mesh& links, departures& removals,
                          node_roster& roster, std::function<void()> on_change)
     : node_(node), file_(file), spaces_(spaces), mesh_(links), departures_(removals), roster_(roster),
       on_change_(std::move(on_change)) {
     roster.on_listed = [this] { directory_.allow_writes(); };
-    roster.on_read = [this] {
-        for (auto const name : {"dunlin", "main"})
-            if (auto const l = lines_.find(name); l != lines_.end()) send_members(l->second.side);
-    };
     roster.on_view = [this] {
+        auto members = roster_.members();
+        members.erase(file_.id());
+        auto const is_guest = [&](known_peer const& p) { return p.node != file_.id() && !members.contains(p.node); };
+        auto const guests = std::size_t(std::ranges::count_if(roster_.nodes(), is_guest));
         for (auto const name : {"dunlin", "main"})
-            if (auto const l = lines_.find(name); l != lines_.end())
-                boost::asio::post(node_.executor,
-                                  [side = l->second.side, view = roster_.view()] { side->cluster_is(view); });
+            if (lines_.contains(name)) lines_[name].side->tell(roster_.view(), members, guests, std::nullopt);
         on_change_();
         tell_holders();
     };
@@ -81,7 +77,6 @@ void space_lines::open_space(std::shared_ptr<space_body> const& s) {
         if (spaces_.is_shard(s->name())) l.out->gather_pushes();
         return directory_.mark_changed(s->name());
     }
-    send_members(l.side);
     auto access = s == roster_space_ ? space_access::everybody : space_access::registered;
     l.out = mesh_.open_space(s->name(), s->executor(), l.side, access);
     roster_.tell_cluster();
@@ -109,15 +104,6 @@ void space_lines::when_idle(std::string const& space, peer_number p) {
 void space_lines::fall_silent() {
     open_ = false;
     for (auto& [name, s] : spaces_.all()) mesh_.close_space(name);
-}
-
-void space_lines::send_members(std::shared_ptr<space_peers> const& side) {
-    auto others = roster_.members();
-    others.erase(file_.id());
-    auto is_guest = [&](known_peer const& p) { return p.node != file_.id() && !others.contains(p.node); };
-    auto guests = std::size_t(std::count_if(roster_.nodes().begin(), roster_.nodes().end(), is_guest));
-    boost::asio::post(side->executor(),
-                      [side, others, guests, whole = roster_.is_whole()] { side->count(others, guests, whole); });
 }
 
 // ---- holders
@@ -214,12 +200,7 @@ void space_lines::tell_holders(std::string const& name) {
         if ((view.members.contains(n) || roster_.linked().contains(n)) && !is_doubtful) awaited.insert(n);
     }
     bool const may_sync = view.is_known && of_space->second.is_listed;
-    boost::asio::post(of_space->second.side->executor(), [side = of_space->second.side, members, guests, view,
-                                                          awaited = may_sync ? std::optional(awaited) : std::nullopt] {
-        side->count(members, guests, view.is_known);
-        side->cluster_is(view);
-        if (awaited) side->await_only(*awaited);
-    });
+    of_space->second.side->tell(view, members, guests, may_sync ? std::optional(awaited) : std::nullopt);
 }
 
 void space_lines::admit_holders() {
@@ -254,7 +235,7 @@ void space_lines::admit_holders() {
 
 /// One node erases the entries of the nodes that have left: the one with the smallest id.
 void space_lines::forget_departed() {
-    if (!roster_.is_whole() || (!roster_.linked().empty() && roster_.linked().begin()->first < file_.id())) return;
+    if (!roster_.view().is_known || (!roster_.linked().empty() && roster_.linked().begin()->first < file_.id())) return;
     for (auto& n : directory_.nodes())
         if (n != file_.id() && !roster_.members().contains(n) && !basis_.guests.contains(n) &&
             !roster_.linked().contains(n))

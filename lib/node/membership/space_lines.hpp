@@ -64,7 +64,6 @@ private:
     std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 
     void open_space(std::shared_ptr<space_body> const& s);
-    void send_members(std::shared_ptr<space_peers> const& side);
     std::set<node_id> unlisted_nodes() const;
     void tell_holders();
     void tell_holders(std::string const& name);

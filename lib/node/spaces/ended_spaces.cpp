@@ -1,5 +1,4 @@
 #include "ended_spaces.hpp"
-#include "../../../net/explain.hpp"
 
 namespace dunlin {
 
@@ -29,39 +28,20 @@ void ended_spaces::resume() {
         release(held.number);
     }
     for (auto& one : cleared_) release(one.number);
-    if (!unmarked_.names.empty()) when_marked([](auto) {});
+    if (!unmarked_.names.empty()) when_marked();
     clear_dropped();
 }
 
-/// A full disk can hold a mark up for any time. Call the result at most once.
-ending_answer ended_spaces::with_deadline(ending_answer done) {
-    constexpr std::chrono::seconds patience{10};
-    auto const it = await_marks_.insert(await_marks_.end(), {std::move(done), node_.make_timer()});
-    it->deadline->expires_after(patience, [it] {
-        it->done(reworded(node_errc::timed_out, "the space has ended, but the file cannot be written, so a restart may "
-                                                "bring the space back; check the free space of the disk"));
-    });
-    return node_.guarded([this, it](boost::system::error_code ec) {
-        if (await_marks_.empty()) return; // drop() has answered
-        it->done(ec);
-        await_marks_.erase(it);
-    });
-}
-
-void ended_spaces::mark_closed(std::string const& name, stored_space const& held, ending_answer const& done) {
+void ended_spaces::mark_closed(std::string const& name, stored_space const& held) {
     closed_[name] = held;
     encoder row;
     row.u(held.as_of);
     // The objects are saved already. If the mark is lost, the next start merely opens the space.
-    file_.store()->write(meta_write{meta_closed_space + held.number, row.take()},
-                         [done = with_deadline(done)](auto&) { done({}); });
+    file_.store()->write(meta_write{meta_closed_space + held.number, row.take()});
 }
 
-void ended_spaces::mark_dropped(std::string const& name, ending_answer const& done) {
-    if (!file_.store()) {
-        unlist_(name);
-        return done({});
-    }
+void ended_spaces::mark_dropped(std::string const& name) {
+    if (!file_.store()) return unlist_(name);
     for (auto& stored : {name, stored_space::staging_prefix + name})
         if (auto number = file_.store()->find(name_kind::space, stored)) {
             file_.store()->rename_space(number, dropped_space_name(number, name));
@@ -69,12 +49,12 @@ void ended_spaces::mark_dropped(std::string const& name, ending_answer const& do
         }
     unlisted_soon_.insert(name);
     unmarked_.names.push_back(name);
-    when_marked(with_deadline(done));
+    when_marked();
 }
 
 /// Goes on with the drops so far, when their new names are on disk. If the file fails, the store writes these names
 /// again once it is open, and resume() repeats this call.
-void ended_spaces::when_marked(ending_answer const& done) {
+void ended_spaces::when_marked() {
     auto marked = [this, drops = std::exchange(unmarked_, {})](write_result const& r) {
         if (r.error) {
             std::ranges::copy(drops.names, std::back_inserter(unmarked_.names));
@@ -86,11 +66,7 @@ void ended_spaces::when_marked(ending_answer const& done) {
         for (auto& name : drops.names)
             if (unlisted_soon_.erase(name)) unlist_(name);
     };
-    file_.store()->write(checkpoint_write{0}, [this, weak = node_.body, marked, done](write_result const& r) {
-        auto const self = weak.lock();
-        if (self) marked(r);
-        done(self && r.error ? file_.about(r.error) : r.error);
-    });
+    file_.store()->write(checkpoint_write{0}, node_.guarded(marked));
 }
 
 /// Deletes the rows of dropped spaces, a few in each transaction.
@@ -129,10 +105,6 @@ bool ended_spaces::completes_drop(std::string const& name) {
     if (!dropped_before_.erase(name)) return unlisted_soon_.contains(name);
     unlist_(name);
     return true;
-}
-
-void ended_spaces::drop() {
-    for (auto& one : std::exchange(await_marks_, {})) one.done(node_errc::stopped);
 }
 
 } // namespace dunlin

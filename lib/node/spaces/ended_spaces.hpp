@@ -13,11 +13,8 @@
 //          it any more.
 #pragma once
 #include "first_syncs.hpp"
-#include <list>
 
 namespace dunlin {
-
-using ending_answer = std::function<void(boost::system::error_code)>;
 
 class ended_spaces {
 public:
@@ -33,14 +30,12 @@ public:
     /// Takes over all spaces of the file that are not `open`.
     void found(file_content& content, std::map<std::string, std::shared_ptr<space_body>> const& open);
     void resume();
-    void mark_closed(std::string const& name, stored_space const& held, ending_answer const& done);
-    void mark_dropped(std::string const& name, ending_answer const& done);
+    void mark_closed(std::string const& name, stored_space const& held);
+    void mark_dropped(std::string const& name);
     /// For a space that is opened: returns what the file has of it.
     stored_space take(std::string const& name);
     /// For a space that the directory still lists: true if it was dropped, and so is unlisted now or soon.
     bool completes_drop(std::string const& name);
-    /// Answers all callers with `stopped`.
-    void drop();
 
     /// The space has ended, and this was its run.
     void run_has_ended(std::string const& space, std::uint32_t run) {
@@ -63,10 +58,6 @@ private:
         std::uint32_t number = 0;
         std::uint64_t last_row = 0; // no later row of the log has entries of the space
     };
-    struct waiting_caller {
-        ending_answer done;
-        std::unique_ptr<timer> deadline;
-    };
 
     node_context& node_;
     data_file& file_;
@@ -84,12 +75,10 @@ private:
     std::deque<leftover> uncleared_; // their rows must be deleted
     std::deque<leftover> cleared_;   // they can be used again when the log is cut
     bool is_clearing_ = false;
-    std::list<waiting_caller> await_marks_;
     std::map<std::string, std::uint32_t> last_runs_;
     std::uint32_t least_run_ = 0;
 
-    ending_answer with_deadline(ending_answer done);
-    void when_marked(ending_answer const& done);
+    void when_marked();
     void clear_dropped();
 };
 

@@ -306,10 +306,21 @@ void space_set::end(std::shared_ptr<space_body> const& s, std::optional<drop_opt
             auto const alive = weak.lock();
             if (!alive || node_.state.has_ended()) return answer(node_errc::stopped);
             unlink(name, run);
-            drops ? ended_.mark_dropped(name, answer) : ended_.mark_closed(name, held, answer);
+            drops ? ended_.mark_dropped(name) : ended_.mark_closed(name, held);
+            node_.tasks.spawn(await_mark(drops), answer);
         });
     };
     boost::asio::post(s->executor(), [s, what = std::move(what)] { s->ending().begin(what); });
+}
+
+/// A full disk can hold a mark up for any time. That of a close may be lost without harm.
+awaitable<void> space_set::await_mark(bool is_drop) {
+    auto const ec = co_await file_.written(std::chrono::seconds(10));
+    if (ec == node_errc::timed_out)
+        throw boost::system::system_error(
+            reworded(ec, "the space has ended, but the file cannot be written, so a restart may "
+                         "bring the space back; check the free space of the disk"));
+    if (ec && is_drop) throw boost::system::system_error(file_.about(ec));
 }
 
 void space_set::unlink(std::string const& name, std::uint32_t run) {
@@ -381,7 +392,6 @@ void space_set::drop() {
         else // the handler keeps the store alive, because the space may use it until it has stopped
             boost::asio::post(s->executor(), [s = s, world = node_.machine, file = file_.store()] { s->stop(); });
     open_.clear();
-    ended_.drop();
 }
 
 } // namespace dunlin

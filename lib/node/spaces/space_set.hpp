@@ -27,6 +27,7 @@ struct space_links {
 class space_set {
 public:
     using error_code = boost::system::error_code;
+    using ending_answer = std::function<void(error_code)>;
     using body = std::shared_ptr<space_body>;
     template <class T> using by_name = std::map<std::string, T>;
 
@@ -135,6 +136,7 @@ private:
     bool is_alone_in(std::string const& name) const { return file_.is_alone() && !links->has_other_holders(name); }
     any_io_executor usual_executor(std::string const& name) const;
     void unlink(std::string const& name, std::uint32_t run);
+    awaitable<void> await_mark(bool is_drop);
     void divide_memory();
 };
 

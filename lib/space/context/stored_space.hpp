@@ -7,6 +7,18 @@
 
 namespace dunlin {
 
+// The keys that the node uses in the table `meta`.
+constexpr std::uint32_t meta_run = 16;      // the number of this node's latest run, written with encoder::u
+constexpr std::uint32_t meta_removed = 17;  // present if this node was removed from the cluster
+constexpr std::uint32_t meta_outdated = 18; // this file is outdated: no other node accepts its changes
+constexpr std::uint32_t meta_cluster = 19;  // the id of a cluster that was restored as a new one, with encoder::u
+/// This key plus the number of a space has the file_runs of that space.
+constexpr std::uint32_t meta_file_runs = 1024;
+/// This key plus the number of a closed space has the last log row at its close, written with encoder::u.
+constexpr std::uint32_t meta_closed_space = 1u << 21;
+/// This key plus the number of a space is not empty until that space has caught up once (first_syncs.hpp).
+constexpr std::uint32_t meta_never_synced = 1u << 22;
+
 struct stored_space {
     /// While a state for the space NAME is received, its rows are stored in the file under the space name
     /// `dunlin.staged NAME`.
