@@ -3,8 +3,8 @@
 #include "terminal.hpp"
 #include <boost/json.hpp>
 #include <dunlin/lib/figures/alarm_lines.hpp>
-#include <dunlin/lib/schema/schema.hpp>
-#include <dunlin/lib/schema/shapes.hpp>
+#include <dunlin/lib/space/core/schema/schema.hpp>
+#include <dunlin/lib/space/core/schema/shapes.hpp>
 #include <dunlin/net/explain.hpp>
 #include <dunlin/net/system.hpp>
 #include <iostream>

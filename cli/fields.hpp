@@ -1,7 +1,7 @@
 // Fields: the fields of a type as a node describes them, and their values as people read them.
 #pragma once
 #include "asking.hpp"
-#include <dunlin/lib/schema/shapes.hpp>
+#include <dunlin/lib/space/core/schema/shapes.hpp>
 
 namespace cli {
 

@@ -4,7 +4,7 @@
 // Concurrent  all deposits and spends count. A deposit of n creates n rights to spend. Each right is in one place, and
 //             a node spends only the rights that it has.
 //
-// Rights move between these places. lib/features/rights.hpp allows only moves that were confirmed.
+// Rights move between these places. lib/space/features/rights.hpp allows only moves that were confirmed.
 //   deposit n --> pocket of this run --try_spend--> spent
 //                   |      ^    |
 //          put back v      |    +--give--> reserve of another node
@@ -104,7 +104,7 @@ public:
 
     static type_ops const& of();
 
-    // ---- functions with which the space moves rights (lib/features/rights.hpp). They name writers by their slots.
+    // ---- functions with which the space moves rights (lib/space/features/rights.hpp). They name writers by their slots.
     std::span<share const> shares() const {
         return body_ ? std::span<share const>(body_->shares) : std::span<share const>();
     }

@@ -25,7 +25,7 @@
 // ephemerals is ephemeral itself: its keys are those that have a value. An element of a list exists from its insert to
 // its erase, even if only ephemerals are in it.
 // Size    The field takes 24 bytes plus the value. The space's table takes about 400 bytes plus the value
-//         (lib/features/ephemeral_exchange.hpp).
+//         (lib/space/features/ephemeral_exchange.hpp).
 // Cost    A write is O(1). Each link sends the type, the key, about 40 bytes, and the value.
 // Errors  out_of_bound if the value exceeds 16 KiB, or if all map keys on the path to it together exceed 16 KiB.
 // Source  The awareness protocol of Yjs (y-protocols), in which the newest value wins. Here it uses hybrid stamps, and

@@ -2,8 +2,8 @@
 #include "../net/explain.hpp"
 #include "call/any_waiter.hpp"
 #include "node/node_body.hpp"
-#include "schema/declared_value.hpp"
 #include "service/in_space.hpp"
+#include "space/core/schema/declared_value.hpp"
 #include "space/listing.hpp"
 #include <boost/asio/post.hpp>
 #include <set>

@@ -6,7 +6,7 @@
 #include "../crdt/type/register_ops.hpp"
 #include "../crdt/type/shown_value.hpp"
 #include "../net/explain.hpp"
-#include "object/object.hpp"
+#include "space/core/object/object.hpp"
 #include "space/space_body.hpp"
 
 namespace dunlin {

@@ -9,7 +9,7 @@
 #include "../crdt/type/shown_value.hpp"
 #include "../net/explain.hpp"
 #include "error.hpp"
-#include "schema/declared_value.hpp"
+#include "space/core/schema/declared_value.hpp"
 #include <boost/json/value.hpp>
 #include <deque>
 #include <mutex>

@@ -17,10 +17,10 @@
 #include "options.hpp"
 #include "sharded.hpp"
 #include "space.hpp"
+#include "space/core/verify/comparison_pace.hpp"
 #include "stats.hpp"
 #include "store/store_error.hpp"
 #include "tuning/thresholds.hpp"
-#include "verify/comparison_pace.hpp"
 
 namespace dunlin {
 

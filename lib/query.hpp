@@ -24,9 +24,9 @@
 // Threads     Use it on the executor of the space.
 #pragma once
 #include "../crdt/indexed.hpp"
-#include "index/index_page.hpp"
 #include "key_query.hpp"
 #include "node.hpp"
+#include "space/core/index/index_page.hpp"
 
 namespace dunlin {
 
@@ -222,7 +222,7 @@ protected:
 public:
     ///@{
     /// These objects in the order of an indexed field.
-    template <class F> query<T, F> order_by(indexed<F> T::* member, order by = ascending) const {
+    template <class F> query<T, F> order_by(indexed<F> T::*member, order by = ascending) const {
         auto fields = fields_;
         fields.push_back(indexed_field_of(member));
         query_body what(scope_, struct_of<T>(), fields);

@@ -180,6 +180,13 @@ TEST(tidy_rules, a_folder_that_is_not_as_the_page_shows_it_is_found) {
     EXPECT_EQ(folders_follow_page(page, {a}).size(), 1u);
 }
 
+TEST(tidy_rules, a_source_of_lib_that_includes_upwards_is_found) {
+    std::string const page = "| `lib/low/` | | `a.hpp` |\n| `lib/high/` | | `b.hpp` |\n";
+    source const a("lib/low/a.hpp", ""), b("lib/high/b.hpp", "");
+    EXPECT_TRUE(folders_follow_page(page, {a, b, source("lib/high/b.cpp", "#include \"../low/a.hpp\"\n")}).empty());
+    EXPECT_EQ(folders_follow_page(page, {a, b, source("lib/low/a.cpp", "#include \"../high/b.hpp\"\n")}).size(), 1u);
+}
+
 TEST(tidy_rules, an_include_of_an_old_place_is_found) {
     source dot("crdt/causal/dot.hpp", "");
     EXPECT_TRUE(old_places({dot, source("tests/a.cpp", "#include <dunlin/crdt/causal/dot.hpp>\n")}).empty());

@@ -6,7 +6,7 @@
 #include "records.hpp"
 #include "spelling.hpp"
 #include <boost/json/object.hpp>
-#include <dunlin/lib/schema/shapes.hpp>
+#include <dunlin/lib/space/core/schema/shapes.hpp>
 
 namespace cli {
 

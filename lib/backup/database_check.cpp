@@ -1,7 +1,7 @@
 #include "database_check.hpp"
 #include "../../net/explain.hpp"
 #include "../node/file/file_content.hpp"
-#include "../state/join_progress.hpp"
+#include "../space/core/state/join_progress.hpp"
 #include "../store/page_check.hpp"
 #include "../store/store_file.hpp"
 

@@ -7,7 +7,7 @@
 // A name that another node owns costs nothing while this node waits. It asks again when the record has changed.
 // Threads  Used only on the executor of the node.
 #pragma once
-#include "../features/space_waits.hpp"
+#include "../space/features/space_waits.hpp"
 #include "caller.hpp"
 #include <list>
 

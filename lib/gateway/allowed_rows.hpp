@@ -3,7 +3,7 @@
 // Bounds  A page ends early after 10,000 to 21,000 hidden rows. The number is drawn for each page: with a fixed one, a
 //         client could find a hidden key by trying from which start on the page ends early.
 #pragma once
-#include "../index/index_page.hpp"
+#include "../space/core/index/index_page.hpp"
 #include "permit.hpp"
 
 namespace dunlin::web {

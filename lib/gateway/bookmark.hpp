@@ -6,7 +6,7 @@
 // row, but the roundest place within a long run of hidden rows.
 #pragma once
 #include "../../net/system/crypto.hpp"
-#include "../index/index_page.hpp"
+#include "../space/core/index/index_page.hpp"
 
 namespace dunlin::web {
 

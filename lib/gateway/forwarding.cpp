@@ -8,7 +8,7 @@
 #include "../../net/explain.hpp"
 #include "../call/run_on.hpp"
 #include "../node/node_body.hpp"
-#include "../shards/subscription.hpp"
+#include "../service/subscription.hpp"
 #include "inspector.hpp"
 #include "objects.hpp"
 #include "text_requests.hpp"

@@ -7,7 +7,7 @@
 #pragma once
 #include "../../crdt/list.hpp"
 #include "../../crdt/text.hpp"
-#include "../object/object.hpp"
+#include "../space/core/object/object.hpp"
 #include <map>
 
 namespace dunlin::web {

@@ -3,7 +3,7 @@
 //   ?cursor=HASH                       a page of keys in the order of their hashes
 //   ?prefix=ada/&after=KEY&objects     a page of keys in their order, and perhaps their objects
 //   ?count, ?prefix=ada/&count         how many there are
-//   ?fields                            the fields of the type (lib/schema/shapes.hpp)
+//   ?fields                            the fields of the type (lib/space/core/schema/shapes.hpp)
 //   ?usage                             one step of the sizes of its objects (lib/space/usage.hpp)
 //
 // Threads  It runs on the executor of the space.

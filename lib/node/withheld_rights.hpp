@@ -1,4 +1,4 @@
-// Withheld rights: lets an operator release them (lib/features/ended_pockets.hpp).
+// Withheld rights: lets an operator release them (lib/space/features/ended_pockets.hpp).
 #pragma once
 #include "membership/node_parts.hpp"
 

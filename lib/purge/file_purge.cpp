@@ -1,7 +1,7 @@
 #include "file_purge.hpp"
 #include "../../net/explain.hpp"
-#include "../schema/shapes.hpp"
-#include "../space/row_rewriter.hpp"
+#include "../space/core/schema/shapes.hpp"
+#include "row_rewriter.hpp"
 #include <filesystem>
 
 namespace dunlin {

@@ -4,7 +4,7 @@
 //   collect      frees the tombstones of counters, because they keep the keys of erased objects and elements. Those
 //                of an ended run need a closing, so it requests one and tries again
 //   checkpoint   writes all objects, so that the log up to now is not needed any more
-//   rewrite      replaces the rows that have deltas (lib/space/row_rewriter.hpp), one space after the other
+//   rewrite      replaces the rows that have deltas (lib/purge/row_rewriter.hpp), one space after the other
 //   scrub        cuts that log, and writes the file anew without its free room (store_file::scrub)
 //
 // Each step may be repeated, so a purge that has failed or was interrupted begins again.

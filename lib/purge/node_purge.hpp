@@ -1,10 +1,10 @@
-// Node purge: takes this member's steps in a purge (lib/members/purge_round.hpp), and reports how far all have got.
+// Node purge: takes this member's steps in a purge (lib/space/core/members/purge_round.hpp), and reports how far all have got.
 //
 // It works only in a cluster that has ever been purged. After a restart, it goes on with the step that it had begun.
 //
 // Folder lib/purge/: erasing for good. Read next: file_purge.hpp (the last step of each member).
 #pragma once
-#include "../members/purge_round.hpp"
+#include "../space/core/members/purge_round.hpp"
 #include "file_purge.hpp"
 
 namespace dunlin {

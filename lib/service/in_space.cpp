@@ -3,7 +3,7 @@
 #include "../../net/explain.hpp"
 #include "../../net/system/crypto.hpp"
 #include "../call/awaited.hpp"
-#include "../schema/shapes.hpp"
+#include "../space/core/schema/shapes.hpp"
 #include "../space/listing.hpp"
 #include "../space/usage.hpp"
 #include <boost/asio/as_tuple.hpp>

@@ -12,10 +12,10 @@
 #pragma once
 #include "../node/membership/node_parts.hpp"
 #include "../shard_options.hpp"
+#include "../space/core/members/shard_records.hpp"
 #include "offers.hpp"
 #include "placement.hpp"
 #include "shard_probe.hpp"
-#include "shard_records.hpp"
 
 namespace dunlin::sharding {
 

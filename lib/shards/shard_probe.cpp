@@ -1,8 +1,8 @@
 #include "shard_probe.hpp"
-#include "../members/member_names.hpp"
 #include "../ref.hpp"
+#include "../space/core/members/member_names.hpp"
+#include "../space/core/members/shard_records.hpp"
 #include "../space/space_body.hpp"
-#include "shard_records.hpp"
 
 namespace dunlin::sharding {
 

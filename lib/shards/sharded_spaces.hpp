@@ -2,8 +2,8 @@
 // on the events of the roster's space. A node has one only if its program names a sharded space.
 // Threads  Used only on the executor of the node.
 #pragma once
-#include "../members/closing.hpp"
 #include "../space/context/space_observer.hpp"
+#include "../space/core/members/closing.hpp"
 #include "call_router.hpp"
 
 namespace dunlin::sharding {

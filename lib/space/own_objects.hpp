@@ -1,8 +1,8 @@
 // Own objects: how dunlin reads and changes the objects of its own types, such as those of the roster.
 #pragma once
 #include "../call/procedures.hpp"
-#include "../members/member_names.hpp"
 #include "../ref.hpp"
+#include "core/members/member_names.hpp"
 #include "space_body.hpp"
 
 namespace dunlin {

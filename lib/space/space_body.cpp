@@ -1,6 +1,6 @@
 #include "space_body.hpp"
 #include "../../net/explain.hpp"
-#include "../object/hash_order.hpp"
+#include "core/object/hash_order.hpp"
 
 namespace dunlin {
 

@@ -16,7 +16,7 @@
 // Folder lib/space/: a space as a whole. Read next: context/space_state.hpp (what is allowed when), and
 // turns/space_turns.hpp (a change is made here).
 #pragma once
-#include "../features/space_features.hpp"
+#include "features/space_features.hpp"
 #include "space_ending.hpp"
 #include "space_recovery.hpp"
 #include "transfer/catch_up.hpp"

@@ -1,5 +1,5 @@
 #include "name_collector.hpp"
-#include "../object/pending_deltas.hpp"
+#include "../space/core/object/pending_deltas.hpp"
 
 namespace dunlin {
 

@@ -99,7 +99,7 @@ struct erase_write {
     object_name object;
 };
 /// The heads of a space, which include all entries that were queued before this write. Despite its name, `vector` holds
-/// the progress of a join (lib/state/join_progress.hpp).
+/// the progress of a join (lib/space/core/state/join_progress.hpp).
 struct space_write {
     std::uint32_t space = 0;
     std::string vector;

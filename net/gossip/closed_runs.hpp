@@ -2,7 +2,7 @@
 // version vectors no longer need to name it.
 //
 // Runs are closed in rounds, which are called closings and are numbered 1, 2, 3 and so on. A closing is a list of runs,
-// each with the number of its last entry. It is the same on every node. lib/members/closing.hpp describes how the nodes
+// each with the number of its last entry. It is the same on every node. lib/space/core/members/closing.hpp describes how the nodes
 // agree on it.
 //
 // The runs of a node have ascending numbers, so one number for each node says which runs are closed. The runs of the

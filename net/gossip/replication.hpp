@@ -85,7 +85,7 @@ public:
     virtual bool absorb(entry const& e, entry_body const& body) = 0;
     /// The greatest entry number that this node accepts from the writer. There is a limit if the writer's node was
     /// removed from the cluster, or if this node has reported the run's last entry so that the run can be closed
-    /// (lib/members/closing.hpp).
+    /// (lib/space/core/members/closing.hpp).
     virtual std::uint64_t most_of(writer_id const&) const { return dot::number_max; }
     /// True while the space can take no entries, for example because too many writes wait for the disk. The space
     /// calls room() when it can take entries again.
@@ -477,7 +477,7 @@ private:
     void on(peer& p, word::busy& w, instant now, actions& out);
     void on(peer&, word::ephemerals&, instant, actions&) {} // handled by ephemeral_table instead
     void on(peer&, word::progress&, instant, actions&) {}   // handled by progress_poll instead
-    void on(peer&, word::compare&, instant, actions&) {}    // these two are handled in lib/verify/
+    void on(peer&, word::compare&, instant, actions&) {}    // these two are handled in lib/space/core/verify/
     void on(peer&, word::compared&, instant, actions&) {}
     void on(peer&, word::keep&, instant, actions&) {} // these two are for drop_round
     void on(peer&, word::kept&, instant, actions&) {}

@@ -1,6 +1,6 @@
 // A node tells the import what the optionals of its program hold.
 #include <dunlin/dunlin.hpp>
-#include <dunlin/lib/schema/shapes.hpp>
+#include <dunlin/lib/space/core/schema/shapes.hpp>
 #include <gtest/gtest.h>
 
 namespace optionals_test {

@@ -12,10 +12,10 @@
 #include "../lib/lone_space.hpp"
 #include "parts.hpp"
 #include <boost/asio/post.hpp>
-#include <dunlin/lib/entries/entry_delta.hpp>
-#include <dunlin/lib/entries/log_row.hpp>
-#include <dunlin/lib/object/pending_deltas.hpp>
 #include <dunlin/lib/sim/disk.hpp>
+#include <dunlin/lib/space/core/entries/entry_delta.hpp>
+#include <dunlin/lib/space/core/entries/log_row.hpp>
+#include <dunlin/lib/space/core/object/pending_deltas.hpp>
 #include <dunlin/lib/store/store_file.hpp>
 #include <dunlin/lib/store/store_format.hpp>
 

@@ -9,7 +9,7 @@
 // An accepted line must be found again by its field id. An accepted kind must keep its name, and its values can be
 // created, written, read and joined. Further lines must not change the lines that are already known.
 #include "parts.hpp"
-#include <dunlin/lib/schema/schema.hpp>
+#include <dunlin/lib/space/core/schema/schema.hpp>
 
 namespace {
 using namespace fuzz;

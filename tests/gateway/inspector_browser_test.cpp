@@ -3,8 +3,8 @@
 // screenshots.
 #include "fixture.hpp"
 #include "inspector_browser.hpp"
-#include <dunlin/lib/members/roster.hpp>
 #include <dunlin/lib/node/node_body.hpp>
+#include <dunlin/lib/space/core/members/roster.hpp>
 
 namespace inspector_browser_test {
 

@@ -1,5 +1,5 @@
 // Readers of a change log, each at its own pace, must miss no change and end with the right objects.
-#include <dunlin/lib/watch/change_log.hpp>
+#include <dunlin/lib/space/core/watch/change_log.hpp>
 #include <gtest/gtest.h>
 #include <random>
 #include <set>

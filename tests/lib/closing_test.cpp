@@ -1,5 +1,5 @@
 // The steps by which nodes agree that runs are over, without a cluster: who may answer, and when the caller may close.
-#include <dunlin/lib/members/closing.hpp>
+#include <dunlin/lib/space/core/members/closing.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin {

@@ -2,7 +2,7 @@
 #include "memory_rows.hpp"
 #include "plain_host.hpp"
 #include <dunlin/lib/dunlin.hpp>
-#include <dunlin/lib/object/cold_objects.hpp>
+#include <dunlin/lib/space/core/object/cold_objects.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin {

@@ -1,5 +1,5 @@
 // Which entries release 0.2 may have taken as settled, according to the entries that the closings name.
-#include <dunlin/lib/members/common_entries.hpp>
+#include <dunlin/lib/space/core/members/common_entries.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin {

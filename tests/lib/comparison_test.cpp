@@ -1,5 +1,5 @@
 // The two machines of a comparison, with pages that the test makes up. tests/sim/verify_test.cpp uses whole nodes.
-#include <dunlin/lib/verify/comparison.hpp>
+#include <dunlin/lib/space/core/verify/comparison.hpp>
 #include <gtest/gtest.h>
 
 namespace comparison_tests {

@@ -1,5 +1,5 @@
 // The log of a space: its rows, its tail in memory, dropped entries, and gaps where entries arrived as part of a state.
-#include <dunlin/lib/entries/entry_log.hpp>
+#include <dunlin/lib/space/core/entries/entry_log.hpp>
 #include <gtest/gtest.h>
 
 using dunlin::dot;

@@ -1,8 +1,8 @@
 // What the entries of a run hold: changes, dependencies, and the run before it.
 #include "plain_host.hpp"
 #include <dunlin/lib/dunlin.hpp>
-#include <dunlin/lib/entries/entry_delta.hpp>
-#include <dunlin/lib/object/type_registry.hpp>
+#include <dunlin/lib/space/core/entries/entry_delta.hpp>
+#include <dunlin/lib/space/core/object/type_registry.hpp>
 #include <dunlin/lib/space/turns/entry_maker.hpp>
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 // Statistics of a node: the durations of saves, and the figures of a space that has its own executor.
 #include "two_executors.hpp"
-#include <dunlin/lib/entries/entry_log.hpp>
 #include <dunlin/lib/figures/figures.hpp>
+#include <dunlin/lib/space/core/entries/entry_log.hpp>
 #include <gtest/gtest.h>
 
 using namespace std::chrono_literals;

@@ -1,5 +1,5 @@
 // The record of the runs that have written a file. Bytes that are not such a record must name no run.
-#include <dunlin/lib/features/file_runs.hpp>
+#include <dunlin/lib/space/features/file_runs.hpp>
 #include <gtest/gtest.h>
 #include <random>
 

@@ -5,7 +5,7 @@
 #include <boost/json/object.hpp>
 #include <boost/json/parse.hpp>
 #include <dunlin/dunlin.hpp>
-#include <dunlin/lib/schema/schema.hpp>
+#include <dunlin/lib/space/core/schema/schema.hpp>
 #include <fstream>
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // When the rows of a new space are hidden, and how the next start finds out that they were.
-#include <dunlin/lib/state/first_state.hpp>
+#include <dunlin/lib/space/core/state/first_state.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin {

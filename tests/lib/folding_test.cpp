@@ -1,5 +1,5 @@
 // A counter may merge the sums of runs only if they were closed before the latest closing.
-#include <dunlin/lib/members/folding.hpp>
+#include <dunlin/lib/space/core/members/folding.hpp>
 #include <gtest/gtest.h>
 
 namespace folding_test {

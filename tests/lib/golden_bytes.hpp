@@ -10,7 +10,7 @@
 #pragma once
 #include "../golden/golden.hpp"
 #include "lone_space.hpp"
-#include <dunlin/lib/entries/entry_delta.hpp>
+#include <dunlin/lib/space/core/entries/entry_delta.hpp>
 #include <memory>
 
 namespace golden {

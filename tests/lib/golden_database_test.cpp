@@ -6,7 +6,7 @@
 #include "folder.hpp"
 #include "golden_space.hpp"
 #include <dunlin/dunlin.hpp>
-#include <dunlin/lib/entries/log_row.hpp>
+#include <dunlin/lib/space/core/entries/log_row.hpp>
 #include <dunlin/lib/store/store_file.hpp>
 #include <dunlin/lib/store/store_format.hpp>
 #include <dunlin/net/key.hpp>

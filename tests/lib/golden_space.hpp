@@ -7,7 +7,7 @@
 #include <dunlin/crdt/map.hpp>
 #include <dunlin/crdt/object.hpp>
 #include <dunlin/crdt/set.hpp>
-#include <dunlin/lib/members/roster.hpp>
+#include <dunlin/lib/space/core/members/roster.hpp>
 #include <gtest/gtest.h>
 
 namespace golden {

@@ -3,7 +3,7 @@
 #include "plain_host.hpp"
 #include <dunlin/crdt/counter.hpp>
 #include <dunlin/crdt/object.hpp>
-#include <dunlin/lib/object/hash_order.hpp>
+#include <dunlin/lib/space/core/object/hash_order.hpp>
 #include <dunlin/lib/store/store_rows.hpp>
 #include <gtest/gtest.h>
 

@@ -1,8 +1,8 @@
 // How a state is received: which pieces are taken, and what becomes of later entries.
 #include "plain_host.hpp"
 #include <dunlin/lib/dunlin.hpp>
-#include <dunlin/lib/state/incoming_state.hpp>
-#include <dunlin/lib/state/state_sender.hpp>
+#include <dunlin/lib/space/core/state/incoming_state.hpp>
+#include <dunlin/lib/space/core/state/state_sender.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin {

@@ -1,7 +1,7 @@
 // Compares an index with a sorted vector, after random sequences of puts and erases.
 #include <dunlin/crdt/type/type_ops.hpp>
-#include <dunlin/lib/index/index.hpp>
 #include <dunlin/lib/sim/random.hpp>
+#include <dunlin/lib/space/core/index/index.hpp>
 #include <gtest/gtest.h>
 #include <map>
 

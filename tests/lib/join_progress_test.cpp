@@ -1,5 +1,5 @@
 // How the file of a space records the progress of joining a received state with its rows.
-#include <dunlin/lib/state/join_progress.hpp>
+#include <dunlin/lib/space/core/state/join_progress.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin {

@@ -1,5 +1,5 @@
 // The order and the number of the loads that indexes ask for.
-#include <dunlin/lib/index/load_queue.hpp>
+#include <dunlin/lib/space/core/index/load_queue.hpp>
 #include <gtest/gtest.h>
 
 TEST(load_queue, starts_the_oldest_loads_up_to_its_limit) {

@@ -1,5 +1,5 @@
 // What a peer gets from the log: the entries that it lacks, from rows of the file and from memory.
-#include <dunlin/lib/entries/log_reader.hpp>
+#include <dunlin/lib/space/core/entries/log_reader.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin {

@@ -10,7 +10,7 @@
 #pragma once
 #include <boost/asio/io_context.hpp>
 #include <dunlin/crdt/object.hpp>
-#include <dunlin/lib/schema/schema.hpp>
+#include <dunlin/lib/space/core/schema/schema.hpp>
 #include <dunlin/lib/space/listing.hpp>
 
 namespace lone {

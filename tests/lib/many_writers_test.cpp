@@ -3,7 +3,7 @@
 #include "forged_entry.hpp"
 #include "golden_space.hpp"
 #include <dunlin/crdt/list.hpp>
-#include <dunlin/lib/entries/entry_delta.hpp>
+#include <dunlin/lib/space/core/entries/entry_delta.hpp>
 
 using namespace golden;
 

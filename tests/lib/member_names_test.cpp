@@ -1,5 +1,5 @@
 // Node ids in hex, and finding a member by a prefix of its id.
-#include <dunlin/lib/members/member_names.hpp>
+#include <dunlin/lib/space/core/members/member_names.hpp>
 #include <gtest/gtest.h>
 
 TEST(member_names, only_a_whole_id_in_hex_is_read) {

@@ -1,7 +1,7 @@
 // Names of writers are deleted from the file when nothing uses them any more. All other names stay.
 #include "store_folder.hpp"
 #include <boost/asio/io_context.hpp>
-#include <dunlin/lib/object/pending_deltas.hpp>
+#include <dunlin/lib/space/core/object/pending_deltas.hpp>
 #include <dunlin/lib/store/store.hpp>
 #include <dunlin/net/system.hpp>
 

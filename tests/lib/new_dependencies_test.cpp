@@ -1,6 +1,6 @@
 // Small parts of a space: the dependencies of its next entry, and functions that outlive their owner.
 #include <dunlin/lib/call/while_alive.hpp>
-#include <dunlin/lib/entries/new_dependencies.hpp>
+#include <dunlin/lib/space/core/entries/new_dependencies.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin {

@@ -1,7 +1,7 @@
 // An element that only one side has: the heads of both sides decide whether it was added or removed.
 #include "plain_host.hpp"
 #include <dunlin/lib/dunlin.hpp>
-#include <dunlin/lib/object/object_codec.hpp>
+#include <dunlin/lib/space/core/object/object_codec.hpp>
 #include <dunlin/lib/space/transfer/object_joiner.hpp>
 #include <gtest/gtest.h>
 

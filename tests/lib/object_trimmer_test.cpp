@@ -1,8 +1,8 @@
 // Objects drop their data about single runs when these runs have been closed for long enough.
 #include "plain_host.hpp"
 #include <dunlin/lib/dunlin.hpp>
-#include <dunlin/lib/members/object_trimmer.hpp>
-#include <dunlin/lib/object/object_codec.hpp>
+#include <dunlin/lib/space/core/members/object_trimmer.hpp>
+#include <dunlin/lib/space/core/object/object_codec.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin {

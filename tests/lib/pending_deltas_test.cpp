@@ -1,5 +1,5 @@
 // Pending deltas: found by their object, by their age, and in the order of listings.
-#include <dunlin/lib/object/pending_deltas.hpp>
+#include <dunlin/lib/space/core/object/pending_deltas.hpp>
 #include <dunlin/lib/store/store_rows.hpp>
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // A host of objects without a space: every change is allowed, and none makes an entry.
 #pragma once
-#include <dunlin/lib/object/object.hpp>
+#include <dunlin/lib/space/core/object/object.hpp>
 #include <dunlin/net/system/seams.hpp>
 
 namespace dunlin {

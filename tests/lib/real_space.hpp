@@ -11,10 +11,10 @@
 // Errors  std::logic_error if something that the fixture waits for does not happen.
 #pragma once
 #include <dunlin/crdt/object.hpp>
-#include <dunlin/lib/entries/log_row.hpp>
 #include <dunlin/lib/node/file/file_content.hpp>
 #include <dunlin/lib/sim/disk.hpp>
 #include <dunlin/lib/sim/node_clock.hpp>
+#include <dunlin/lib/space/core/entries/log_row.hpp>
 #include <dunlin/lib/space/space_body.hpp>
 
 namespace real {

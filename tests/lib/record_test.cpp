@@ -1,5 +1,5 @@
 // Records of pending deltas, as they are stored in rows.
-#include <dunlin/lib/object/pending_deltas.hpp>
+#include <dunlin/lib/space/core/object/pending_deltas.hpp>
 #include <gtest/gtest.h>
 
 using namespace dunlin;

@@ -1,8 +1,8 @@
 // The rules for removing a member, without a node: which step comes next, which member ends the removal, which entries
 // a space still accepts, and which members count as silent.
-#include <dunlin/lib/members/attendance.hpp>
-#include <dunlin/lib/members/removals.hpp>
-#include <dunlin/lib/members/removed_nodes.hpp>
+#include <dunlin/lib/space/core/members/attendance.hpp>
+#include <dunlin/lib/space/core/members/removals.hpp>
+#include <dunlin/lib/space/core/members/removed_nodes.hpp>
 #include <gtest/gtest.h>
 
 namespace removal_rules {

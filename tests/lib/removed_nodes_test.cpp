@@ -1,5 +1,5 @@
 // Which entries of a removed node a space still takes, and when its heir may spend its rights.
-#include <dunlin/lib/members/removed_nodes.hpp>
+#include <dunlin/lib/space/core/members/removed_nodes.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin {

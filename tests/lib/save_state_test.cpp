@@ -1,5 +1,5 @@
 // What the row of an object lacks after changes and writes, and what the next write may append.
-#include <dunlin/lib/object/save_state.hpp>
+#include <dunlin/lib/space/core/object/save_state.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin {

@@ -2,9 +2,9 @@
 #include "plain_host.hpp"
 #include <dunlin/crdt/counter.hpp>
 #include <dunlin/crdt/flag.hpp>
-#include <dunlin/lib/object/object_state.hpp>
-#include <dunlin/lib/schema/schema.hpp>
-#include <dunlin/lib/schema/space_schema.hpp>
+#include <dunlin/lib/space/core/object/object_state.hpp>
+#include <dunlin/lib/space/core/schema/schema.hpp>
+#include <dunlin/lib/space/core/schema/space_schema.hpp>
 #include <dunlin/net/wire/entry.hpp>
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // How a state is sent: heads, pages of objects, and then the entries that came meanwhile.
-#include <dunlin/lib/state/state_sender.hpp>
+#include <dunlin/lib/space/core/state/state_sender.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin {

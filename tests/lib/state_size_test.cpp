@@ -1,5 +1,5 @@
 // When a peer gets the state of a space in place of its log.
-#include <dunlin/lib/state/state_size.hpp>
+#include <dunlin/lib/space/core/state/state_size.hpp>
 #include <gtest/gtest.h>
 
 namespace state_size_test {

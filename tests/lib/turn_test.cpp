@@ -1,7 +1,7 @@
 // What belongs to a turn, in which order, and how its changes are undone.
 #include "plain_host.hpp"
 #include <dunlin/lib/dunlin.hpp>
-#include <dunlin/lib/object/type_registry.hpp>
+#include <dunlin/lib/space/core/object/type_registry.hpp>
 #include <dunlin/lib/space/turns/turn.hpp>
 #include <gtest/gtest.h>
 

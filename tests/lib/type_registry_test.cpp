@@ -1,6 +1,6 @@
 // What a space knows of a type: from the program's struct, from the schema, or from both.
 #include <dunlin/lib/dunlin.hpp>
-#include <dunlin/lib/object/type_registry.hpp>
+#include <dunlin/lib/space/core/object/type_registry.hpp>
 #include <gtest/gtest.h>
 
 namespace dunlin {

@@ -1,7 +1,7 @@
 // A model of moves of rights. Runs of one node start from any earlier state of its file, and may be alive at once.
 // Entries reach the members late and in any order of runs, and one more member joins at some time. The promise: if the
 // moves of two runs both count, one of them has seen the other.
-#include <dunlin/lib/features/witness_rule.hpp>
+#include <dunlin/lib/space/features/witness_rule.hpp>
 #include <gtest/gtest.h>
 #include <map>
 #include <random>

@@ -1,7 +1,7 @@
 // Objects with deadlines, and functions that change and read them on a node.
 #pragma once
 #include "cluster_fixture.hpp"
-#include <dunlin/lib/object/object.hpp>
+#include <dunlin/lib/space/core/object/object.hpp>
 
 namespace expiry_tests {
 

@@ -1,6 +1,6 @@
 // Many watches on one object. Each gets every change, even if watches are added or removed or the node stops meanwhile.
 #include "cluster_fixture.hpp"
-#include <dunlin/lib/watch/watch_group.hpp>
+#include <dunlin/lib/space/core/watch/watch_group.hpp>
 
 using namespace clusters;
 

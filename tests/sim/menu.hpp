@@ -13,8 +13,8 @@
 // Source   TigerBeetle's VOPR: the ranges, and two phases, safety and then liveness.
 #pragma once
 #include <dunlin/lib/sim/network.hpp>
+#include <dunlin/lib/space/core/verify/comparison_pace.hpp>
 #include <dunlin/lib/tuning/thresholds.hpp>
-#include <dunlin/lib/verify/comparison_pace.hpp>
 
 namespace clusters {
 

@@ -4,7 +4,7 @@
 // must have the same digest: at any two nodes, and at any two times. So an object must read as before after a restart,
 // an eviction or a join, and nodes are compared even though their version vectors are seldom equal.
 #pragma once
-#include <dunlin/lib/entries/entry_delta.hpp>
+#include <dunlin/lib/space/core/entries/entry_delta.hpp>
 #include <dunlin/lib/space/listing.hpp>
 
 namespace clusters {

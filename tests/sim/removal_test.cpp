@@ -3,8 +3,8 @@
 #include <boost/asio/as_tuple.hpp>
 #include <boost/json.hpp>
 #include <dunlin/crdt/bounded_counter.hpp>
-#include <dunlin/lib/members/roster.hpp>
 #include <dunlin/lib/node/node_body.hpp>
+#include <dunlin/lib/space/core/members/roster.hpp>
 #include <dunlin/lib/space/listing.hpp>
 
 namespace removal_tests {

@@ -1,7 +1,7 @@
 // The list of nodes in the cluster.
 #include "cluster_fixture.hpp"
-#include <dunlin/lib/members/roster.hpp>
 #include <dunlin/lib/node/node_body.hpp>
+#include <dunlin/lib/space/core/members/roster.hpp>
 
 using namespace clusters;
 

@@ -13,10 +13,13 @@ namespace tidy {
 inline bool may_be_installed(std::string const& path) {
     static std::set<std::string> const folders{"net", "net/system", "lib", "lib/gateway", "lib/sim"};
     // These declare types that public functions take or return, or that public classes have as members.
-    static std::set<std::string> const headers{"lib/call/waiting.hpp",           "lib/index/index_page.hpp",
-                                               "lib/store/store_error.hpp",      "lib/tuning/thresholds.hpp",
-                                               "lib/verify/comparison_pace.hpp", "lib/watch/change_log.hpp",
-                                               "lib/watch/watches.hpp"};
+    static std::set<std::string> const headers{"lib/call/waiting.hpp",
+                                               "lib/space/core/index/index_page.hpp",
+                                               "lib/store/store_error.hpp",
+                                               "lib/tuning/thresholds.hpp",
+                                               "lib/space/core/verify/comparison_pace.hpp",
+                                               "lib/space/core/watch/change_log.hpp",
+                                               "lib/space/core/watch/watches.hpp"};
     return path.starts_with("crdt/") || folders.contains(folder_of(path)) || headers.contains(path);
 }
 

@@ -3,7 +3,7 @@ import {timeText} from "./dom.js"
 import {pathOf} from "./gateway.js"
 
 /** @import {Gateway} from "./gateway.js" */
-/** @typedef {{kind: string, time: boolean}} Shape The kinds are those of lib/schema/shapes.hpp. */
+/** @typedef {{kind: string, time: boolean}} Shape The kinds are those of lib/space/core/schema/shapes.hpp. */
 /** @typedef {Shape & {name: string, type: string}} Field */
 /** @typedef {Map<string, Field[]>} Structs The fields of a type and of the structs inside it, by their names. */
 

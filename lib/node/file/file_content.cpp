@@ -1,6 +1,6 @@
 #include "file_content.hpp"
-#include "../../entries/log_row.hpp"
-#include "../../state/join_progress.hpp"
+#include "../../space/core/entries/log_row.hpp"
+#include "../../space/core/state/join_progress.hpp"
 #include <algorithm>
 
 namespace dunlin {

@@ -14,10 +14,10 @@
 // Cost     A change of a record takes time linear in the number of answers in it. The start reads all records once.
 #pragma once
 #include "../../../net/mesh/mesh.hpp"
-#include "../../members/attendance.hpp"
-#include "../../members/member_names.hpp"
-#include "../../members/removals.hpp"
-#include "../../members/roster.hpp"
+#include "../../space/core/members/attendance.hpp"
+#include "../../space/core/members/member_names.hpp"
+#include "../../space/core/members/removals.hpp"
+#include "../../space/core/members/roster.hpp"
 #include "../spaces/space_set.hpp"
 
 namespace dunlin {

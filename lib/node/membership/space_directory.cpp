@@ -1,5 +1,5 @@
 #include "space_directory.hpp"
-#include "../../members/member_names.hpp"
+#include "../../space/core/members/member_names.hpp"
 #include "../../space/own_objects.hpp"
 
 namespace dunlin {

@@ -1,6 +1,6 @@
 #include "space_lines.hpp"
 #include "../../ref.hpp"
-#include "../../shards/shard_records.hpp"
+#include "../../space/core/members/shard_records.hpp"
 
 namespace dunlin {
 

@@ -2,7 +2,7 @@
 //
 // All nodes hold `main` and `dunlin`. About any other space, a node talks only with the holders that the directory on
 // its disk names, and only when it is named there itself. So a crash cannot make it forget a node that has entries of
-// the space (lib/members/closing.hpp).
+// the space (lib/space/core/members/closing.hpp).
 #pragma once
 #include "node_roster.hpp"
 #include "space_directory.hpp"

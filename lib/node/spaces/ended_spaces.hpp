@@ -8,7 +8,7 @@
 //             erased. Rows that were missing under whole heads would spread as erases.
 //
 // A space that is opened again gets a new writer, as after a restart. Its run number must be above the last one of that
-// space, because runs are closed in the order of their numbers (lib/members/closing.hpp).
+// space, because runs are closed in the order of their numbers (lib/space/core/members/closing.hpp).
 // Size     A closed space takes about 1 KB and its heads. A dropped one takes its name, until the log has no entry of
 //          it any more.
 #pragma once

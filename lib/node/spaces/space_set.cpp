@@ -1,6 +1,6 @@
 #include "space_set.hpp"
 #include "../../../net/explain.hpp"
-#include "../../entries/log_row.hpp"
+#include "../../space/core/entries/log_row.hpp"
 #include "../context/environment.hpp"
 
 namespace dunlin {

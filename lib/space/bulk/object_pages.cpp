@@ -1,6 +1,6 @@
 #include "object_pages.hpp"
-#include "../../object/hash_order.hpp"
-#include "../../object/key_order.hpp"
+#include "../core/object/hash_order.hpp"
+#include "../core/object/key_order.hpp"
 #include <algorithm>
 #include <map>
 #include <set>

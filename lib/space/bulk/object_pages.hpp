@@ -9,7 +9,7 @@
 // Cost     A page takes O(objects of the page).
 // Threads  Used only on the executor of the space.
 #pragma once
-#include "../../state/state_sender.hpp"
+#include "../core/state/state_sender.hpp"
 #include "../objects/space_objects.hpp"
 
 namespace dunlin {

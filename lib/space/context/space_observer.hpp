@@ -1,5 +1,5 @@
 // Space observer: the events by which features follow a space. It is the only way in which the parts of a space call a
-// feature. lib/features/space_features.hpp lists the features, and says how to add one.
+// feature. lib/space/features/space_features.hpp lists the features, and says how to add one.
 //
 // A feature overrides the events that it needs. Most events come in the middle of the space's own work. So a feature
 // must not change objects or end the turn in an event, unless the event allows it. It notes what has happened, and
@@ -13,7 +13,7 @@
 // Threads  All events come on the executor of the space.
 #pragma once
 #include "../../../net/gossip/replication.hpp"
-#include "../../object/object.hpp"
+#include "../core/object/object.hpp"
 #include "stored_space.hpp"
 
 namespace dunlin {

@@ -4,9 +4,9 @@
 #include "../../../net/system.hpp"
 #include "../../call/thread_check.hpp"
 #include "../../figures/figures.hpp"
-#include "../../members/closing.hpp"
 #include "../../store/store.hpp"
-#include "../../verify/comparison_budget.hpp"
+#include "../core/members/closing.hpp"
+#include "../core/verify/comparison_budget.hpp"
 #include "memory_pool.hpp"
 
 namespace dunlin {

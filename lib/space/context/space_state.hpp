@@ -12,8 +12,8 @@
 // space_context::ended() and space_file::error() have the reasons.
 // Threads  Used only on the executor of the space.
 #pragma once
-#include "../../state/first_state.hpp"
-#include "../../state/join_progress.hpp"
+#include "../core/state/first_state.hpp"
+#include "../core/state/join_progress.hpp"
 #include <initializer_list>
 
 namespace dunlin {

@@ -1,6 +1,6 @@
 #include "space_texts.hpp"
 #include "../../../net/explain.hpp"
-#include "../../object/object_state.hpp"
+#include "../core/object/object_state.hpp"
 
 namespace dunlin {
 

@@ -1,7 +1,7 @@
 // Space texts: the wording for objects, writers and replication events in error messages and alarms.
 #pragma once
 #include "../../../net/gossip/replication.hpp"
-#include "../../object/object.hpp"
+#include "../core/object/object.hpp"
 
 namespace dunlin {
 

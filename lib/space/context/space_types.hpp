@@ -2,8 +2,8 @@
 // fields, and the codec.
 // Threads  Used only on the executor of the space.
 #pragma once
-#include "../../object/object_codec.hpp"
-#include "../../schema/space_schema.hpp"
+#include "../core/object/object_codec.hpp"
+#include "../core/schema/space_schema.hpp"
 #include "space_context.hpp"
 
 namespace dunlin {

@@ -1,5 +1,5 @@
 #include "log_rereader.hpp"
-#include "../../entries/log_row.hpp"
+#include "../core/entries/log_row.hpp"
 #include <algorithm>
 
 namespace dunlin {

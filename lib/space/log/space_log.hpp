@@ -9,12 +9,12 @@
 // replace the stored row number.
 // Threads  Used only on the executor of the space.
 //
-// Folder lib/space/log/: the entries that a space has. Read next: lib/entries/entry_log.hpp (positions and rows).
+// Folder lib/space/log/: the entries that a space has. Read next: lib/space/core/entries/entry_log.hpp (positions and rows).
 #pragma once
-#include "../../entries/entry_log.hpp"
-#include "../../entries/new_dependencies.hpp"
 #include "../context/space_file.hpp"
 #include "../context/space_types.hpp"
+#include "../core/entries/entry_log.hpp"
+#include "../core/entries/new_dependencies.hpp"
 #include "stamp_clock.hpp"
 
 namespace dunlin {

@@ -1,5 +1,5 @@
 #include "stamp_clock.hpp"
-#include "../../object/object_state.hpp"
+#include "../core/object/object_state.hpp"
 
 namespace dunlin {
 

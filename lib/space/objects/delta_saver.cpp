@@ -1,6 +1,6 @@
 #include "delta_saver.hpp"
 #include "../../../net/system/rare_path.hpp"
-#include "../../object/deadlines.hpp"
+#include "../core/object/deadlines.hpp"
 
 namespace dunlin {
 

@@ -7,7 +7,7 @@
 // loading the object shows that. So the object is loaded, and object_saver.hpp writes it later.
 // Threads  Used only on the executor of the space.
 #pragma once
-#include "../../object/cold_objects.hpp"
+#include "../core/object/cold_objects.hpp"
 #include "object_cache.hpp"
 #include "object_rows.hpp"
 

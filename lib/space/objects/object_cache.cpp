@@ -1,7 +1,7 @@
 #include "object_cache.hpp"
-#include "../../object/hash_order.hpp"
-#include "../../object/key_order.hpp"
 #include "../../store/store_rows.hpp"
+#include "../core/object/hash_order.hpp"
+#include "../core/object/key_order.hpp"
 #include <bit>
 
 namespace dunlin {

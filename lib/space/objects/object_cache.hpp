@@ -12,8 +12,8 @@
 // Cost     Measuring an object takes time that grows with its size. So a busy object is measured less and less often.
 // Threads  Used only on the executor of the space.
 #pragma once
-#include "../../object/object_table.hpp"
 #include "../context/space_context.hpp"
+#include "../core/object/object_table.hpp"
 #include <boost/asio/any_completion_handler.hpp>
 #include <boost/intrusive/list.hpp>
 #include <boost/system/error_code.hpp>

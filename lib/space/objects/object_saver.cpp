@@ -1,8 +1,8 @@
 #include "object_saver.hpp"
 #include "../../../net/system/rare_path.hpp"
-#include "../../object/deadlines.hpp"
-#include "../../object/packing.hpp"
 #include "../context/space_texts.hpp"
+#include "../core/object/deadlines.hpp"
+#include "../core/object/packing.hpp"
 
 namespace dunlin {
 

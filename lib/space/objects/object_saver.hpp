@@ -6,8 +6,8 @@
 // checkpointer.hpp decides when objects are saved. delta_saver.hpp writes the deltas that wait for cold objects.
 // Threads  Used only on the executor of the space.
 #pragma once
-#include "../../members/object_trimmer.hpp"
-#include "../../object/cold_objects.hpp"
+#include "../core/members/object_trimmer.hpp"
+#include "../core/object/cold_objects.hpp"
 #include "../log/space_log.hpp"
 #include "object_cache.hpp"
 #include "object_rows.hpp"

@@ -5,7 +5,7 @@
 // page nor among the pending deltas.
 // Threads  Used only on the executor of the space.
 #pragma once
-#include "../../object/object.hpp"
+#include "../core/object/object.hpp"
 #include <functional>
 #include <map>
 

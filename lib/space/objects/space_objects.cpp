@@ -2,9 +2,9 @@
 #include "../../../crdt/type/table.hpp"
 #include "../../../net/explain.hpp"
 #include "../../../net/system/rare_path.hpp"
-#include "../../object/hash_order.hpp"
-#include "../../schema/schema.hpp"
 #include "../context/space_texts.hpp"
+#include "../core/object/hash_order.hpp"
+#include "../core/schema/schema.hpp"
 
 namespace dunlin {
 

@@ -7,8 +7,8 @@
 // Size     The lists take 4 KiB.
 // Threads  Used only on the executor of the space.
 #pragma once
-#include "../../object/object.hpp"
 #include "../../store/store_rows.hpp"
+#include "../core/object/object.hpp"
 #include <array>
 #include <boost/intrusive/list.hpp>
 

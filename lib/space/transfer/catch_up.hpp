@@ -8,10 +8,10 @@
 //
 // Folder lib/space/transfer/: for a node that lacks many entries. Read next: state_intake.hpp (the receiving side).
 #pragma once
-#include "../../entries/log_reader.hpp"
-#include "../../state/state_sender.hpp"
-#include "../../state/state_size.hpp"
 #include "../bulk/object_lister.hpp"
+#include "../core/entries/log_reader.hpp"
+#include "../core/state/state_sender.hpp"
+#include "../core/state/state_size.hpp"
 
 namespace dunlin {
 

@@ -5,8 +5,8 @@
 // Threads  Used only on the executor of the space.
 #pragma once
 #include "../../../net/gossip/heads.hpp"
-#include "../../members/folding.hpp"
-#include "../../object/object.hpp"
+#include "../core/members/folding.hpp"
+#include "../core/object/object.hpp"
 
 namespace dunlin {
 

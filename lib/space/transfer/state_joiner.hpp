@@ -11,7 +11,7 @@
 // Destroying the joiner stops the join. A new joiner may begin again, because joining twice gives the same result.
 // Threads  Used only on the executor of the space.
 #pragma once
-#include "../../state/incoming_state.hpp"
+#include "../core/state/incoming_state.hpp"
 #include "../objects/space_objects.hpp"
 #include "object_joiner.hpp"
 #include <set>

@@ -1,5 +1,5 @@
 #include "state_receiver.hpp"
-#include "../../state/state_sender.hpp"
+#include "../core/state/state_sender.hpp"
 
 namespace dunlin {
 

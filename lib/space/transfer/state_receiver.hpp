@@ -8,7 +8,7 @@
 // they are deleted. A new transfer replaces the previous one.
 // Threads  Used only on the executor of the space.
 #pragma once
-#include "../../state/incoming_state.hpp"
+#include "../core/state/incoming_state.hpp"
 #include "../objects/space_objects.hpp"
 
 namespace dunlin {

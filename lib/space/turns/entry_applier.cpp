@@ -1,6 +1,6 @@
 #include "entry_applier.hpp"
-#include "../../entries/entry_delta.hpp"
 #include "../context/space_texts.hpp"
+#include "../core/entries/entry_delta.hpp"
 
 namespace dunlin {
 

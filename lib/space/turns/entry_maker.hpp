@@ -9,9 +9,9 @@
 // Threads  Used only on the executor of the space.
 #pragma once
 #include "../../../net/gossip/heads.hpp"
-#include "../../entries/new_dependencies.hpp"
-#include "../../object/object.hpp"
 #include "../../tuning/thresholds.hpp"
+#include "../core/entries/new_dependencies.hpp"
+#include "../core/object/object.hpp"
 #include <functional>
 
 namespace dunlin {

@@ -1,7 +1,7 @@
 #include "peer_checks.hpp"
 #include "../../../crdt/bytes/value.hpp"
 #include "../../../crdt/type/struct.hpp"
-#include "../../entries/entry_delta.hpp"
+#include "../core/entries/entry_delta.hpp"
 #include <boost/container/small_vector.hpp>
 #include <boost/container/static_vector.hpp>
 #include <boost/unordered/unordered_flat_set.hpp>

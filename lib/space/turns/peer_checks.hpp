@@ -5,7 +5,7 @@
 // schema, this node remembers their names and kinds.
 // Threads  Used only on the executor of the space.
 #pragma once
-#include "../../state/incoming_state.hpp"
+#include "../core/state/incoming_state.hpp"
 #include "space_runs.hpp"
 
 namespace dunlin {

@@ -1,8 +1,8 @@
 #include "space_turns.hpp"
 #include "../../../crdt/set.hpp"
 #include "../../../net/system/rare_path.hpp"
-#include "../../entries/entry_delta.hpp"
 #include "../context/space_texts.hpp"
+#include "../core/entries/entry_delta.hpp"
 #include "atomic_now.hpp"
 
 namespace dunlin {

@@ -14,7 +14,7 @@
 // The space pins the objects of a turn. It unpins those that the functions below return.
 // Threads  Used only on the executor of the space.
 #pragma once
-#include "../../object/object.hpp"
+#include "../core/object/object.hpp"
 
 namespace dunlin {
 

@@ -1,0 +1,70 @@
+// Roster: the list of the nodes in the cluster. It consists of ordinary objects in the space `dunlin`, which every node
+// has. The roster does not say which nodes are running.
+//
+// A node adds every new node that is linked to it. A node may use the other spaces only when it is in the roster and
+// the roster is on disk. So a crash cannot make the cluster forget a node that has entries (closing.hpp).
+//
+// A member is a node with a file. Only members count for receipt::copies(). When a node without a file stops, stop()
+// removes it from the roster. Each node updates its own address, and writes nothing if it restarts with the same one.
+//
+// A member that will never return is removed (removals.hpp). The record of its removal stays for ever. If a node adds
+// the removed member again, that has no effect.
+//
+// Folder lib/space/core/members/: who is in the cluster, who was removed, and which runs of nodes have ended. Read next:
+// removals.hpp (nodes that will not return) and closing.hpp (runs that have ended).
+#pragma once
+#include "../../../../crdt/flag.hpp"
+#include "../../../../crdt/latest.hpp"
+#include "../../../../crdt/map.hpp"
+#include "../../../../crdt/object.hpp"
+
+namespace dunlin {
+
+struct roster_entry { // object key: the node id in hex
+    latest<std::string> name;
+    latest<std::string> address;
+    flag member;
+};
+DUNLIN_OBJECT_AS("dunlin.node", roster_entry, name, address, member)
+
+/// Records which kinds of fields the program of a node can read. A node of the first release has no such object.
+struct reader_entry {            // object key: the node id in hex
+    latest<std::uint64_t> kinds; // see kinds_known in net/wire/message.hpp
+};
+DUNLIN_OBJECT_AS("dunlin.reader", reader_entry, kinds)
+
+/// Marks a guest: a node without a file. The node writes this object itself. A new node is neither a guest nor a member
+/// until it has recorded whether it has a file.
+struct guest_entry { // object key: the node id in hex
+    flag here;
+};
+DUNLIN_OBJECT_AS("dunlin.guest", guest_entry, here)
+
+/// Only for a member with options::disk. The node writes this object itself, before it says that it is a member.
+struct disk_entry { // object key: the node id in hex
+    latest<std::string> name;
+};
+DUNLIN_OBJECT_AS("dunlin.disk", disk_entry, name)
+
+/// Says that a node holds a space (lib/node/membership/space_directory.hpp).
+struct holder_entry {           // object key: the node id, and a hash of the space's name, both in hex
+    latest<std::string> space;  // empty in the entry that says that the node has listed all its spaces
+    latest<std::uint64_t> stay; // random, and never 0; new each time that the node takes the space
+};
+DUNLIN_OBJECT_AS("dunlin.holder", holder_entry, space, stay)
+
+struct removed_entry {                             // object key: the id of the removed node in hex
+    latest<std::string> heir;                      // hex id of the node that gets the removed node's rights to spend
+    map<std::string, latest<std::string>> answers; // node id in hex -> its progress in this removal (removals.hpp)
+    map<std::string, latest<std::string>> ends;    // id of the heir -> final list of the removed node's entries
+};
+DUNLIN_OBJECT_AS("dunlin.removed", removed_entry, heir, answers, ends)
+
+/// Records that a node is silent: the other nodes have no link to it. The record is erased when the node is back.
+struct silent_entry { // object key: the node id in hex
+    latest<std::int64_t> since_ms;
+    latest<std::uint64_t> others; // how many nodes were linked to the node that wrote this, plus itself
+};
+DUNLIN_OBJECT_AS("dunlin.silent", silent_entry, since_ms, others)
+
+} // namespace dunlin

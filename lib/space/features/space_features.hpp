@@ -1,0 +1,96 @@
+// Space features: the list of all features of a space. It is the observer of the space, and passes each event to each
+// feature (space_observer.hpp).
+//
+// To add a feature:
+//
+//   1. Write a final class that derives from space_observer, and overrides the events that it needs. If it uses parts
+//      of the space, its constructor takes the space_parts. watch_notifier.hpp is a short example.
+//   2. Add it below as a member, and name it in each() in space_features.cpp. Without that line, it gets no events.
+//
+// A feature may use the features that are declared before it. The public classes, such as `space` in lib/space.cpp,
+// reach it as body()->features().NAME.
+// Cost     The calls are not virtual, so an event that a feature does not override costs nothing.
+// Threads  Used only on the executor of the space.
+//
+// Folder lib/space/features/: what a space does beyond keeping and replicating objects. Read next: watch_notifier.hpp.
+#pragma once
+#include "comparison_runner.hpp"
+#include "ended_pockets.hpp"
+#include "ephemeral_exchange.hpp"
+#include "expiry_sweeper.hpp"
+#include "indexes.hpp"
+#include "run_closer.hpp"
+#include "silent_runs.hpp"
+#include "space_waits.hpp"
+#include "tombstone_collector.hpp"
+#include "watch_notifier.hpp"
+
+namespace dunlin {
+
+class space_features final : public space_observer {
+public:
+    explicit space_features(space_parts const& parts);
+
+    space_waits waits;              // callers that wait for a save, for copies, for the cluster or for room
+    run_closer closer;              // agrees with the other nodes on the runs that have ended
+    dunlin::leases leases;          // which runs are present
+    dunlin::indexes indexes;        // objects in the order of a field
+    expiry_sweeper sweeper;         // reports and erases what has expired
+    silent_runs silence;            // hides the presence of nodes that do not answer
+    ephemeral_exchange ephemerals;  // values that are sent, but not saved
+    move_witnesses witnesses;       // tells when a move of rights counts
+    dunlin::rights rights;          // moves the rights of bounded counters
+    ended_pockets pockets;          // releases the rights that closed runs have left
+    tombstone_collector tombstones; // frees what resets leave in counters
+    comparison_runner comparisons;  // checks that peers have the same objects
+    watch_notifier watches;         // tells the program of changes
+
+    /// Adds an observer from outside of the space, such as the node or a test. It comes after all features, and gets
+    /// events for as long as it lives. Do not call this inside of an event.
+    void attach(std::weak_ptr<space_observer> observer);
+
+    void object_changed(object& o, object_change const& change) override;
+    void cold_object_changed(object_type& type, std::string_view key, object_change const& change) override;
+    void type_changed(object_type& type, bool erased) override;
+    void state_joined(std::map<std::string, changes_by_key> const& changed) override;
+    void rows_replaced() override;
+    void changes_ended() override;
+    void entry_logged(entry const& e, bool remote) override;
+    void delta_arrived(object_type& type, std::string_view key, bytes_view delta, entry const& e) override;
+    void object_flushed(object& o, std::vector<ephemeral_update>& values, bool erased, std::uint64_t stamp) override;
+    void turn_ended() override;
+    void entries_saved() override;
+    void copies_changed() override;
+    void runs_closed() override;
+    void type_declared(object_type& type) override;
+    void type_moving(object_type& type) override;
+    void object_made(object& o) override;
+    void object_loaded(object& o) override;
+    void object_unknown(object_type& type) override;
+    bool keeps(object& o) override;
+    void object_evicted(object& o) override;
+    void row_queued(std::int64_t ends_ms) override;
+    void row_saved() override;
+    void peer_up(peer_number p, node_id const& node) override;
+    void peer_down(peer_number p) override;
+    void peer_suspected(peer_number p, bool is) override;
+    void contact_changed() override;
+    bool receive(peer_number from, space_message& content) override;
+    void tick() override;
+    instant tick_due() override;
+    void synced() override;
+    void file_found(stored_space const& held) override;
+    void run_began() override;
+    void started() override;
+    void file_failed() override;
+    void draining() override;
+    void shut_out() override;
+    void stopped() override;
+
+private:
+    std::vector<std::weak_ptr<space_observer>> attached_;
+
+    template <class F> void each(F f);
+};
+
+} // namespace dunlin

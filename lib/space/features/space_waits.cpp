@@ -1,0 +1,208 @@
+#include "space_waits.hpp"
+#include "../../../net/explain.hpp"
+#include "../../error.hpp"
+#include <algorithm>
+#include <boost/asio/associated_cancellation_slot.hpp>
+#include <boost/asio/error.hpp>
+#include <boost/asio/post.hpp>
+#include <utility>
+
+namespace dunlin {
+
+void space_waits::post(kept const& handler, error_code ec) const {
+    boost::asio::post(context_.setup.executor, [handler, ec = owned_error(ec)] { std::move (*handler)(ec); });
+}
+
+void space_waits::answer(done_handler handler, error_code ec) const {
+    post(std::make_shared<done_handler>(std::move(handler)), ec);
+}
+
+void space_waits::for_saving(dot change, done_handler handler) {
+    thread_check::scope inside(context_.threads());
+    auto why = context_.ended();
+    // In a forked child the call fails even if the change is already saved.
+    bool forked = why == node_errc::forked;
+    if (!forked && (!change || log_.is_saved(change))) return answer(std::move(handler), {});
+    if (!why) why = file_.unsaved();
+    if (why) return answer(std::move(handler), why);
+    log_.hurry();
+    // The changes of this run reach the disk in the order of their numbers.
+    bool in_order = change.slot() == context_.self && (saved_.empty() || !(saved_.back().change > change));
+    wait w{keep(std::move(handler)), change, 0, nullptr};
+    in_order ? saved_.push_back(std::move(w)) : copied_.push_back(std::move(w));
+}
+
+void space_waits::for_copies(dot change, std::size_t copies, nanoseconds deadline, done_handler handler) {
+    thread_check::scope inside(context_.threads());
+    if (!change) return answer(std::move(handler), {});
+    if (auto why = context_.ended()) return answer(std::move(handler), why);
+    if (file_.error() && !log_.is_saved(change)) return answer(std::move(handler), file_.unsaved());
+    bool const needs_peers = copies > (file_.exists() ? 1u : 0u) && copies_of(change) < copies;
+    needs_peers ? turns_.hurry_copies(change) : log_.hurry();
+    auto& w = copied_.emplace_back(wait{keep(std::move(handler)), change, copies, nullptr});
+    context_.post([this] { copies_changed(); });
+    if (deadline == nanoseconds::max()) return;
+    w.deadline = context_.make_timer();
+    w.deadline->expires_after(deadline, [this, change, copies, deadline, weak = std::weak_ptr(w.handler)] {
+        auto one = weak.lock();
+        // Make the error first, because take() destroys the timer, and this lambda with it.
+        auto waited = std::chrono::duration_cast<std::chrono::milliseconds>(deadline).count();
+        auto have = copies_of(change);
+        auto subject = have < copies ? std::to_string(have) + " of " + std::to_string(copies) + " copies"
+                                     : std::string("the change is not on this node's disk");
+        subject += " after " + std::to_string(waited) + " ms";
+        auto ec = explained(node_errc::timed_out, subject);
+        if (take(copied_, weak)) std::move (*one)(ec);
+    });
+}
+
+void space_waits::for_sync(nanoseconds deadline, done_handler handler) {
+    thread_check::scope inside(context_.threads());
+    if (auto why = context_.ended()) return answer(std::move(handler), why);
+    if (gossip_.synced()) return answer(std::move(handler), {});
+    // All other holders may have closed the space. Then only the first caller waits for them.
+    if (context_.setup.has_own_members && !gossip_.contact().links()) {
+        if (!first_wait_for_sync_) first_wait_for_sync_ = context_.now();
+        deadline = std::max(deadline - (context_.now() - *first_wait_for_sync_), nanoseconds(0));
+    }
+    add_with_deadline(synced_, deadline, node_errc::timed_out, std::move(handler));
+}
+
+void space_waits::for_room(done_handler handler) {
+    thread_check::scope inside(context_.threads());
+    bool const is_ending = context_.state.is(run_stage::draining) || context_.state.is(run_stage::leaving);
+    auto why = is_ending ? context_.stop_reason.code() : context_.ended();
+    if (why || !turns_.overloaded()) return answer(std::move(handler), why);
+    for_room_.push_back(wait{keep(std::move(handler)), dot(), 0, nullptr});
+    ask_for_room();
+}
+
+void space_waits::for_start(done_handler handler) {
+    thread_check::scope inside(context_.threads());
+    auto why = context_.ended();
+    if (why || context_.state.is(start_stage::done)) return answer(std::move(handler), why);
+    for_start_.push_back(wait{std::make_shared<done_handler>(std::move(handler)), dot(), 0, nullptr});
+}
+
+void space_waits::for_entries(std::function<bool()> has_them, nanoseconds deadline, done_handler handler) {
+    thread_check::scope inside(context_.threads());
+    if (auto why = context_.ended()) return answer(std::move(handler), why);
+    if (has_them()) return answer(std::move(handler), {});
+    auto late = reworded(node_errc::timed_out, "this node has not received the change that was asked for; try again, "
+                                               "or ask another node");
+    auto most = std::clamp<nanoseconds>(deadline, {}, std::chrono::hours(24));
+    add_with_deadline(for_entries_, most, late, std::move(handler)).is_over = std::move(has_them);
+}
+
+space_waits::kept space_waits::keep(done_handler handler) {
+    auto one = std::make_shared<done_handler>(std::move(handler));
+    auto slot = boost::asio::get_associated_cancellation_slot(*one);
+    if (slot.is_connected())
+        slot.assign([this, alive = context_.life(), weak = std::weak_ptr(one)](auto type) {
+            auto waiting = weak.lock();
+            if (!alive.expired() && waiting && type != boost::asio::cancellation_type::none) cancel(waiting);
+        });
+    return one;
+}
+
+void space_waits::cancel(kept const& handler) {
+    auto is = [&](wait const& w) { return w.handler == handler; };
+    if (std::erase_if(saved_, is) + std::erase_if(copied_, is) + std::erase_if(synced_, is) +
+        std::erase_if(for_room_, is) + std::erase_if(for_entries_, is))
+        post(handler, boost::asio::error::operation_aborted);
+}
+
+bool space_waits::take(std::vector<wait>& from, std::weak_ptr<done_handler> const& handler) {
+    auto one = handler.lock();
+    return std::erase_if(from, [&](wait const& w) { return w.handler == one; }) != 0;
+}
+
+space_waits::wait& space_waits::add_with_deadline(std::vector<wait>& to, nanoseconds deadline, error_code late,
+                                                  done_handler handler) {
+    auto& w = to.emplace_back(wait{keep(std::move(handler)), dot(), 0, context_.make_timer()});
+    w.deadline->expires_after(deadline, [&to, late = owned_error(late), weak = std::weak_ptr(w.handler)] {
+        auto one = weak.lock();
+        auto ec = late;
+        if (take(to, weak)) std::move (*one)(ec);
+    });
+    return w;
+}
+
+/// Counts only copies that are on a disk, not those in the memory of nodes without a file.
+std::size_t space_waits::copies_of(dot change) const {
+    auto& writer = context_.table.id(change.slot());
+    bool const is_here = file_.exists() && log_.is_saved(change);
+    if (!gossip_.has_machine()) return is_here;
+    if (context_.cluster.disks.empty()) return gossip_.machine().copies(writer, change.number()) + is_here;
+    auto holders = gossip_.machine().holders(writer, change.number());
+    std::erase_if(holders, [&](node_id const& n) { return !context_.cluster.disks.contains(n); });
+    if (is_here) holders.push_back(context_.setup.node);
+    return context_.cluster.disks_of(holders);
+}
+
+void space_waits::entries_saved() {
+    while (!saved_.empty() && log_.durable().covers(saved_.front().change)) {
+        auto handler = std::move(*saved_.front().handler);
+        saved_.pop_front();
+        std::move(handler)(error_code()); // if it stops the space, saved_ is empty afterwards
+    }
+    check_room();
+}
+
+void space_waits::copies_changed() {
+    std::erase_if(copied_, [&](wait& w) {
+        // Peers can be faster than our own disk, but the change must also survive a crash of this node.
+        if (!log_.is_saved(w.change) || (w.copies && copies_of(w.change) < w.copies)) return false;
+        post(w.handler, {});
+        return true;
+    });
+}
+
+void space_waits::check_entries() {
+    std::erase_if(for_entries_, [&](wait& w) {
+        if (!w.is_over()) return false;
+        post(w.handler, {});
+        return true;
+    });
+}
+
+template <class Waits> void space_waits::fail(Waits& waits, error_code ec) {
+    for (auto& w : std::exchange(waits, {})) post(w.handler, ec);
+}
+
+void space_waits::synced() { fail(synced_, {}); }
+
+void space_waits::started() { fail(for_start_, {}); }
+
+void space_waits::check_room() {
+    if (for_room_.empty()) return;
+    turns_.overloaded() ? ask_for_room() : fail(for_room_, {});
+}
+
+/// The store does not report when its queue has room again, and the queued writes may all belong to other spaces. But
+/// when all that is queued now is on disk, there may be room.
+void space_waits::ask_for_room() {
+    // If the whole file has failed, entries_saved() checks for room after the file is reopened.
+    if (is_room_asked_ || file_.error()) return;
+    is_room_asked_ = true;
+    file_.after_queued_writes([this](write_result const& r) {
+        is_room_asked_ = false;
+        if (!r.error || !file_.is_failure(r.error)) check_room();
+    });
+}
+
+void space_waits::draining() { fail(for_room_, context_.stop_reason); }
+
+void space_waits::fail_saving(error_code ec) {
+    fail(saved_, ec);
+    fail(copied_, ec);
+}
+void space_waits::fail_all(error_code ec) {
+    fail_saving(ec);
+    fail(synced_, ec);
+    fail(for_entries_, ec);
+    fail(for_room_, ec);
+    fail(for_start_, ec);
+}
+
+} // namespace dunlin
