@@ -2,6 +2,8 @@
 // for idempotency keys.
 #include "fixture.hpp"
 #include "watcher.hpp"
+#include <boost/asio/bind_cancellation_slot.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <dunlin/lib/gateway/kept_reply.hpp>
 
 namespace gateway_limits {
@@ -74,5 +76,26 @@ TEST(gateway_limits, a_total_forgets_what_is_older_than_a_day) {
     EXPECT_EQ(total.sum(begin + 25h), 7u);
     EXPECT_EQ(total.sum(begin + 20h), 7u) << "a clock that is set back";
     EXPECT_EQ(total.sum(begin + 1000h), 0u);
+}
+
+TEST(heavy_gateway_limits, stop_ends_although_a_request_ignores_its_cancellation) {
+    running g;
+    std::promise<asio::steady_timer*> waits;
+    auto const hang = [&](auto&, dunlin::access) -> dunlin::awaitable<bool> {
+        auto const executor = co_await asio::this_coro::executor;
+        asio::steady_timer never(executor, asio::steady_timer::time_point::max());
+        waits.set_value(&never);
+        co_await never.async_wait(asio::bind_cancellation_slot(asio::cancellation_slot(), asio::use_awaitable));
+        co_return true;
+    };
+    auto const authorize = [&]() -> dunlin::awaitable<void> { co_return g.web().authorize(hang); };
+    auto const stop = [&]() -> dunlin::awaitable<void> { co_await g.web().stop(); };
+    g.run(authorize());
+    client c(g.address());
+    c.send("GET " + home + " HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    auto* const timer = waits.get_future().get();
+    g.run(stop());
+    EXPECT_EQ(c.read(), "");
+    asio::post(timer->get_executor(), [timer] { timer->cancel(); });
 }
 } // namespace gateway_limits
