@@ -36,6 +36,16 @@ std::size_t position_of(list_body const& all, list_cursor const& element) {
     return at && *at < all.size() && all.cursor(*at) == element ? *at : all.size();
 }
 
+/// The entry in the name of an element may be the one that the running turn is going to make.
+list_cursor::name lasting_name(list_cursor const& element, space_body* in) {
+    auto name = element.element();
+    if (!name.first && in) {
+        auto const self = in->context().self;
+        name.first = dot(self, in->log().known()[self].number + 1);
+    }
+    return name;
+}
+
 [[noreturn]] void throw_erased_element() { throw_bad_call("this element was erased from its list"); }
 } // namespace
 
@@ -141,8 +151,13 @@ std::uint64_t dynamic_field::identity(field_form::member const* inside) const {
     std::uint64_t sum = held().hash + reinterpret_cast<std::uintptr_t>(space_.get());
     for (auto const& s : path_) {
         auto const* const key = std::get_if<std::string>(&s.element);
-        auto const name = key ? list_cursor::name() : std::get<list_cursor>(s.element).element();
-        sum = (sum * odd + s.offset) * odd + (key ? hash_bytes(*key) : name.first.number() * odd + name.second);
+        sum = (sum * odd + s.offset) * odd;
+        if (key) {
+            sum += hash_bytes(*key);
+            continue;
+        }
+        auto const [entry, n] = lasting_name(std::get<list_cursor>(s.element), space_.get());
+        sum = ((sum + entry.slot()) * odd + entry.number()) * odd + n;
     }
     return sum * odd + offset_ + (inside ? inside->offset : 0);
 }

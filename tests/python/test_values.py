@@ -203,6 +203,26 @@ def test_a_copy_is_equal_until_the_content_differs(shop, duplicate):
     shop.rows.remove(row)
 
 
+def test_a_new_element_stays_the_same_when_its_turn_ends(node):
+    for key in "ab":
+        shop = node.open(Shop, key)
+        shop.visits += 1
+        with node.atomic():
+            row = shop.rows.new()
+            count, seen = row.count, {row}
+        count += 1
+        row.count = count
+        assert (row.count, shop.rows[0] in seen) == (1, True)
+
+
+def test_the_first_elements_of_two_nodes_differ(pair):
+    lists = [node.open(Shop, "one").rows for node in pair]
+    for rows in lists:
+        rows.new()
+    eventually(lambda: len(lists[0]) == 2)
+    assert lists[0][0] != lists[0][1]
+
+
 # ---- values and keys
 
 
