@@ -1,12 +1,27 @@
 #include "subscription.hpp"
 #include "../../net/explain.hpp"
 #include "../call/any_waiter.hpp"
-#include "../call/while_alive.hpp"
 #include "../node/node_body.hpp"
 #include "sharded_spaces.hpp"
 #include <boost/asio/use_awaitable.hpp>
 
 namespace dunlin::sharding {
+
+namespace {
+/// How a handler refers to its subscription. An executor that ends destroys its handlers without calling them. The
+/// waiting function is then destroyed too: it usually owns the subscription, so neither would ever be freed.
+class subscription_guard {
+    std::weak_ptr<subscription> of_;
+
+public:
+    explicit subscription_guard(std::weak_ptr<subscription> of) : of_(std::move(of)) {}
+    subscription_guard(subscription_guard&&) noexcept = default;
+    ~subscription_guard() {
+        if (auto const abandoned = take()) abandoned->when_ready(nullptr);
+    }
+    std::shared_ptr<subscription> take() { return std::exchange(of_, {}).lock(); }
+};
+} // namespace
 
 subscription::subscription(address in, std::string stream_name, std::string arguments,
                            std::chrono::milliseconds deadline)
@@ -19,10 +34,12 @@ std::shared_ptr<subscription> subscription::begin(address in, std::optional<std:
     auto const node = in.node.lock();
     auto const first = shard.value_or(0), end = shard ? first + 1 : in.shards;
     auto made = std::make_shared<subscription>(std::move(in), std::move(stream), std::move(arguments), deadline);
-    auto go = while_alive(std::weak_ptr(made), [self = made.get(), first, end](boost::system::error_code failed) {
+    auto go = [guard = subscription_guard(made), first, end](boost::system::error_code failed) mutable {
+        auto const self = guard.take();
+        if (!self) return;
         if (failed) self->fail(failed);
         for (auto k = first; k < end && !self->error_; ++k) self->call(k);
-    });
+    };
     node && !node->started() ? node->start(std::move(go)) : go(boost::system::error_code());
     return made;
 }
@@ -32,8 +49,8 @@ void subscription::call(std::uint32_t shard) {
     auto const node = in_.node.lock();
     if (!node) return fail(node_errc::stopped);
     auto answer = [weak = weak_from_this(), shard, to = in_.executor](boost::system::error_code ec, std::string bytes) {
-        boost::asio::post(to, [weak, shard, ec, bytes = std::move(bytes)]() mutable {
-            if (auto const self = weak.lock()) self->receive(shard, ec, std::move(bytes));
+        boost::asio::post(to, [guard = subscription_guard(weak), shard, ec, bytes = std::move(bytes)]() mutable {
+            if (auto const self = guard.take()) self->receive(shard, ec, std::move(bytes));
         });
     };
     auto& s = streams_[shard];
