@@ -116,6 +116,7 @@ class Folder:
         self._starting: IO[str] | None = None
         self._slot: IO[str] | None = None
         self._ended: list[int] = []
+        self._old_workers: set[_Holder] = set()
 
     def enter(self, texts: dict[str, str], waited: float) -> dict[str, str] | None:
         """Returns the options of this worker, or None if it has to try again later."""
@@ -210,7 +211,10 @@ class Folder:
     def _may_grow(self, holders: list[_Holder], waited: float) -> bool:
         """A server that reloads starts new workers before the old ones end. Their slots would stay empty for good."""
         before = _process_start() - _SAME_START
-        if self._workers is not None or not any(h.parent == os.getppid() and h.start < before for h in holders):
+        siblings = {h for h in holders if h.parent == os.getppid()}
+        if not self._old_workers & siblings and any(h.start < before for h in siblings):
+            self._old_workers = siblings  # a reload also ends a worker that has only just replaced another
+        if self._workers is not None or not self._old_workers & siblings:
             return True
         if waited > _WAIT_FOR_OLD_WORKERS:
             log.warning("no worker of '%s' has ended, so it gets another slot; `workers` fixes the number", self._path)
