@@ -17,7 +17,9 @@ from conftest import PROGRAMS, TOP, ask, eventually, free_port, listens, run_scr
 def server(start):
     def started(*command):
         port = free_port()
-        place = ["--port", str(port), "--no-access-log"] if command[0] == "uvicorn" else ["-b", f"127.0.0.1:{port}"]
+        # On a busy machine, a worker imports for longer than the 5 s after which uvicorn would kill it.
+        of_uvicorn = ["--port", str(port), "--no-access-log", "--timeout-worker-healthcheck", "60"]
+        place = of_uvicorn if command[0] == "uvicorn" else ["-b", f"127.0.0.1:{port}"]
         settings = {"PYTHONPATH": str(TOP / "examples/python"), "PYTHONDONTWRITEBYTECODE": "1", "HOME": os.getcwd()}
         process = start(sys.executable, "-m", *command, *place, **settings)
         eventually(lambda: listens(port))
