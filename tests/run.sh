@@ -36,6 +36,7 @@ count() {
     read -r bad all < <(sed -nE 's/.* ([0-9]+) tests? failed out of ([0-9]+)$/\1 \2/p' "$1") || { bad=1 all=1; say "CTest did not end."; }
     skipped=$(grep -cE '^\s+[0-9]+ - .* \((Skipped|Disabled)\)$' "$1" || true)
     grep -hE '^skipped ' "$2" || true
+    name_failures < <(sed -nE '/^The following tests FAILED:/,$ s/^\s+[0-9]+ - //p' "$1")
     failed=$((failed + bad))
     passed=$((passed + all - bad - skipped))
 }

@@ -28,7 +28,8 @@ run_pytest() { # NAME ARGUMENTS...
     local log=$logs/$1.log good bad
     DUNLIN_PROGRAMS=$top/build/quick "$environment/bin/python" -B -m pytest -q -p no:cacheprovider "${@:2}" | tee "$log" || true
     good=$(tail -n 1 "$log" | grep -oE '[0-9]+ passed' | cut -d ' ' -f 1) || fail 'pytest did not end.'
-    bad=$(grep -cE '^(FAILED|ERROR) ' "$log" || true)
+    bad=$(grep -cE '^(FAILED|ERROR) [^ ]' "$log" || true)
+    name_failures < <(sed -nE 's/^(FAILED|ERROR) ([^ ])/\2/p' "$log")
     passed=$((passed + ${good:-0})) failed=$((failed + bad))
 }
 
