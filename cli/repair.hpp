@@ -1,5 +1,5 @@
-// Repair: `dunlin repair` makes a node replace its state with that of another node (lib/repair/repair.hpp). Progress goes
-// to standard error. The last status of the repair goes to standard output, as JSON.
+// Repair: `dunlin repair` makes a node replace its state with that of another node (lib/repair/repair.hpp). Progress
+// goes to standard error. The last status of the repair goes to standard output, as JSON.
 #pragma once
 #include "asking.hpp"
 

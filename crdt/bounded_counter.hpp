@@ -104,7 +104,8 @@ public:
 
     static type_ops const& of();
 
-    // ---- functions with which the space moves rights (lib/space/features/rights.hpp). They name writers by their slots.
+    // ---- functions with which the space moves rights (lib/space/features/rights.hpp). They name writers by their
+    // slots.
     std::span<share const> shares() const {
         return body_ ? std::span<share const>(body_->shares) : std::span<share const>();
     }

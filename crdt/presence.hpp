@@ -14,8 +14,8 @@
 //
 // An announcement is shown while the run that made it has a lease. A run renews its lease every 20 seconds, each time
 // for 90 seconds, and stop() ends the lease. One change of one object renews the lease for all announcements of the run
-// in the space (lib/space/features/leases.hpp). So an unchanged announcement causes no traffic of its own. When a node fails,
-// all its announcements end at once, on every node by its own clock. Later they are erased like elements with an
+// in the space (lib/space/features/leases.hpp). So an unchanged announcement causes no traffic of its own. When a node
+// fails, all its announcements end at once, on every node by its own clock. Later they are erased like elements with an
 // expiry. If something needs a deadline of its own, use a map element with an `expiry` instead.
 // State   It is a map from names to registers like `latest`.
 // Size    It takes 16 bytes. Each name takes about 90 bytes plus its value.

@@ -1,4 +1,5 @@
-// Node purge: takes this member's steps in a purge (lib/space/core/members/purge_round.hpp), and reports how far all have got.
+// Node purge: takes this member's steps in a purge (lib/space/core/members/purge_round.hpp), and reports how far all
+// have got.
 //
 // It works only in a cluster that has ever been purged. After a restart, it goes on with the step that it had begun.
 //

@@ -2,7 +2,8 @@
 //
 // dunlin must keep its promises with any values. A service always runs with the defaults. The
 // simulator draws them from its seed, often tiny, so that short histories cross them (tests/sim/menu.hpp). The pace of
-// closings is in closing_pace (lib/space/core/members/closing.hpp). Limits, beyond which there is an error, are not thresholds.
+// closings is in closing_pace (lib/space/core/members/closing.hpp). Limits, beyond which there is an error, are not
+// thresholds.
 //
 // When you add a threshold, draw it in the simulator, and mark the path behind it (net/system/rare_path.hpp).
 //

@@ -2,8 +2,8 @@
 // version vectors no longer need to name it.
 //
 // Runs are closed in rounds, which are called closings and are numbered 1, 2, 3 and so on. A closing is a list of runs,
-// each with the number of its last entry. It is the same on every node. lib/space/core/members/closing.hpp describes how the nodes
-// agree on it.
+// each with the number of its last entry. It is the same on every node. lib/space/core/members/closing.hpp describes
+// how the nodes agree on it.
 //
 // The runs of a node have ascending numbers, so one number for each node says which runs are closed. The runs of the
 // latest closing are kept separately, with their last entries, because a peer that has not heard of this closing still

@@ -1,9 +1,9 @@
 // Space directory: reads and writes the list of the nodes that hold each space. All nodes hold `main` and `dunlin`, so
 // these two are not listed.
 //
-// The list consists of holder_entry objects in the roster's space (lib/space/core/members/roster.hpp). Each node writes only its
-// own. An entry names one stay: the time from taking a space until dropping it. When a node has listed all its spaces,
-// it writes an entry without a space. A node without that entry may hold any space.
+// The list consists of holder_entry objects in the roster's space (lib/space/core/members/roster.hpp). Each node writes
+// only its own. An entry names one stay: the time from taking a space until dropping it. When a node has listed all its
+// spaces, it writes an entry without a space. A node without that entry may hold any space.
 // Cost     A change of one entry takes logarithmic time. A start reads all entries.
 // Threads  It runs on the executor of the node.
 #pragma once

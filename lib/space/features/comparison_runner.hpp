@@ -1,5 +1,5 @@
-// Comparison runner: runs the two machines that compare a space with its peers (lib/space/core/verify/comparison.hpp). It reads
-// their pages, sends their messages and raises their alarms.
+// Comparison runner: runs the two machines that compare a space with its peers (lib/space/core/verify/comparison.hpp).
+// It reads their pages, sends their messages and raises their alarms.
 //
 // It has no timer, and uses the ticks of the space.
 // Threads  Used only on the executor of the space.

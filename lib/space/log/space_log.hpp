@@ -9,7 +9,8 @@
 // replace the stored row number.
 // Threads  Used only on the executor of the space.
 //
-// Folder lib/space/log/: the entries that a space has. Read next: lib/space/core/entries/entry_log.hpp (positions and rows).
+// Folder lib/space/log/: the entries that a space has. Read next: lib/space/core/entries/entry_log.hpp (positions and
+// rows).
 #pragma once
 #include "../context/space_file.hpp"
 #include "../context/space_types.hpp"

@@ -1,7 +1,8 @@
 // Space runs: applies what the cluster has decided about runs and nodes. It closes runs in the heads, and knows the
 // nodes that were removed. If a decision ends this run itself, it shuts the space out.
 //
-// The decisions are made elsewhere: closings by lib/space/features/run_closer.hpp, removals by lib/node/membership/departures.hpp.
+// The decisions are made elsewhere: closings by lib/space/features/run_closer.hpp, removals by
+// lib/node/membership/departures.hpp.
 // Threads  Used only on the executor of the space.
 #pragma once
 #include "../core/members/removed_nodes.hpp"

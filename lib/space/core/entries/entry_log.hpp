@@ -9,8 +9,8 @@
 // Size     It keeps the bytes of the tail in memory, and about 80 bytes for each log row of the file.
 // Threads  Used only on the executor of the space.
 //
-// Folder lib/space/core/entries/: entries that peers may still need. Read next: entry_delta.hpp (what is in an entry) and
-// log_reader.hpp (what a peer gets).
+// Folder lib/space/core/entries/: entries that peers may still need. Read next: entry_delta.hpp (what is in an entry)
+// and log_reader.hpp (what a peer gets).
 #pragma once
 #include "../../../../net/gossip/heads.hpp"
 #include "../../../tuning/thresholds.hpp"

@@ -8,7 +8,8 @@
 // Size   A row takes 160 bytes, and 90 more if it has a deadline. Keys and values over 15 bytes add their length.
 // Cost   put(), erase() and rank() take O(log n). A page takes O(log n + rows).
 //
-// Folder lib/space/core/index/: objects in the order of a field. Read next: lib/space/features/indexes.hpp (who fills an index).
+// Folder lib/space/core/index/: objects in the order of a field. Read next: lib/space/features/indexes.hpp (who fills
+// an index).
 #pragma once
 #include "../../../../crdt/bytes/codec.hpp"
 #include "index_page.hpp"

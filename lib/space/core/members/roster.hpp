@@ -10,8 +10,8 @@
 // A member that will never return is removed (removals.hpp). The record of its removal stays for ever. If a node adds
 // the removed member again, that has no effect.
 //
-// Folder lib/space/core/members/: who is in the cluster, who was removed, and which runs of nodes have ended. Read next:
-// removals.hpp (nodes that will not return) and closing.hpp (runs that have ended).
+// Folder lib/space/core/members/: who is in the cluster, who was removed, and which runs of nodes have ended. Read
+// next: removals.hpp (nodes that will not return) and closing.hpp (runs that have ended).
 #pragma once
 #include "../../../../crdt/flag.hpp"
 #include "../../../../crdt/latest.hpp"

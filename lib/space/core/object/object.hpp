@@ -10,8 +10,8 @@
 // Size     The first two parts take 192 bytes.
 // Threads  Used only on the executor of the space.
 //
-// Folder lib/space/core/object/: objects in memory and as bytes, and deltas for those that are not in memory. Read next:
-// save_state.hpp (what a row lacks), pending_deltas.hpp (deltas that wait) and object_state.hpp (the bytes).
+// Folder lib/space/core/object/: objects in memory and as bytes, and deltas for those that are not in memory. Read
+// next: save_state.hpp (what a row lacks), pending_deltas.hpp (deltas that wait) and object_state.hpp (the bytes).
 #pragma once
 #include "../../../../crdt/type/struct.hpp"
 #include "../watch/watch_group.hpp"

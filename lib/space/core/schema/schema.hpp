@@ -9,8 +9,8 @@
 // change. So every node that applies a delta can read it, and tools and older programs know all names and kinds. If one
 // name occurs with two kinds, these are two different fields.
 //
-// Folder lib/space/core/schema/: which types a space has, and which fields they have. Read next: space_schema.hpp, for how nodes
-// agree.
+// Folder lib/space/core/schema/: which types a space has, and which fields they have. Read next: space_schema.hpp, for
+// how nodes agree.
 #pragma once
 #include "../../../../crdt/causal/writer.hpp"
 #include "../../../../crdt/object.hpp"

@@ -19,8 +19,8 @@
 // Bounds   At most 8 transfers run at a time. A transfer is given up if the peer does not continue it for a minute.
 // Threads  Used only on the executor of the space.
 //
-// Folder lib/space/core/state/: the whole state of a space, for a peer that lacks too much. Read next: join_progress.hpp and
-// first_state.hpp (how a node handles a state that it receives).
+// Folder lib/space/core/state/: the whole state of a space, for a peer that lacks too much. Read next:
+// join_progress.hpp and first_state.hpp (how a node handles a state that it receives).
 #pragma once
 #include "../../../../net/gossip/replication.hpp"
 

@@ -9,8 +9,8 @@
 //         objects were erased), and 64 unsaved entries. Beyond that, changes are merged. A record may then name a
 //         member that did not change, but it never misses a change. A record that covers several objects has no key.
 //
-// Folder lib/space/core/watch/: what each watch has not reported yet. Read next: watch_group.hpp (the watches of one object or
-// type) and change_log.hpp (their changes).
+// Folder lib/space/core/watch/: what each watch has not reported yet. Read next: watch_group.hpp (the watches of one
+// object or type) and change_log.hpp (their changes).
 #pragma once
 #include "../../../../crdt/causal/dots.hpp"
 #include "change_log.hpp"
