@@ -2,8 +2,8 @@
 // for idempotency keys.
 #include "fixture.hpp"
 #include "watcher.hpp"
+#include <boost/asio/any_completion_handler.hpp>
 #include <boost/asio/bind_cancellation_slot.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <dunlin/lib/gateway/kept_reply.hpp>
 
 namespace gateway_limits {
@@ -80,12 +80,10 @@ TEST(gateway_limits, a_total_forgets_what_is_older_than_a_day) {
 
 TEST(heavy_gateway_limits, stop_ends_although_a_request_ignores_its_cancellation) {
     running g;
-    std::promise<asio::steady_timer*> waits;
+    std::promise<asio::any_completion_handler<void()>> waits;
     auto const hang = [&](auto&, dunlin::access) -> dunlin::awaitable<bool> {
-        auto const executor = co_await asio::this_coro::executor;
-        asio::steady_timer never(executor, asio::steady_timer::time_point::max());
-        waits.set_value(&never);
-        co_await never.async_wait(asio::bind_cancellation_slot(asio::cancellation_slot(), asio::use_awaitable));
+        auto const keep = [&](auto handler) { waits.set_value(std::move(handler)); };
+        co_await asio::async_initiate<asio::use_awaitable_t<> const, void()>(keep, asio::use_awaitable);
         co_return true;
     };
     auto const authorize = [&]() -> dunlin::awaitable<void> { co_return g.web().authorize(hang); };
@@ -93,9 +91,13 @@ TEST(heavy_gateway_limits, stop_ends_although_a_request_ignores_its_cancellation
     g.run(authorize());
     client c(g.address());
     c.send("GET " + home + " HTTP/1.1\r\nHost: localhost\r\n\r\n");
-    auto* const timer = waits.get_future().get();
+    auto resume = waits.get_future().get();
     g.run(stop());
     EXPECT_EQ(c.read(), "");
-    asio::post(timer->get_executor(), [timer] { timer->cancel(); });
+    auto const go_on = [&]() -> dunlin::awaitable<void> {
+        auto const executor = co_await asio::this_coro::executor;
+        asio::post(executor, [h = std::move(resume)]() mutable { std::move(h)(); });
+    };
+    g.run(go_on());
 }
 } // namespace gateway_limits
