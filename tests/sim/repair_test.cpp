@@ -11,9 +11,9 @@ using dunlin::readiness;
 
 awaitable<dunlin::tool_reply> ask_itself(dunlin::node& n, std::vector<std::string> words) {
     auto& body = *n.body();
-    auto tool = dunlin::identity::make(body.seams().chance);
-    auto address = body.address();
-    auto reply = co_await dunlin::ask_node(body.seams(), address, tool, body.keys().front(), words);
+    auto tool = dunlin::identity::make(body.context.seams.chance);
+    auto address = n.address();
+    auto reply = co_await dunlin::ask_node(body.context.seams, address, tool, body.members.keys().all().front(), words);
     co_return reply;
 }
 
