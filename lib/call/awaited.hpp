@@ -1,6 +1,6 @@
 // Awaited: lets a coroutine wait for a function that takes a callback. Private to lib.
 //
-//   auto json = co_await awaited<std::string>([&](auto done) { read_usage(space, type, after, done); });
+//   auto digest = co_await awaited<std::string>([&](auto done) { digest_objects(space, done); });
 //
 // `done` takes an error code, and the value unless that is void. The error is thrown. A cancellation ends the wait at
 // once, and `done` then does nothing. Capture by reference: g++ 12 destroys other captures in a co_await twice.

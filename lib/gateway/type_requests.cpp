@@ -135,7 +135,8 @@ awaitable<void> show_fields(query_scope const& in, target& t, permit const*, res
 awaitable<void> show_usage(query_scope const& in, target& t, permit const* only, response& a) {
     service::usage_request r{std::string(t[2])};
     t.take("usage");
-    if (auto const cursor = t.take_number("cursor", 0, std::uint64_t(INT64_MAX))) r.cursor = std::int64_t(*cursor);
+    auto const cursor_max = in.shards() ? std::uint64_t(INT64_MAX) : hash_max;
+    if (auto const cursor = t.take_number("cursor", 0, cursor_max)) r.cursor = std::int64_t(*cursor);
     t.finish(describing_parameters);
     if (t.why()) co_return a.problem(t.why());
     bool is_allowed = true;

@@ -4,7 +4,7 @@
 //   ?prefix=ada/&after=KEY&objects     a page of keys in their order, and perhaps their objects
 //   ?count, ?prefix=ada/&count         how many there are
 //   ?fields                            the fields of the type (lib/space/core/schema/shapes.hpp)
-//   ?usage                             one step of the sizes of its objects (lib/space/usage.hpp)
+//   ?usage                             one step of the sizes of its objects
 //
 // Threads  It runs on the executor of the space.
 #pragma once

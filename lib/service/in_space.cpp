@@ -1,11 +1,11 @@
 #include "in_space.hpp"
+#include "../../crdt/json/json_text.hpp"
 #include "../../crdt/json/parse_json.hpp"
 #include "../../net/explain.hpp"
 #include "../../net/system/crypto.hpp"
 #include "../call/awaited.hpp"
 #include "../space/core/schema/shapes.hpp"
 #include "../space/listing.hpp"
-#include "../space/usage.hpp"
 #include <boost/asio/as_tuple.hpp>
 #include <set>
 
@@ -57,6 +57,40 @@ awaitable<key_page> walk_keys(space const& in, keys_request const& r) {
     }
     co_return std::move(walk->page);
 }
+
+/// The size of an object is that of its key and its encoded state. The caller adds up the steps.
+struct usage_step {
+    static constexpr std::size_t pages_max = 32, largest_max = 100;
+    struct sum {
+        std::uint64_t objects = 0, bytes = 0;
+    };
+    std::map<std::string, sum> types;
+    std::multimap<std::uint64_t, type_and_key> largest;
+    std::int64_t last = -1;
+    bool end = false;
+
+    void add(object const& o, std::uint64_t bytes) {
+        auto& of_type = types[o.type->name];
+        ++of_type.objects;
+        of_type.bytes += bytes;
+        if (largest.size() == largest_max && bytes <= largest.begin()->first) return;
+        largest.emplace(bytes, type_and_key{o.type, o.key});
+        if (largest.size() > largest_max) largest.erase(largest.begin());
+    }
+
+    std::string json() const {
+        boost::json::object sums;
+        boost::json::array objects;
+        for (auto const& [name, s] : types) sums[json_name(name)] = {{"objects", s.objects}, {"bytes", s.bytes}};
+        for (auto it = largest.rbegin(); it != largest.rend(); ++it)
+            objects.push_back(boost::json::object{
+                {"type", json_name(it->second.type->name)}, {"key", json_name(it->second.key)}, {"bytes", it->first}});
+        return json_text(boost::json::object{{"types", std::move(sums)},
+                                             {"largest", std::move(objects)},
+                                             {"done", end ? 1 : double(last) / double(hash_max)},
+                                             {"next", end ? boost::json::value() : boost::json::value(last)}});
+    }
+};
 
 awaitable<any_ref> open_in_time(space const& in, std::string const& type, std::string const& key, arrival arrived) {
     if (!arrived) arrived = in.body()->context().now();
@@ -140,8 +174,20 @@ awaitable<std::string> fields(space in, fields_request r) {
 awaitable<std::string> usage(space in, usage_request r) {
     co_await ready(in);
     auto* const type = r.type.empty() ? nullptr : &type_named(in, r.type);
-    auto const after = std::clamp<std::int64_t>(r.cursor, -1, hash_max);
-    co_return co_await awaited<std::string>([&](auto done) { read_usage(in.body(), type, after, done); });
+    auto const step = std::make_shared<usage_step>();
+    step->last = std::clamp<std::int64_t>(r.cursor, -1, hash_max);
+    auto const read = [&](auto done) {
+        auto const add = [step, done, body = in.body()](error_code ec, auto const& found, std::int64_t last, bool end) {
+            for (auto const& o : found)
+                if (o->shows()) step->add(*o, o->key.size() + body->types().codec.encode(*o).size());
+            step->last = last;
+            step->end = end;
+            boost::asio::post(body->executor(), std::bind_front(done, owned_error(ec)));
+        };
+        in.body()->lister().list(type, step->last, step_objects_max, add);
+    };
+    for (std::size_t k = 0; k < usage_step::pages_max && !step->end; ++k) co_await awaited(read);
+    co_return step->json();
 }
 
 awaitable<key_page> keys(space in, keys_request r) {

@@ -79,7 +79,7 @@ struct watch_request {
 // Each result of the type std::string is JSON.
 extern operation_of<std::vector<std::string>, types_request> const types;
 extern operation_of<std::string, fields_request> const fields; // see lib/space/core/schema/shapes.hpp
-extern operation_of<std::string, usage_request> const usage;   // one step, see lib/space/usage.hpp
+extern operation_of<std::string, usage_request> const usage;   // one step, see usage_step in in_space.cpp
 extern operation_of<key_page, keys_request> const keys;
 extern operation_of<std::size_t, keys_request> const count;
 extern operation_of<index_page, sharding::index_query> const query;
