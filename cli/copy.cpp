@@ -108,9 +108,10 @@ lone_node::~lone_node() = default;
 
 std::vector<dunlin::space> lone_node::open_spaces() {
     auto& body = *node_->body();
-    while (!body.closed_spaces().empty()) node_->space(std::string(body.closed_spaces().begin()->first));
+    for (auto const& closed = body.spaces.ended().closed(); !closed.empty();)
+        node_->space(std::string(closed.begin()->first));
     std::vector<dunlin::space> all;
-    for (auto const& [name, s] : body.spaces()) all.emplace_back(s, node_->body());
+    for (auto const& [name, s] : body.spaces.all()) all.emplace_back(s, node_->body());
     for (auto const& s : all) await([&](auto done) { s.when_synced(done); });
     return all;
 }

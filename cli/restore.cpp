@@ -138,12 +138,9 @@ void found_new_cluster(std::string const& database, std::uint64_t id, backup_hea
     if (is_first)
         change_own<deciding::pause_entry>(node, node->space("main"), deciding::pause_key,
                                           [](auto& e) { e.paused = true; });
-    std::optional<std::string> problem;
-    auto const purge = std::make_shared<file_purge>(
-        *node->body(), [&](auto const& why, auto const&) { problem = why; }, 1);
-    purge->begin();
-    node.run_until([&] { return problem.has_value(); });
-    if (!problem->empty()) throw std::runtime_error("the new node cannot be made, because " + *problem);
+    try {
+        node.await([&](auto done) { node->body()->context.tasks.spawn(purge_file(node->body()->parts, 0), done); });
+    } catch (purge_obstacle const& e) { throw std::runtime_error("the new node cannot be made, because " + e.why); }
     node.require_sound();
     for (auto const& [name, held] : closed) node.await([&](auto done) { node->space(name).close(done); });
     node.await([&](auto done) { node->stop(done); });

@@ -1,11 +1,10 @@
 #include "any_objects.hpp"
 #include "../net/explain.hpp"
-#include "call/any_waiter.hpp"
+#include "call/awaited.hpp"
 #include "node/node_body.hpp"
 #include "service/in_space.hpp"
 #include "space/core/schema/declared_value.hpp"
 #include "space/listing.hpp"
-#include <boost/asio/post.hpp>
 #include <set>
 
 namespace dunlin {
@@ -154,31 +153,27 @@ std::vector<any_field> any_objects::fields(std::string const& type) const {
     return all;
 }
 
-call_start<any_ref> any_objects::opening(std::string type, std::string key) const {
-    return [s = space_, type = std::move(type), key = std::move(key)](auto who) {
-        auto h = shared_handler_of(std::move(who));
-        when_ready(s, [body = s.body(), type, key, h](boost::system::error_code ec) {
-            auto t = ec ? nullptr : known_type(*body, type, ec);
-            if (!t) return std::move(*h)(ec, any_ref());
-            body->open(*t, key, [body, h](boost::system::error_code failed, object* o) {
-                std::move (*h)(failed, o ? any_ref(body, *o) : any_ref());
-            });
+/// A call that waits for the cluster, and then runs f(space, type, done). An error comes with the value `none`.
+template <class Value, class F>
+static call_start<Value> call_with_type(space const& s, std::string name, Value none, F f) {
+    return call_with_callback<Value>([s, name = std::move(name), none, f = std::move(f)](auto done) {
+        when_ready(s, [body = s.body(), name, none, f, done](boost::system::error_code ec) {
+            auto* const type = ec ? nullptr : known_type(*body, name, ec);
+            type ? f(body, *type, done) : done(ec, none);
         });
-    };
+    });
+}
+
+call_start<any_ref> any_objects::opening(std::string type, std::string key) const {
+    return call_with_type(space_, std::move(type), any_ref(), [key](auto const& body, object_type& t, auto done) {
+        body->open(t, key, [body, done](auto ec, object* o) { done(ec, o ? any_ref(body, *o) : any_ref()); });
+    });
 }
 
 call_start<listed_keys> any_objects::listing(std::string type, page_cursor cursor, std::size_t limit) const {
-    return [s = space_, type = std::move(type), cursor, limit](auto who) {
-        auto h = shared_handler_of(std::move(who));
-        when_ready(s, [body = s.body(), type, cursor, limit, h](boost::system::error_code ec) {
-            auto t = ec ? nullptr : known_type(*body, type, ec);
-            if (!t) return std::move(*h)(ec, listed_keys({}, cursor));
-            list_keys(*body, *t, cursor.after, limit,
-                      [h](auto failed, std::vector<std::string> keys, std::int64_t last, bool end) {
-                          std::move (*h)(failed, listed_keys(std::move(keys), {last, end}));
-                      });
-        });
-    };
+    return call_with_type(space_, type, listed_keys({}, cursor), [=](auto const& body, object_type& t, auto done) {
+        list_keys(*body, t, cursor.after, limit, done);
+    });
 }
 
 call_start<listed_keys> any_objects::ranking(std::string type, std::string field, bool greatest_first,
@@ -187,22 +182,17 @@ call_start<listed_keys> any_objects::ranking(std::string type, std::string field
     range.descending = greatest_first;
     range.skip = std::size_t(cursor.after) + 1;
     range.limit = std::max<std::size_t>(limit, 1);
-    return [s = space_, type = std::move(type), field = std::move(field), cursor, range](auto who) {
-        auto h = shared_handler_of(std::move(who));
-        when_ready(s, [body = s.body(), type, field, cursor, range, h](boost::system::error_code ec) {
-            auto t = ec ? nullptr : known_type(*body, type, ec);
-            auto index = t ? body->features().indexes.find(*t, field) : nullptr;
-            if (t && !index) ec = explained(node_errc::not_indexed, "'" + printable(field) + "'");
-            if (!index) return std::move(*h)(ec, listed_keys({}, cursor));
-            body->features().indexes.read(
-                *index, range, 0, [range, h](boost::system::error_code failed, index_page page) {
-                    std::vector<std::string> keys;
-                    for (auto& row : page.rows) keys.push_back(std::move(row.key));
-                    auto next = range.skip + keys.size();
-                    std::move (*h)(failed, listed_keys(std::move(keys), {std::int64_t(next - 1), next >= page.total}));
-                });
+    return call_with_type(space_, type, listed_keys({}, cursor), [=](auto const& body, object_type& t, auto done) {
+        auto* const index = body->features().indexes.find(t, field);
+        if (!index)
+            return done(explained(node_errc::not_indexed, "'" + printable(field) + "'"), listed_keys({}, cursor));
+        body->features().indexes.read(*index, range, 0, [range, done](auto failed, index_page page) {
+            std::vector<std::string> keys;
+            for (auto& row : page.rows) keys.push_back(std::move(row.key));
+            auto const next = range.skip + keys.size();
+            done(failed, listed_keys(std::move(keys), {std::int64_t(next - 1), next >= page.total}));
         });
-    };
+    });
 }
 
 call_start<std::vector<std::string>> any_objects::naming() const {

@@ -1,5 +1,6 @@
 #include "jobs.hpp"
 #include "../crdt/bytes/digits.hpp"
+#include "call/awaited.hpp"
 #include "call/refusal.hpp"
 #include "decide/decisions_body.hpp"
 #include "decide/names.hpp"
@@ -39,9 +40,7 @@ template <class Change> call_start<receipt> changing_job(space const& main, std:
             std::move (*h)(failed, made);
         };
         main.when_synced([body = main.body(), key, opened](boost::system::error_code failed) {
-            if (failed)
-                return boost::asio::post(body->executor(),
-                                         [opened, failed = owned_error(failed)] { opened(failed, nullptr); });
+            if (failed) return posted_to(body->executor(), opened)(failed, nullptr);
             body->open(body->type_of(struct_of<job_entry>(), true), key, opened);
         });
     };

@@ -1,6 +1,6 @@
 #include "sharded.hpp"
 #include "../net/explain.hpp"
-#include "call/any_waiter.hpp"
+#include "call/awaited.hpp"
 #include "node/node_body.hpp"
 #include "service/operations.hpp"
 #include "shards/sharded_spaces.hpp"
@@ -20,14 +20,8 @@ sharding::shard_keeper& keeper_at(sharding::address const& in) {
 /// Makes a call that runs `f(node, answer)` on the node's executor, and passes the answer to the executor `to`.
 template <class Value, class F>
 call_start<Value> call_on_node(sharding::address const& in, any_io_executor const& to, F f) {
-    return [&in, to, f](auto who) {
-        auto const h = shared_handler_of(std::move(who));
-        auto const answer = [h, to](boost::system::error_code ec, Value value) {
-            boost::asio::post(to, [h, ec = owned_error(ec), value = std::move(value)]() mutable {
-                std::move (*h)(ec, std::move(value));
-            });
-        };
-        boost::asio::dispatch(in.executor, [weak = in.node, f, answer] {
+    return call_with_callback<Value>([&in, to, f](auto done) {
+        boost::asio::dispatch(in.executor, [weak = in.node, f, answer = posted_to(to, done)] {
             auto const alive = weak.lock();
             if (!alive) return answer(node_errc::stopped, Value());
             if (alive->context.state.has_started()) return f(*alive, answer);
@@ -36,7 +30,7 @@ call_start<Value> call_on_node(sharding::address const& in, any_io_executor cons
                 failed || !started ? answer(failed ? failed : node_errc::stopped, Value()) : f(*started, answer);
             });
         });
-    };
+    });
 }
 } // namespace
 

@@ -1,5 +1,5 @@
 #include "space.hpp"
-#include "call/any_waiter.hpp"
+#include "call/awaited.hpp"
 #include "call/change_token.hpp"
 #include "call/refusal.hpp"
 #include "node/node_body.hpp"
@@ -71,16 +71,11 @@ call_start<pinned> space::opening(struct_ops const& type, std::string key, std::
 }
 
 call_start<listed_keys> space::listing(struct_ops const& type, page_cursor cursor, std::size_t limit) const {
-    return [s = *this, &t = body()->type_of(type), cursor, limit](auto who) {
-        auto h = shared_handler_of(std::move(who));
-        s.when_synced([body = s.body_, &t, cursor, limit, h](boost::system::error_code failed) {
-            if (failed) return std::move(*h)(failed, listed_keys({}, cursor));
-            list_keys(*body, t, cursor.after, limit,
-                      [h](auto ec, std::vector<std::string> keys, std::int64_t last, bool end) {
-                          std::move (*h)(ec, listed_keys(std::move(keys), {last, end}));
-                      });
+    return call_with_callback<listed_keys>([s = *this, &t = body()->type_of(type), cursor, limit](auto done) {
+        s.when_synced([body = s.body_, &t, cursor, limit, done](boost::system::error_code failed) {
+            failed ? done(failed, listed_keys({}, cursor)) : list_keys(*body, t, cursor.after, limit, done);
         });
-    };
+    });
 }
 
 call_start<nothing> space::wait_ready() const {
@@ -101,25 +96,17 @@ call_start<nothing> space::reaching(std::string token, std::chrono::nanoseconds 
 }
 
 call_start<std::string> space::digesting() const {
-    body();
-    return [s = *this](auto who) {
-        auto h = shared_handler_of(std::move(who));
-        s.when_started([body = s.body_, h](boost::system::error_code failed) {
-            if (failed) return std::move(*h)(failed, std::string());
-            digest_objects(body, [h](auto ec, std::string d) { std::move (*h)(ec, std::move(d)); });
-        });
-    };
+    return call_with_callback<std::string>([s = *this, body = body()](auto done) {
+        s.when_started(
+            [body, done](auto failed) { failed ? done(failed, std::string()) : digest_objects(body, done); });
+    });
 }
 
 call_start<nothing> space::ending(std::optional<drop_options> drop) const {
     if (name() == "main" || name() == "dunlin")
         throw_bad_call("the space " + name() + " cannot be closed or dropped, because every node holds it");
-    return [s = *this, drop](auto who) {
-        auto h = shared_handler_of(std::move(who));
-        auto answer = [h, to = s.executor()](boost::system::error_code ec) {
-            boost::asio::post(to, [h, ec = owned_error(ec)] { std::move (*h)(ec); });
-        };
-        s.when_started([s, drop, answer](boost::system::error_code failed) {
+    return call_with_callback<nothing>([s = *this, drop](auto done) {
+        s.when_started([s, drop, answer = posted_to(s.executor(), done)](boost::system::error_code failed) {
             auto node = s.node_.lock();
             if (failed || !node) return answer(failed ? failed : node_errc::stopped);
             boost::asio::post(node->context.executor, [weak = s.node_, body = s.body_, drop, answer] {
@@ -127,7 +114,7 @@ call_start<nothing> space::ending(std::optional<drop_options> drop) const {
                 alive ? alive->spaces.end(body, drop, answer) : answer(node_errc::stopped);
             });
         });
-    };
+    });
 }
 
 void space::when_started(std::function<void(boost::system::error_code)> then) const {
@@ -136,11 +123,7 @@ void space::when_started(std::function<void(boost::system::error_code)> then) co
     if (!node) return boost::asio::post(to, [then = std::move(then)] { then(node_errc::stopped); });
     if (node->context.state.has_started() && body_->context().state.is(start_stage::done)) return then({});
     if (node->context.state.has_started()) return body_->waits().for_start(std::move(then));
-    boost::asio::post(node->context.executor, [node, then = std::move(then), to] {
-        node->start([then, to](boost::system::error_code ec) {
-            boost::asio::post(to, [then, ec = owned_error(ec)] { then(ec); });
-        });
-    });
+    boost::asio::post(node->context.executor, [node, then = std::move(then), to] { node->start(posted_to(to, then)); });
 }
 
 void space::when_synced(std::function<void(boost::system::error_code)> then) const {

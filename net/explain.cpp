@@ -181,11 +181,11 @@ std::shared_ptr<std::string const> owned_error::details_of(system::error_code co
 
 system::error_code owned_error::renewed() const { return recent_texts::of_process().add(plain_code(code_), *text_); }
 
-system::error_code explained(system::error_code ec, std::string const& subject, std::size_t) {
+system::error_code explained(system::error_code ec, std::string const& subject) {
     return with_text(ec, with_subject(ec, subject));
 }
 
-system::error_code reworded(system::error_code ec, std::string const& text, std::size_t) {
+system::error_code reworded(system::error_code ec, std::string const& text) {
     return with_text(ec, name_prefix(ec) + text);
 }
 

@@ -18,14 +18,11 @@
 
 namespace dunlin {
 
-/// The third argument of the next two functions has no effect.
-constexpr std::size_t explained_by_others = 128;
-
 /// Puts `subject` between the name of the error and its text. A code that is explained already stays as it is.
-boost::system::error_code explained(boost::system::error_code ec, std::string const& subject, std::size_t = 0);
+boost::system::error_code explained(boost::system::error_code ec, std::string const& subject);
 
 /// Returns the same code and name with another text. Use it where the usual text would be wrong.
-boost::system::error_code reworded(boost::system::error_code ec, std::string const& text, std::size_t = 0);
+boost::system::error_code reworded(boost::system::error_code ec, std::string const& text);
 
 /// e.code(), with the details that it had when it was thrown.
 boost::system::error_code code_of(boost::system::system_error const& e);

@@ -222,8 +222,8 @@ void first_list_after_a_start(benchmark::State& state) {
                 bell answered(io.get_executor());
                 std::size_t found = 0;
                 auto begun = steady::now();
-                dunlin::list_keys(*main, type, after, 1000, [&](auto, auto keys, auto last, bool) {
-                    found = keys.size(), after = last, answered.ring();
+                dunlin::list_keys(*main, type, after, 1000, [&](auto, auto listed) {
+                    found = listed.first.size(), after = listed.second.after, answered.ring();
                 });
                 while (!found) co_await answered.rung();
                 auto us = us_since(begun);

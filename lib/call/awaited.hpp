@@ -12,10 +12,19 @@ namespace dunlin {
 
 /// Makes a call that takes any completion token. `start` gets a callback that can be copied.
 template <class Value, class Start> call_start<Value> call_with_callback(Start start) {
-    return [start = std::move(start)](std::unique_ptr<waiter_for<Value>> who) {
+    return [start = std::move(start)](std::unique_ptr<waiter_for<Value>> who) mutable {
         auto const handler = shared_handler_of(std::move(who));
         start(
             [handler](boost::system::error_code ec, auto... value) { std::move (*handler)(ec, std::move(value)...); });
+    };
+}
+
+/// A callback that posts its error and its values to `done`.
+template <class Done> auto posted_to(boost::asio::any_io_executor to, Done done) {
+    return [to, done](boost::system::error_code ec, auto... value) {
+        boost::asio::post(to, [done, ec = owned_error(ec), ... value = std::move(value)]() mutable {
+            done(ec.code(), std::move(value)...);
+        });
     };
 }
 

@@ -2,9 +2,11 @@
 #include "../../crdt/json/json_text.hpp"
 #include "../../crdt/json/parse_json.hpp"
 #include "../call/any_waiter.hpp"
+#include "../call/awaited.hpp"
 #include "../decide/decisions_body.hpp"
 #include "../decide/names.hpp"
 #include "../node/node_body.hpp"
+#include "../service/in_space.hpp"
 #include "earlier_changes.hpp"
 #include "shared_save.hpp"
 #include <boost/asio/use_awaitable.hpp>
@@ -57,15 +59,9 @@ struct checked_call {
 
 /// A gateway has only the body of its node, because the program may move the node itself.
 awaitable<deciding::result> ask_decider(checked_call const& c, deciding::request r) {
-    call_start<deciding::result> start = [body = c.in.node->decisions.body(), r = std::move(r),
-                                          wait = c.deadline()](auto who) {
-        auto done = [to = body->context().setup.executor,
-                     handler = handler_of(std::move(who))](boost::system::error_code ec, deciding::result x) mutable {
-            deciding::post_answer(to, std::move(handler), ec, std::move(x));
-        };
-        body->ask(r, body->deadline_after(wait), std::move(done));
-    };
-    return wait_for<void(boost::system::error_code, deciding::result)>(asio::use_awaitable, std::move(start));
+    return awaited<deciding::result>([body = c.in.node->decisions.body(), r, wait = c.deadline()](auto done) {
+        body->ask(r, body->deadline_after(wait), posted_to(body->context().setup.executor, done));
+    });
 }
 
 awaitable<deciding::result> ask_about_claim(checked_call const& c, deciding::operation what) {
@@ -134,23 +130,12 @@ awaitable<void> until_job_is_saved(checked_call& c, receipt made) {
     co_await confirm_change(made, c.copies, c.deadline());
 }
 
-/// Starts the node, as opening an object does.
-awaitable<void> until_synced(space const& in) {
-    call_start<nothing> start = [in](auto who) {
-        auto const handler = std::make_shared<any_handler_of<nothing>::type>(handler_of(std::move(who)));
-        in.when_synced([to = in.executor(), handler](boost::system::error_code ec) {
-            deciding::post_answer(to, std::move(*handler), ec);
-        });
-    };
-    return wait_for<void(boost::system::error_code)>(asio::use_awaitable, std::move(start));
-}
-
 /// A job is erased when it is done. So only a kept answer can tell a repeated push from a new one, and an id cannot.
 awaitable<void> call_push(checked_call& c) {
     auto const main = c.main();
     bool const keeps = !c.q.idempotency_key.empty();
     std::string const scope = c.is_authorized ? std::string(queues_family) + "/" + c.name : "";
-    co_await until_synced(main);
+    co_await service::in_space::ready(main);
     reply_keeper kept;
     if (keeps) kept = co_await reply_keeper::open(main, c.q, scope);
     auto const now = c.in.node->context.seams.clock.wall_now();

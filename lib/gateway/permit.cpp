@@ -1,4 +1,5 @@
 #include "permit.hpp"
+#include "../call/awaited.hpp"
 #include "../call/run_on.hpp"
 #include "../decide/space_values.hpp"
 #include "../error.hpp"
@@ -9,24 +10,6 @@ namespace dunlin::web {
 
 namespace {
 constexpr std::chrono::seconds permit_lasts{60};
-
-/// Ends with operation_aborted as soon as it is cancelled.
-awaitable<void> wait_a_while(timer& alarm, any_io_executor const& executor, std::chrono::nanoseconds time) {
-    namespace asio = boost::asio;
-    using waiter = asio::any_completion_handler<void(boost::system::error_code)>;
-    auto begin = [&alarm, executor, time](waiter handler) {
-        auto cancelled = asio::get_associated_cancellation_slot(handler);
-        auto kept = std::make_shared<waiter>(std::move(handler));
-        auto end = [](waiter& h, boost::system::error_code ec) { h ? waiter(std::move(h))(ec) : void(); };
-        alarm.expires_after(time, [kept, end] { end(*std::shared_ptr(kept), {}); });
-        if (!cancelled.is_connected()) return;
-        cancelled.assign([executor, end, weak = std::weak_ptr(kept)](asio::cancellation_type) {
-            if (auto h = weak.lock()) asio::post(executor, [h, end] { end(*h, asio::error::operation_aborted); });
-        });
-    };
-    return asio::async_initiate<asio::use_awaitable_t<> const, void(boost::system::error_code)>(begin,
-                                                                                                asio::use_awaitable);
-}
 
 awaitable<listing_secrets> secrets_of(authority const& judge) { co_return judge.draw_secrets(); }
 } // namespace
@@ -86,8 +69,9 @@ bool permit::is_old() const { return who_->judge->time.steady_now() - granted_ >
 awaitable<void> permit::until_refused() {
     auto& judge = *who_->judge;
     auto alarm = judge.time.make_timer(judge.executor);
+    auto const pause = [&](auto done) { alarm->expires_after(permit_lasts / 2, [done] { done({}); }); };
     for (;;) {
-        co_await wait_a_while(*alarm, judge.executor, permit_lasts / 2);
+        co_await awaited(pause);
         bool is_allowed = co_await ask(what);
         if (!is_allowed) co_return;
         granted_ = judge.time.steady_now();

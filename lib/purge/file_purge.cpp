@@ -49,9 +49,9 @@ awaitable<void> await_spaces(node_parts node, std::function<bool(space_body&)> i
     }
 }
 
-awaitable<void> collect_tombstones(node_parts node, std::vector<std::string>& remains) {
+awaitable<void> collect_tombstones(node_parts node, int retries, std::vector<std::string>& remains) {
     auto const is_collected = [](space_body& s) { return !s.features().tombstones.is_busy(); };
-    for (int retries = 7;; --retries) {
+    for (;; --retries) {
         node.spaces.tell([](space_body& s) { s.features().tombstones.request(); });
         co_await await_spaces(node, is_collected);
         auto const has_left_some = [retries](space_body& s) {
@@ -136,14 +136,14 @@ void note_other_files(std::filesystem::path const& data, std::vector<std::string
 }
 } // namespace
 
-awaitable<std::vector<std::string>> purge_file(node_parts node) {
+awaitable<std::vector<std::string>> purge_file(node_parts node, int retries) {
     std::vector<std::string> remains;
     auto const is_settled = [](space_body& s) {
         return s.stopped() || (s.intake().is_idle() && s.checkpoints().is_possible());
     };
     while (node.spaces.ended().is_clearing()) co_await node.context.tasks.sleep(purge_pause);
     co_await await_spaces(node, is_settled);
-    co_await collect_tombstones(node, remains);
+    co_await collect_tombstones(node, retries, remains);
     auto const row = co_await checkpoint_all(node);
     auto const traces = co_await node.spaces.each(lasting_traces);
     for (auto const& [name, sentences] : traces) {

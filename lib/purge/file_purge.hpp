@@ -19,7 +19,7 @@ struct purge_obstacle {
     std::chrono::milliseconds pause = std::chrono::seconds(10);
 };
 
-/// Returns one sentence for each thing that it cannot reach.
-awaitable<std::vector<std::string>> purge_file(node_parts node);
+/// Returns one sentence for each thing that it cannot reach. `retries` limits the step `collect`.
+awaitable<std::vector<std::string>> purge_file(node_parts node, int retries = 7);
 
 } // namespace dunlin

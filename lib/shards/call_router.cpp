@@ -1,11 +1,10 @@
 #include "call_router.hpp"
 #include "../../net/explain.hpp"
-#include "../call/any_waiter.hpp"
+#include "../call/awaited.hpp"
 #include "../call/while_alive.hpp"
 #include "call_outcome.hpp"
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/co_spawn.hpp>
-#include <boost/asio/use_awaitable.hpp>
 
 namespace dunlin::sharding {
 
@@ -466,17 +465,14 @@ void call_router::send_pieces(peer to) {
 /// The waiting coroutine is always resumed, so that it ends on its own executor.
 sink call_router::sink_for(call_name name, any_io_executor const& executor) {
     return [weak = weak_from_this(), name, executor, to = node_.context.executor](std::string bytes) {
-        call_start<nothing> begin = [=, bytes = std::move(bytes)](auto who) mutable {
-            auto const h = std::make_shared<any_handler_of<nothing>::type>(handler_of(std::move(who)));
-            resumer resume = [h](boost::system::error_code ec) { std::move (*h)(ec); };
+        return awaited([=, bytes = std::move(bytes)](resumer resume) mutable {
             boost::asio::post(to, [=, bytes = std::move(bytes), resume = std::move(resume)]() mutable {
                 auto const self = weak.lock();
                 if (self && self->running_.contains(name))
                     return self->send_part(name, std::move(bytes), std::move(resume));
                 boost::asio::post(executor, [resume = std::move(resume)] { resume(node_errc::stopped); });
             });
-        };
-        return wait_for<void(boost::system::error_code)>(boost::asio::use_awaitable, std::move(begin));
+        });
     };
 }
 

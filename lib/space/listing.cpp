@@ -1,6 +1,5 @@
 #include "listing.hpp"
 #include "../../net/explain.hpp"
-#include <boost/asio/post.hpp>
 
 namespace dunlin {
 
@@ -35,25 +34,19 @@ object_type* known_type(space_body& in, std::string const& name, boost::system::
 // type with a struct of the program. That replaces object_type::ops, while the copies still use the old ops.
 
 void list_keys(space_body& from, object_type& type, std::int64_t after, std::size_t limit, keys_page done) {
-    auto keys_of = [done = std::move(done), to = from.executor(),
-                    file = from.file().exists()](auto ec, auto const& objects, std::int64_t last, bool end) {
-        std::vector<std::string> keys;
+    if (from.file().exists()) done = posted_to(from.executor(), std::move(done));
+    auto const keys_of = [done](auto ec, auto const& objects, std::int64_t last, bool end) {
+        listed_keys page({}, {last, end});
         for (auto& o : objects)
-            if (o->shows()) keys.push_back(o->key);
-        if (!file) return done(ec, std::move(keys), last, end);
-        boost::asio::post(to, [done, ec = owned_error(ec), keys = std::move(keys), last, end]() mutable {
-            done(ec, std::move(keys), last, end);
-        });
+            if (o->shows()) page.first.push_back(o->key);
+        done(ec, std::move(page));
     };
     from.lister().list(&type, after, std::max<std::size_t>(limit, 1), keys_of);
 }
 
 void digest_objects(std::shared_ptr<space_body> const& from, digest_handler done) {
-    auto sum = std::make_shared<digest_sum>();
-    if (!from->file().exists()) return digest_after(from, -1, sum, done);
-    digest_after(from, -1, sum, [done = std::move(done), to = from->executor()](auto ec, std::string d) {
-        boost::asio::post(to, [done, ec = owned_error(ec), d = std::move(d)]() mutable { done(ec, std::move(d)); });
-    });
+    if (from->file().exists()) done = posted_to(from->executor(), std::move(done));
+    digest_after(from, -1, std::make_shared<digest_sum>(), done);
 }
 
 } // namespace dunlin

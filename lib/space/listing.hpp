@@ -1,6 +1,7 @@
 // Listing: functions that read all objects of a space or of a type, a page at a time.
 // Threads  Used only on the executor of the space.
 #pragma once
+#include "../call/awaited.hpp"
 #include "../space.hpp"
 #include "space_body.hpp"
 
@@ -11,14 +12,9 @@ object_type* known_type(space_body& in, std::string const& name, boost::system::
 
 /// Calls f on the executor of the space when the space is synced or the deadline has passed. If the node cannot start,
 /// f receives the error.
-template <class F> void when_ready(space const& s, F f) {
-    s.when_synced([to = s.executor(), f = std::move(f)](boost::system::error_code failed) {
-        boost::asio::post(to, [f, failed = owned_error(failed)] { f(failed.code()); });
-    });
-}
+template <class F> void when_ready(space const& s, F f) { s.when_synced(posted_to(s.executor(), std::move(f))); }
 
-using keys_page =
-    std::function<void(boost::system::error_code, std::vector<std::string> keys, std::int64_t last, bool end)>;
+using keys_page = std::function<void(boost::system::error_code, listed_keys)>;
 /// Lists the keys of the existing objects of a type, in the order of their hashes. Starts after the hash `after`.
 void list_keys(space_body& from, object_type& type, std::int64_t after, std::size_t limit, keys_page done);
 

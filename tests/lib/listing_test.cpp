@@ -40,11 +40,11 @@ TEST(listing, goes_on_behind_two_objects_of_one_hash_at_the_end_of_a_page) {
         std::int64_t after = -1;
         for (bool end = false; !end;)
             list_keys(*s.body, *s.body->find_type("golden.sums"), after, limit,
-                      [&](auto ec, auto page, auto last, bool is_last) {
+                      [&](auto ec, dunlin::listed_keys const& page) {
                           ASSERT_FALSE(ec);
-                          found.insert(page.begin(), page.end());
-                          after = last;
-                          end = is_last;
+                          found.insert(page.first.begin(), page.first.end());
+                          after = page.second.after;
+                          end = page.second.end;
                       });
         EXPECT_EQ(found, std::multiset<std::string>(keys.begin(), keys.end())) << "in pages of " << limit;
     }

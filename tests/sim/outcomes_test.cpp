@@ -87,8 +87,8 @@ TEST(late_calls, of_a_tool_change_nothing) {
     auto& body = *c.node(1).body();
     auto secret = c.time().chance("cluster key");
     std::optional const key = dunlin::cluster_key::make(secret);
-    auto const own = dunlin::identity::make(body.seams().chance);
-    auto const tool = c.await(1, dunlin::connect_tool(body.seams(), "n0:1", own, key));
+    auto const own = dunlin::identity::make(body.context.seams.chance);
+    auto const tool = c.await(1, dunlin::connect_tool(body.context.seams, "n0:1", own, key));
     c.wire().clog("n1", "n0", 61s);
     auto const reply = c.await(1, dunlin::whole_answer(*tool, {"erase", "players", "player", "a"}));
     EXPECT_TRUE(reply.failed) << reply.text;

@@ -113,8 +113,8 @@ TEST(removal, leaves_only_the_record_of_a_node) {
     auto& space = *c.node(1).body()->spaces.at("dunlin");
     for (auto& [name, type] : space.types().registry)
         if (name != "dunlin.removed")
-            dunlin::list_keys(space, *type, -1, 1000, [&](auto, auto keys, auto, bool) {
-                if (std::count(keys.begin(), keys.end(), gone)) of_the_node += name + " ";
+            dunlin::list_keys(space, *type, -1, 1000, [&](auto, auto page) {
+                if (std::ranges::count(page.first, gone)) of_the_node += name + " ";
             });
     c.advance(1s);
     EXPECT_EQ(of_the_node, "");

@@ -137,12 +137,17 @@ std::string setting_text(std::string const& option, std::string const& value) {
 }
 
 options options::from_env() {
+    using namespace std::chrono_literals;
     options o;
     auto text = [](char const* name, auto set) {
         if (auto v = without_line_end(std::getenv(name)); !v.empty()) set(v);
     };
     auto bytes = [&](char const* name, auto set) {
         text(name, [&](std::string const& v) { set(number(name, v, "bytes, such as 268435456")); });
+    };
+    auto time = [&](char const* name, char const* what, auto unit, auto set) {
+        auto const most = for_ever_ms / std::size_t(unit / 1ms);
+        text(name, [&](auto v) { set(decltype(unit)(std::min(number(name, v, what, true), most))); });
     };
     text("DUNLIN_DATA", [&](auto v) { o.data(v); });
     text("DUNLIN_LISTEN", [&](auto v) { o.listen(trimmed(v)); });
@@ -152,23 +157,11 @@ options options::from_env() {
     text("DUNLIN_NAME", [&](auto v) { o.name(v); });
     bytes("DUNLIN_MEMORY", [&](auto n) { o.memory(n); });
     bytes("DUNLIN_LOG_BUDGET", [&](auto n) { o.log_budget(n); });
-    text("DUNLIN_SYNC_DEADLINE", [&](std::string const& v) {
-        auto n = number("DUNLIN_SYNC_DEADLINE", v, "milliseconds, such as 3000", true);
-        o.sync_deadline(std::chrono::milliseconds(std::min(n, for_ever_ms)));
-    });
-    text("DUNLIN_REMOVE_AFTER", [&](std::string const& v) {
-        auto n = number("DUNLIN_REMOVE_AFTER", v, "seconds, such as 86400", true);
-        o.remove_after(std::chrono::seconds(std::min(n, for_ever_ms / 1000)));
-    });
+    time("DUNLIN_SYNC_DEADLINE", "milliseconds, such as 3000", 1ms, [&](auto t) { o.sync_deadline(t); });
+    time("DUNLIN_REMOVE_AFTER", "seconds, such as 86400", 1s, [&](auto t) { o.remove_after(t); });
     bytes("DUNLIN_NODE_MEMORY", [&](auto n) { o.node_memory(n); });
-    text("DUNLIN_SAVE_DELAY", [&](std::string const& v) {
-        auto n = number("DUNLIN_SAVE_DELAY", v, "milliseconds, such as 100", true);
-        o.save_delay(std::chrono::milliseconds(std::min(n, for_ever_ms)));
-    });
-    text("DUNLIN_PRESENCE_TIMEOUT", [&](std::string const& v) {
-        auto n = number("DUNLIN_PRESENCE_TIMEOUT", v, "seconds, such as 10", true);
-        o.presence_timeout(std::chrono::seconds(std::min(n, for_ever_ms / 1000)));
-    });
+    time("DUNLIN_SAVE_DELAY", "milliseconds, such as 100", 1ms, [&](auto t) { o.save_delay(t); });
+    time("DUNLIN_PRESENCE_TIMEOUT", "seconds, such as 10", 1s, [&](auto t) { o.presence_timeout(t); });
     auto flag = [&](char const* name, auto set) {
         text(name, [&](std::string const& v) {
             auto const value = trimmed(v);

@@ -16,11 +16,10 @@ auto const erase_if_there = [](auto const& object) {
 };
 } // namespace
 
-departures::departures(node_context& node, data_file& file, space_set& spaces, mesh& links)
-    : node_(node), file_(file), spaces_(spaces), links_(links), roster_(spaces.at("dunlin")),
-      removed_type_(roster_->type_of(struct_of<removed_entry>(), true)), attendance_(file.id(), now()),
-      timer_(node.make_timer()) {
-    roster_->type_of(struct_of<silent_entry>(), true);
+departures::departures(link_part const& base)
+    : link_part(base), removed_type_(roster_space_->type_of(struct_of<removed_entry>(), true)),
+      attendance_(file_.id(), now()), timer_(node_.make_timer()) {
+    roster_space_->type_of(struct_of<silent_entry>(), true);
     look_at_clock();
 }
 
@@ -38,62 +37,53 @@ void departures::look_at_clock() {
 void departures::stop() {
     stopped_ = true;
     timer_->cancel();
-    watch_.reset();
 }
 
 // ---- records
 
-void departures::start(std::function<void()> then) {
-    then_ = std::move(then);
-    watch_ = std::make_unique<object_watch>(roster_, nullptr, &removed_type_, object_watch::when::applied);
-    watch_records();
-    load(-1);
-}
-
-void departures::load(std::int64_t after) {
-    roster_->lister().list(
-        &removed_type_, after, 1024,
-        while_alive(std::weak_ptr(alive_), [this](auto ec, auto const& objects, auto last, bool end) {
-            if (stopped_) return;
-            for (auto& o : objects) read(*o);
-            if (!ec && !end) return load(last);
-            if (auto then = std::exchange(then_, nullptr)) then();
-            if (!ec) return advance();
-            // The records cannot be read while the space waits for the state of a peer. Try again
-            // later.
-            unread_ = true;
-            wake(retry);
-        }));
-}
-
-void departures::watch_records() {
-    watch_->next([this, alive = std::weak_ptr(alive_)](auto ec, std::optional<change_record> c) {
-        if (!alive.lock() || stopped_ || ec || !c) return;
-        watch_records();
-        node_id n;
-        // If more records have changed than the watch can list, the key is not a node id. Then read all records again.
-        if (!read_hex(c->key, n)) return load(-1);
-        roster_->open(removed_type_, c->key, [this, alive, space = roster_](auto failed, object* o) {
-            if (failed) return;
-            if (alive.lock() && !stopped_) {
-                read(*o);
-                advance();
-            }
-            space->unpin(*o);
-        });
-    });
-}
-
-void departures::read(object const& o) {
-    node_id n, by;
-    if (!o.live() || !read_hex(o.key, n)) return;
-    auto& e = *static_cast<removed_entry const*>(o.value());
-    removals::record r;
-    if (!read_hex(e.heir.value(), r.heir)) return;
+static removals::record record_of(removed_entry const& e) {
+    removals::record r{};
+    node_id by;
+    if (!read_hex(e.heir.value(), r.heir)) return {};
     for (auto [key, text] : e.answers)
         if (read_hex(key, by)) r.answers[by] = text.value();
     for (auto [key, text] : e.ends)
         if (read_hex(key, by)) r.ends[by] = text.value();
+    return r;
+}
+
+awaitable<void> departures::follow_records(std::function<void()> then) {
+    object_watch watch(roster_space_, nullptr, &removed_type_, object_watch::when::applied);
+    for (std::string key;;) {
+        node_records<removals::record> found;
+        if (node_id n; read_hex(key, n)) {
+            auto const load = [&](auto done) {
+                roster_space_->open(removed_type_, key, [done, in = roster_space_](auto ec, object* o) {
+                    done(ec, ec ? removals::record() : record_of(*ref<removed_entry>(in, o)));
+                });
+            };
+            auto const one = co_await node_.tasks.call<error_and<removals::record>>(load);
+            std::tie(found.error, found.all[n]) = one;
+        } else { // at the start, or more records have changed than the watch can list
+            found = co_await read_by_node<removed_entry>(node_.tasks, roster_space_, record_of);
+        }
+        for (auto& [n, r] : found.all)
+            if (r.heir != node_id()) read(n, std::move(r));
+        if (then) std::exchange(then, nullptr)();
+        advance();
+        if (found.error) { // the space may wait for the state of a peer
+            key.clear();
+            co_await node_.tasks.sleep(retry);
+            continue;
+        }
+        auto const next =
+            co_await node_.tasks.call<error_and<std::optional<change_record>>>(&object_watch::next, &watch);
+        if (!next.second) co_return;
+        key = next.second->key;
+    }
+}
+
+void departures::read(node_id const& n, removals::record r) {
     auto heir = r.heir;
     bool fresh = !removals_.contains(n);
     removals_.read(n, std::move(r));
@@ -105,7 +95,7 @@ void departures::read(object const& o) {
         open_.insert(n);
     if (n == file_.id()) return on_own_removal(heir);
     if (fresh) {
-        links_.turn_away(n);
+        mesh_.turn_away(n);
         ids_.erase(n);
         on_removed();
     }
@@ -118,9 +108,9 @@ void departures::read(object const& o) {
 /// waits until the roster is on this node's disk, where a crash cannot undo the earlier steps.
 void departures::advance() {
     if (stopped_ || open_.empty()) return;
-    if (!roster_->synced() || roster_->overloaded()) return wake(retry);
-    roster_->log().hurry();
-    if (!roster_->log().all_saved()) return wake(commit);
+    if (!roster_space_->synced() || roster_space_->overloaded()) return wake(retry);
+    roster_space_->log().hurry();
+    if (!roster_space_->log().all_saved()) return wake(commit);
     auto all = open_;
     for (auto& n : all)
         if (auto what = removals_.next(n, file_.id(), ids_);
@@ -167,14 +157,14 @@ awaitable<boost::system::error_code> departures::change_record_of(node_id const&
                                                                   std::function<void(removed_entry&)> how) {
     return node_.tasks.call<boost::system::error_code>([this, n, how](auto done) {
         change_object<removed_entry>(
-            roster_, hex_of(n), [how](auto const& e) { how(*e); }, done);
+            roster_space_, hex_of(n), [how](auto const& e) { how(*e); }, done);
     });
 }
 
 // ---- which nodes are present
 
 void departures::linked(node_id const& n, bool up) {
-    auto ago = std::chrono::duration_cast<std::chrono::milliseconds>(node_.now() - links_.last_heard());
+    auto ago = std::chrono::duration_cast<std::chrono::milliseconds>(node_.now() - mesh_.last_heard());
     up ? attendance_.linked(n, now()) : attendance_.unlinked(n, now() - ago);
     if (!up) wake(look_interval);
 }
@@ -192,7 +182,7 @@ awaitable<void> departures::read_lines() {
     auto line_of = [](silent_entry const& e) {
         return attendance::line{std::chrono::milliseconds(e.since_ms.value()), e.others.value()};
     };
-    auto const lines = co_await read_by_node<silent_entry>(node_.tasks, roster_, line_of);
+    auto const lines = co_await read_by_node<silent_entry>(node_.tasks, roster_space_, line_of);
     if (stopped_ || lines.error) co_return;
     attendance_.read_roster(ids_, lines.all, now());
     if (!attendance_.all_there()) wake(look_interval);
@@ -200,7 +190,7 @@ awaitable<void> departures::read_lines() {
 
 void departures::write_lines() {
     for (auto& [n, line] : attendance_.news(now()))
-        change_object<silent_entry>(roster_, hex_of(n), [line = line](ref<silent_entry> const& e) {
+        change_object<silent_entry>(roster_space_, hex_of(n), [line = line](ref<silent_entry> const& e) {
             if (!line.since.count()) return erase_if_there(e);
             e->since_ms = line.since.count();
             e->others = line.others;
@@ -210,9 +200,10 @@ void departures::write_lines() {
 void departures::remove_silent() {
     std::chrono::milliseconds most = time_span<std::chrono::milliseconds>(node_.settings.remove_after());
     if (most == std::chrono::seconds(0)) return;
-    roster_->gossip().check_suspension();
+    roster_space_->gossip().check_suspension();
     // Remove nobody while this node lacks entries of its peers. These entries may show that a silent node is back.
-    if (!roster_->machine().linked().empty() && !roster_->gossip().contact().hears_somebody()) return wake(retry);
+    if (!roster_space_->machine().linked().empty() && !roster_space_->gossip().contact().hears_somebody())
+        return wake(retry);
     for (auto& n : attendance_.gone(now(), most)) {
         if (!ids_.contains(n) || !leaving_.insert(n).second) continue;
         auto minutes = std::to_string(
@@ -233,8 +224,7 @@ void departures::wake(std::chrono::milliseconds after) {
     timer_->expires_after(after, [this] {
         timer_at_ = std::chrono::nanoseconds::max();
         look_at_clock();
-        if (std::exchange(unread_, false)) return load(-1);
-        if (!roster_->synced() || roster_->overloaded()) return wake(retry);
+        if (!roster_space_->synced() || roster_space_->overloaded()) return wake(retry);
         write_lines();
         remove_silent();
         advance();
@@ -252,12 +242,13 @@ std::string departures::problem_with(std::string const& member, node_id& found) 
     if (!match.problem.empty()) return text + match.problem;
     found = match.node;
     if (found == file_.id()) return text + "is the node that was asked: ask another one";
-    for (auto& l : links_.links())
+    for (auto& l : mesh_.links())
         if (l.node == found && !l.tool)
             return text +
                    "is connected right now: stop it first; a machine that is gone counts as connected for 90 seconds";
-    if (!roster_->synced()) return text + "cannot be removed yet: this node has not heard from the others; try again";
-    if (roster_->overloaded()) return text + "cannot be removed now: the disk of this node is behind; try again";
+    if (!roster_space_->synced())
+        return text + "cannot be removed yet: this node has not heard from the others; try again";
+    if (roster_space_->overloaded()) return text + "cannot be removed now: the disk of this node is behind; try again";
     return {};
 }
 
@@ -282,17 +273,17 @@ awaitable<std::string> departures::write_removal(node_id n) {
     leaving_.erase(n);
     if (unwritten) co_return "member '" + key + "' cannot be removed now: the disk of this node is behind; try again";
     auto const erase = [&](auto done) {
-        change_object<silent_entry>(roster_, key, erase_if_there);
-        change_object<reader_entry>(roster_, key, erase_if_there);
-        change_object<guest_entry>(roster_, key, erase_if_there);
-        change_object<disk_entry>(roster_, key, erase_if_there);
-        change_object<roster_entry>(roster_, key, erase_if_there, done);
+        change_object<silent_entry>(roster_space_, key, erase_if_there);
+        change_object<reader_entry>(roster_space_, key, erase_if_there);
+        change_object<guest_entry>(roster_space_, key, erase_if_there);
+        change_object<disk_entry>(roster_space_, key, erase_if_there);
+        change_object<roster_entry>(roster_space_, key, erase_if_there, done);
     };
     co_await node_.tasks.call<boost::system::error_code>(erase);
-    roster_->seal();
-    dot const last(roster_->self(), roster_->known()[roster_->self()].number);
+    roster_space_->seal();
+    dot const last(roster_space_->self(), roster_space_->known()[roster_space_->self()].number);
     auto const unsaved =
-        co_await node_.tasks.call<boost::system::error_code>(&space_waits::for_saving, &roster_->waits(), last);
+        co_await node_.tasks.call<boost::system::error_code>(&space_waits::for_saving, &roster_space_->waits(), last);
     if (unsaved) co_return "the removal is known to the cluster, but was not saved here: " + unsaved.message();
     co_return std::string();
 }

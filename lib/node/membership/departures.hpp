@@ -22,9 +22,18 @@
 
 namespace dunlin {
 
-class departures {
+/// What each part of a node's links works with.
+struct link_part {
+    node_context& node_;
+    data_file& file_;
+    space_set& spaces_;
+    mesh& mesh_;
+    std::shared_ptr<space_body> const roster_space_ = spaces_.at("dunlin");
+};
+
+class departures : link_part {
 public:
-    departures(node_context& node, data_file& file, space_set& spaces, mesh& links);
+    explicit departures(link_part const& base);
 
     /// Called when a node was removed. The owner must then read the roster again.
     std::function<void()> on_removed;
@@ -32,7 +41,8 @@ public:
     std::function<void()> on_silence; // called now and then while a node is silent
 
     /// Reads the records of all removed nodes, then calls `then` once, also if they cannot be read.
-    void start(std::function<void()> then);
+    /// After that it follows their changes, until it is interrupted.
+    awaitable<void> follow_records(std::function<void()> then);
     void stop();
     bool is_removed(node_id const& n) const { return removals_.contains(n); }
     void linked(node_id const& n, bool up);
@@ -52,11 +62,6 @@ public:
     void show(boost::json::object& status) const;
 
 private:
-    node_context& node_;
-    data_file& file_;
-    space_set& spaces_;
-    mesh& links_;
-    std::shared_ptr<space_body> roster_;
     object_type& removed_type_;
     removals removals_;
     std::map<node_id, node_holdings> accepted_; // the entries of each removed node that spaces may accept, decoded once
@@ -66,18 +71,13 @@ private:
     std::set<node_id> open_;      // removed nodes whose removal is not complete
     std::set<node_id> under_way_; // open removals whose next step this node is writing
     std::set<node_id> leaving_;   // nodes that this node is removing, until their removal record is written
-    std::unique_ptr<object_watch> watch_;
     std::unique_ptr<timer> timer_;
-    std::function<void()> then_;
     std::chrono::nanoseconds timer_at_ = std::chrono::nanoseconds::max(); // when timer_ fires
-    bool unread_ = false, stopped_ = false;
-    std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+    bool stopped_ = false;
 
     std::chrono::milliseconds now() const;
     void look_at_clock();
-    void load(std::int64_t after);
-    void watch_records();
-    void read(object const& o);
+    void read(node_id const& n, removals::record r);
     void apply(node_id const& n);
     void apply(node_id const& n, std::shared_ptr<space_body> const& s);
     void advance();

@@ -30,7 +30,7 @@ void departures::inform(std::shared_ptr<space_body> const& s) {
 
 void departures::apply(node_id const& n, std::shared_ptr<space_body> const& s) {
     auto heir = removals_.ended_by(n);
-    if (s == roster_ || (!heir && !removals_.has_told(n, file_.id()))) return;
+    if (s == roster_space_ || (!heir && !removals_.has_told(n, file_.id()))) return;
     auto& holdings = accepted_[n];
     auto most = holdings.contains(s->name()) ? holdings.at(s->name()) : id_vector();
     boost::asio::post(s->executor(), [s, n, heir, most = std::move(most)] {

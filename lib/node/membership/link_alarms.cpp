@@ -8,8 +8,10 @@ namespace dunlin {
 
 /// The errors in the list `lasting` below stay until a person fixes them, so they raise an alarm at once. Most other
 /// errors may end by themselves, for example when a peer restarts. They raise an alarm only after 3 seconds.
-node_alarm link_alarm(std::string const& address, std::string const& setting, boost::system::error_code ec,
-                      std::string const& text) {
+/// `text` is what() of the exception, or the message of the other node.
+/// `setting` names the option that the address comes from; it is empty if the user has not set the address.
+static node_alarm link_alarm(std::string const& address, std::string const& setting, boost::system::error_code ec,
+                             std::string const& text) {
     constexpr net_error lasting[] = {
         net_error::not_dunlin,       net_error::wrong_version,   net_error::wrong_key,
         net_error::peer_without_key, net_error::key_missing,     net_error::insecure_not_loopback,

@@ -8,11 +8,6 @@
 
 namespace dunlin {
 
-/// The alarm for an error that the mesh reports. `text` is what() of the exception, or the message of the other node.
-/// `setting` names the option that the address comes from; it is empty if the user has not set the address.
-node_alarm link_alarm(std::string const& address, std::string const& setting, boost::system::error_code ec,
-                      std::string const& text);
-
 class link_alarms {
 public:
     link_alarms(node_context& node, mesh& links, std::set<node_id> const& members);

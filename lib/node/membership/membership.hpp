@@ -20,9 +20,9 @@ struct node_links {
     space_lines lines;
 
     node_links(node_context& node, data_file& file, space_set& spaces, mesh_options o, std::function<void()> on_change)
-        : mesh(node.seams, node.executor, std::move(o)), departures(node, file, spaces, mesh),
-          roster(node, file, spaces, mesh, departures), alarms(node, mesh, roster.members()),
-          lines(node, file, spaces, mesh, departures, roster, std::move(on_change)) {}
+        : mesh(node.seams, node.executor, std::move(o)), departures({node, file, spaces, mesh}),
+          roster({node, file, spaces, mesh}, departures), alarms(node, mesh, roster.members()),
+          lines({node, file, spaces, mesh}, departures, roster, std::move(on_change)) {}
 };
 
 class membership final : space_links {

@@ -56,8 +56,7 @@ after_change change_step(std::shared_ptr<space_body> const& in, std::string cons
 }
 } // namespace
 
-node_roster::node_roster(node_context& node, data_file& file, space_set& spaces, mesh& links, departures& removals)
-    : node_(node), file_(file), spaces_(spaces), mesh_(links), departures_(removals) {
+node_roster::node_roster(link_part const& base, departures& removals) : link_part(base), departures_(removals) {
     for (auto const type : {struct_of<roster_entry>, struct_of<guest_entry>, struct_of<reader_entry>})
         roster_space_->type_of(type(), true);
     departures_.on_removed = [this] { refresh_soon(std::chrono::milliseconds(0)); };

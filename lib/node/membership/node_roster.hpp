@@ -9,9 +9,9 @@
 
 namespace dunlin {
 
-class node_roster {
+class node_roster : link_part {
 public:
-    node_roster(node_context& node, data_file& file, space_set& spaces, mesh& links, departures& removals);
+    node_roster(link_part const& base, departures& removals);
 
     std::function<void()> on_view;   // the view may have changed
     std::function<void()> on_listed; // this node is in the list, and has caught up with it
@@ -38,12 +38,7 @@ private:
         bool member = false;
     };
 
-    node_context& node_;
-    data_file& file_;
-    space_set& spaces_;
-    mesh& mesh_;
     departures& departures_;
-    std::shared_ptr<space_body> roster_space_ = spaces_.at("dunlin");
     std::shared_ptr<space_observer> roster_observer_; // null after the stop
     std::vector<known_peer> roster_;
     /// For a node that listens on 0.0.0.0: true until sponsor() has made the peers write its address to the roster

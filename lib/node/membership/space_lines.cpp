@@ -37,10 +37,9 @@ public:
     }
 };
 
-space_lines::space_lines(node_context& node, data_file& file, space_set& spaces, mesh& links, departures& removals,
-                         node_roster& roster, std::function<void()> on_change)
-    : node_(node), file_(file), spaces_(spaces), mesh_(links), departures_(removals), roster_(roster),
-      on_change_(std::move(on_change)) {
+space_lines::space_lines(link_part const& base, departures& removals, node_roster& roster,
+                         std::function<void()> on_change)
+    : link_part(base), departures_(removals), roster_(roster), on_change_(std::move(on_change)) {
     roster.on_listed = [this] { directory_.allow_writes(); };
     roster.on_view = [this] {
         auto members = roster_.members();
@@ -60,10 +59,10 @@ space_lines::space_lines(node_context& node, data_file& file, space_set& spaces,
 void space_lines::start() {
     open_space(roster_space_);
     // Open the spaces only after the removed nodes are known. Otherwise a space could accept their entries.
-    departures_.start([this] {
+    node_.tasks.spawn(departures_.follow_records([this] {
         open_ = true;
         for (auto& [name, s] : spaces_.all()) open_space(s);
-    });
+    }));
 }
 
 void space_lines::open_space(std::shared_ptr<space_body> const& s) {

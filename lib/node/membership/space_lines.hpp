@@ -12,11 +12,10 @@ namespace dunlin {
 
 class space_peers;
 
-class space_lines final : public space_links {
+class space_lines final : public space_links, link_part {
 public:
     /// `on_change` is called when the members may have changed, or the holders of a space of dunlin itself.
-    space_lines(node_context& node, data_file& file, space_set& spaces, mesh& links, departures& removals,
-                node_roster& roster, std::function<void()> on_change);
+    space_lines(link_part const& base, departures& removals, node_roster& roster, std::function<void()> on_change);
 
     space_directory& directory() { return directory_; }
     void start();
@@ -48,14 +47,9 @@ private:
         bool operator==(holder_basis const&) const = default;
     };
 
-    node_context& node_;
-    data_file& file_;
-    space_set& spaces_;
-    mesh& mesh_;
     departures& departures_;
     node_roster& roster_;
     std::function<void()> on_change_;
-    std::shared_ptr<space_body> roster_space_ = spaces_.at("dunlin");
     space_directory directory_{roster_space_, [this] { tell_holders(); }};
     std::unordered_map<std::string, line> lines_;
     holder_basis basis_;               // as the listed spaces were last told
