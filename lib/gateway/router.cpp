@@ -22,7 +22,7 @@ request with_path_as_target(request q) {
 listing_secrets draw_listing_secrets(node_body& node, secret32 const& own_key) {
     constexpr std::uint64_t dice = 4, sides = 1 << 20;
     listing_secrets drawn;
-    for (auto const& key : node.keys()) drawn.keys.push_back(derive(key.psk(), "bookmark", 1));
+    for (auto const& key : node.members.keys().all()) drawn.keys.push_back(derive(key.psk(), "bookmark", 1));
     drawn.peers_have_others = drawn.keys.empty() && !node.context.is_unlinked();
     drawn.keys.push_back(own_key);
     auto& source = node.context.seams.chance;

@@ -37,7 +37,7 @@ void node_body::start(done_handler handler) {
     if (state.is(node_stage::failed))
         return finish_start(
             reworded(node_errc::stopped,
-                     "this node has failed to start and cannot go on, create a new one: " + start_error_.message()));
+                     "this node has failed to start and cannot go on, create a new one: " + failure_.message()));
     state.enter(node_stage::starting);
     try {
         if (!spaces.has_begun()) { // otherwise the last attempt has failed at the port
@@ -99,8 +99,8 @@ void node_body::file_failed(boost::system::error_code ec) {
 }
 
 awaitable<void> node_body::give_up_start(boost::system::error_code why) {
-    start_error_ = co_await file.give_up(why);
-    finish_start(start_error_);
+    failure_ = co_await file.give_up(why);
+    finish_start(failure_);
 }
 
 // ---- stopping
@@ -109,7 +109,7 @@ void node_body::stop(done_handler handler) {
     thread_check::scope const inside(*context.threads);
     auto& state = context.state;
     if (is_forked()) return answer(std::move(handler), node_errc::forked);
-    if (state.is(node_stage::stopped)) return answer(std::move(handler), {});
+    if (state.is(node_stage::stopped)) return answer(std::move(handler), failure_);
     stopping_.push_back(std::move(handler));
     if (state.is(node_stage::stopping)) return;
     bool const may_have_changes = !state.is(node_stage::starting) && !state.is(node_stage::failed);
@@ -120,14 +120,14 @@ void node_body::stop(done_handler handler) {
 
 /// Each wait for peers or for the program has its own limit. The deadline is for a disk or a thread that hangs.
 awaitable<void> node_body::shut_down(bool may_have_changes) {
+    constexpr std::chrono::seconds patience{45}; // for saving, and again for closing
     auto const deadline = context.make_timer();
-    deadline->expires_after(std::chrono::seconds(45), [this] {
-        auto const why = reworded(node_errc::timed_out,
-                                  "the node gave its stop up after 45 seconds, so what was changed last may not be "
-                                  "saved; check the disk, and that no thread of a space is blocked");
-        context.alarm({why.message(), severity::error});
-        halt(why);
+    auto const give_up = context.guarded([this] {
+        halt(reworded(node_errc::timed_out, "the disk or the thread of a space hangs, so the node has stopped without "
+                                            "it; what was changed last may not be saved"));
+        context.alarm({failure_.message(), severity::error});
     });
+    deadline->expires_after(patience, give_up);
     if (sharded_) co_await sharded_->stop();
     co_await decisions.stop();
     co_await spaces.leave_silent();
@@ -143,9 +143,11 @@ awaitable<void> node_body::shut_down(bool may_have_changes) {
         context.alarm({"the node stops, and what was changed last could not be saved: " + file.about(unsaved).message(),
                        severity::error});
     co_await members.stop();
+    deadline->expires_after(patience, give_up);
     co_await file.close();
     co_await spaces.stop();
     context.alarm({alarm_kind::event, "the node has stopped", severity::note});
+    auto const alive = shared_from_this(); // a function of the program may own the node, and halt() destroys it
     halt({});
     file.drop();
 }
@@ -155,6 +157,7 @@ void node_body::halt(boost::system::error_code for_stop) {
     if (context.state.is(node_stage::stopped)) return;
     thread_check::scope const inside(*context.threads);
     context.state.enter(node_stage::stopped);
+    failure_ = for_stop;
     tools_.reset();
     context.tasks.close();
     if (sharded_) sharded_->drop();

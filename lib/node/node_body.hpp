@@ -56,7 +56,7 @@ private:
     std::shared_ptr<sharding::sharded_spaces> sharded_;
     std::shared_ptr<tool_server> tools_; // null without links
     std::vector<done_handler> starting_, stopping_;
-    owned_error start_error_;
+    owned_error failure_;            // of the start or of the stop, for later calls
     unsigned const forks_ = forks(); // it differs in a child process
 
     bool is_forked() const { return context.machine && (file.store() || members.links()) && forks() != forks_; }

@@ -102,6 +102,7 @@ awaitable<void> rewrite_space(node_parts node, std::string name, std::vector<std
         watch();
     };
     auto const rewritten = co_await node.context.tasks.call<result>(rewrite);
+    if (!node.spaces.all().contains(name)) throw purge_obstacle{"a space was closed meanwhile"};
     if (!rewritten.first)
         throw purge_obstacle{"the objects of the space '" + printable(name) + "' could not be written"};
     for (auto const& [type, count] : rewritten.second)

@@ -17,7 +17,7 @@ struct scene {
     fs::path const folder = fs::temp_directory_path() / ("dunlin-interruptions-" + std::to_string(::getpid()));
     std::vector<error_code> answers;
     dunlin::sim::cluster c{what == job::removal ? 3u : 2u, seed(1)};
-    std::string digest, other = dunlin::hex_of(c.node(c.size() - 1).id());
+    std::string other = dunlin::hex_of(c.node(c.size() - 1).id());
 
     explicit scene(job j) : what(j) {
         fs::create_directories(folder);
@@ -26,7 +26,6 @@ struct scene {
             p->score += 7;
         });
         c.advance(5s);
-        digest = c.digest(0);
         if (what == job::removal) c.stop(2);
         if (what == job::refill) body().repair.begin(other);
         c.advance(3s);
@@ -86,7 +85,8 @@ void strike(job what, int steps, bool destroys) {
     s.c.restart(0);
     s.c.advance(10s);
     EXPECT_EQ(s.c.node(0).readiness(), dunlin::readiness::ready);
-    EXPECT_EQ(s.c.digest(0), s.digest);
+    EXPECT_EQ(score(s.c, 0, "p"), 7);
+    EXPECT_TRUE(s.c.settle(1min));
     s.run();
     ASSERT_EQ(s.answers.size(), 1u);
     auto const text = s.answers[0].message();

@@ -135,30 +135,23 @@ awaitable<void> departures::answer(node_id n, removals::step what) {
         co_return;
     }
     // The record may have changed meanwhile, so check that this step is not written yet.
-    auto const write = [self = hex_of(file_.id()), what, tells, text](removed_entry& e) {
-        auto const mine = e.answers.find(self);
-        if (e.ends.contains(self)) return;
+    auto const write = [self = hex_of(file_.id()), what, tells, text](ref<removed_entry> const& e) {
+        auto const mine = e->answers.find(self);
+        if (e->ends.contains(self)) return;
         if (what != removals::step::know && !tells) {
-            e.ends[self] = text;
-            e.answers.clear();
+            e->ends[self] = text;
+            e->answers.clear();
         } else if (!mine || !mine->value().starts_with(removals::told)) {
-            e.answers[self] = tells ? removals::told + text : std::string(removals::known);
+            e->answers[self] = tells ? removals::told + text : std::string(removals::known);
         }
     };
+    auto const change = [&](auto done) { change_object<removed_entry>(roster_space_, hex_of(n), write, done); };
     if (is_possible) {
-        auto const failed = co_await change_record_of(n, write);
+        auto const failed = co_await node_.tasks.call<boost::system::error_code>(change);
         if (!failed) co_return;
     }
     under_way_.erase(n);
     wake(retry);
-}
-
-awaitable<boost::system::error_code> departures::change_record_of(node_id const& n,
-                                                                  std::function<void(removed_entry&)> how) {
-    return node_.tasks.call<boost::system::error_code>([this, n, how](auto done) {
-        change_object<removed_entry>(
-            roster_space_, hex_of(n), [how](auto const& e) { how(*e); }, done);
-    });
 }
 
 // ---- which nodes are present
@@ -265,21 +258,24 @@ awaitable<std::string> departures::write_removal(node_id n) {
     auto heir = file_.id();
     for (auto& m : members_)
         if (!members_.contains(heir) && m != n && !is_removed(m)) heir = m;
-    auto const name_heir = [heir](removed_entry& e) {
-        if (e.heir.value().empty()) e.heir = hex_of(heir);
-    };
     auto const key = hex_of(n);
-    auto const unwritten = co_await change_record_of(n, name_heir);
-    leaving_.erase(n);
-    if (unwritten) co_return "member '" + key + "' cannot be removed now: the disk of this node is behind; try again";
-    auto const erase = [&](auto done) {
-        change_object<silent_entry>(roster_space_, key, erase_if_there);
-        change_object<reader_entry>(roster_space_, key, erase_if_there);
-        change_object<guest_entry>(roster_space_, key, erase_if_there);
-        change_object<disk_entry>(roster_space_, key, erase_if_there);
-        change_object<roster_entry>(roster_space_, key, erase_if_there, done);
+    // This is one step, so that a stop cannot come between the record and the erases.
+    auto const write = [&](auto done) {
+        auto const record_and_erase = [in = roster_space_, key, heir, done](ref<removed_entry> const& e) {
+            if (e->heir.value().empty()) e->heir = hex_of(heir);
+            change_object<silent_entry>(in, key, erase_if_there);
+            change_object<reader_entry>(in, key, erase_if_there);
+            change_object<guest_entry>(in, key, erase_if_there);
+            change_object<disk_entry>(in, key, erase_if_there);
+            change_object<roster_entry>(in, key, erase_if_there, [done](auto) { done(true); });
+        };
+        change_object<removed_entry>(roster_space_, key, record_and_erase, [done](auto failed) {
+            if (failed) done(false);
+        });
     };
-    co_await node_.tasks.call<boost::system::error_code>(erase);
+    bool const is_written = co_await node_.tasks.call<bool>(write);
+    leaving_.erase(n);
+    if (!is_written) co_return "member '" + key + "' cannot be removed now: the disk of this node is behind; try again";
     roster_space_->seal();
     dot const last(roster_space_->self(), roster_space_->known()[roster_space_->self()].number);
     auto const unsaved =

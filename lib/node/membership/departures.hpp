@@ -83,7 +83,6 @@ private:
     void advance();
     awaitable<void> answer(node_id n, removals::step what);
     awaitable<std::optional<node_holdings>> gather(node_id n, bool limit);
-    awaitable<boost::system::error_code> change_record_of(node_id const& n, std::function<void(removed_entry&)> how);
     awaitable<void> read_lines();
     void write_lines();
     void remove_silent();
