@@ -120,14 +120,13 @@ void node_body::stop(done_handler handler) {
 
 /// Each wait for peers or for the program has its own limit. The deadline is for a disk or a thread that hangs.
 awaitable<void> node_body::shut_down(bool may_have_changes) {
-    constexpr std::chrono::seconds patience{45}; // for saving, and again for closing
     auto const deadline = context.make_timer();
     auto const give_up = context.guarded([this] {
         halt(reworded(node_errc::timed_out, "the disk or the thread of a space hangs, so the node has stopped without "
                                             "it; what was changed last may not be saved"));
         context.alarm({failure_.message(), severity::error});
     });
-    deadline->expires_after(patience, give_up);
+    deadline->expires_after(std::chrono::minutes(2), give_up); // a disk that is only slow must be able to finish
     if (sharded_) co_await sharded_->stop();
     co_await decisions.stop();
     co_await spaces.leave_silent();
@@ -143,7 +142,6 @@ awaitable<void> node_body::shut_down(bool may_have_changes) {
         context.alarm({"the node stops, and what was changed last could not be saved: " + file.about(unsaved).message(),
                        severity::error});
     co_await members.stop();
-    deadline->expires_after(patience, give_up);
     co_await file.close();
     co_await spaces.stop();
     context.alarm({alarm_kind::event, "the node has stopped", severity::note});

@@ -138,13 +138,13 @@ TEST(life, of_a_node_may_end_at_any_step_of_its_stop) {
     for (auto& o : all_kinds) destroyed_at_every_step(o, true, stop);
 }
 
-TEST(life, of_a_node_ends_within_a_minute_of_its_stop_if_the_disk_hangs) {
+TEST(life, of_a_node_ends_within_two_minutes_of_its_stop_if_the_disk_hangs) {
     std::optional<boost::system::error_code> stopped;
     lone l;
     l.make(on_file(), true);
     l.complete([](dunlin::node& n) -> awaitable<void> { co_await n.start(); });
     l.node->stop([&](boost::system::error_code ec) { stopped = ec; });
-    l.world.run_for(50s);
+    l.world.run_for(121s);
     ASSERT_TRUE(stopped);
     EXPECT_EQ(*stopped, dunlin::node_errc::timed_out);
 }
