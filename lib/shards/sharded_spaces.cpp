@@ -124,22 +124,22 @@ void sharded_spaces::read_records() {
     };
     is_reading_ = true;
     must_read_ = false;
-    read_all<shards_entry>(
-        roster_, copy, while_alive(weak_from_this(), [this](boost::system::error_code ec, auto const& all) {
-            is_reading_ = false;
-            if (is_stopping_) return;
-            // A record that is missing could make this node found a shard again.
-            must_read_ = must_read_ || ec;
-            if (ec) return next_look_->expires_after(std::chrono::seconds(1), [this] { look(); });
-            records_.clear();
-            for (auto const& [key, r] : all) {
-                auto const slash = std::min(key.find('/'), key.size() - 1);
-                auto& of_space = records_[key.substr(slash + 1)];
-                if (node_id n; read_hex(key.substr(0, slash), n)) of_space.of_nodes[n] = r;
-                if (!slash) of_space.common = r;
-            }
-            wake();
-        }));
+    read_all<shards_entry>(roster_, copy,
+                           while_alive(weak_from_this(), [this](boost::system::error_code ec, auto const& all) {
+                               is_reading_ = false;
+                               if (is_stopping_) return;
+                               // A record that is missing could make this node found a shard again.
+                               must_read_ = must_read_ || ec;
+                               if (ec) return next_look_->expires_after(std::chrono::seconds(1), [this] { look(); });
+                               records_.clear();
+                               for (auto const& [key, r] : all) {
+                                   auto const slash = std::min(key.find('/'), key.size() - 1);
+                                   auto& of_space = records_[key.substr(slash + 1)];
+                                   if (node_id n; read_hex(key.substr(0, slash), n)) of_space.of_nodes[n] = r;
+                                   if (!slash) of_space.common = r;
+                               }
+                               wake();
+                           }));
 }
 
 /// A change that fails is made again by a later look.

@@ -24,7 +24,7 @@ private:
     node_context& node_;
     mesh& mesh_;
     std::map<std::string, trouble> troubles_; // by cause; at most 1,024
-    std::set<std::string> refusing_; // the addresses whose last answer was that they have another key
+    std::set<std::string> refusing_;          // the addresses whose last answer was that they have another key
 
     bool is_news(node_alarm const& a);
     void end_troubles(std::function<bool(std::string const& cause)> const& is_over);
