@@ -48,7 +48,10 @@ void history::tolerate(boost::system::error_code ec) {
 awaitable<void> history::unless_dead(std::size_t i, awaitable<void> work) {
     try {
         co_await std::move(work);
-    } catch (boost::system::system_error const& e) { promised.fail(name_of(i) + " ended with " + e.what()); }
+    } catch (boost::system::system_error const& e) {
+        if (e.code() == dunlin::node_errc::outdated) co_return tolerate(e.code()); // it ends the watches of the node
+        promised.fail(name_of(i) + " ended with " + e.what());
+    }
 }
 
 template <class T> awaitable<ref<T>> history::try_open(dunlin::node& n, std::string key) {
