@@ -3,6 +3,7 @@
 //
 //   co_await match.drop(dunlin::drop_options().copies_left(0));
 #pragma once
+#include "../crdt/bytes/boost_version.hpp"
 #include "../crdt/time_span.hpp"
 #include <cstddef>
 

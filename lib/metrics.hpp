@@ -7,6 +7,7 @@
 //
 // Names of spaces and peers come from users. In labels they are escaped, or shown in base64 if they are not UTF-8.
 #pragma once
+#include "../crdt/bytes/boost_version.hpp"
 #include "stats.hpp"
 
 namespace dunlin {
