@@ -88,7 +88,7 @@ headers() {
     for header in "${promised[@]}" crdt/codec; do # the manual of 0.1 names this old path
         [ -f "$include/$header.hpp" ] || die "$header.hpp is not installed"
     done
-    for header in lib/{space,object,store/store.hpp,store.hpp} net/gossip; do
+    for header in lib/{space/{space_body.hpp,context,core/object},node,object,store/store.hpp,store.hpp} net/gossip; do
         [ ! -e "$include/$header" ] || die "$header is internal, but installed"
     done
     find "$include" -name '*.hpp' -printf '#include <dunlin/%P>\n' | sort >all.cpp

@@ -61,6 +61,12 @@ def expect(found, right):
         raise Failure(f"{str(found)[:300]} is not {str(right)[:300]}")
 
 
+def expect_no_export(node, reason):
+    done = dunlin("export", node, "-")
+    if not done.returncode or reason not in done.stderr:
+        raise Failure(f"the export of {node.name} was not refused with '{reason}': {done.stderr}")
+
+
 def imported_in(where):
     rows = output("export", where, "-", "--space", "devices")
     return sorted((row["key"], row["value"]["reports"]) for row in rows if row["key"].startswith("old"))
@@ -145,8 +151,10 @@ class Fleet:
         for node, file in zip(new.nodes, files, strict=False):
             new.start(node, file)
             if node is new.nodes[0]:
+                expect_no_export(node, "has never caught up")
+            elif node is new.nodes[1] and len(files) > 2:
                 time.sleep(2)
-                expect("no member that answers has" in dunlin("export", node, "-").stderr, True)
+                expect_no_export(new.nodes[0], "no member that answers has")
         if len(files) < 3:
             new.start(new.nodes[2])
         new.come_to_rest(new.nodes[: max(3, len(files))])

@@ -83,7 +83,8 @@ SERVERS = {
     "gunicorn with gevent": f"{GUNICORN} -k gevent",
     "gunicorn with gevent and preload": "-m gunicorn plain_site -b 127.0.0.1:{port} -k gevent --preload",
     "uwsgi": f"{UWSGI} --max-requests 12 --min-worker-lifetime 0",
-    "uwsgi with threads": f"{UWSGI} --lazy-apps --processes 2 --threads 4",
+    # uWSGI loses the signal for a worker that still loads its application, and kills that worker after its mercy.
+    "uwsgi with threads": f"{UWSGI} --lazy-apps --processes 2 --threads 4 --worker-reload-mercy 30",
     "runserver": "django_site.py runserver --noreload 127.0.0.1:{port}",
 }
 
