@@ -88,9 +88,12 @@ headers() {
     for header in "${promised[@]}" crdt/codec; do # the manual of 0.1 names this old path
         [ -f "$include/$header.hpp" ] || die "$header.hpp is not installed"
     done
-    for header in lib/{space/{space_body.hpp,context,core/object},node,object,store/store.hpp,store.hpp} net/gossip; do
+    for header in lib/{node,object,store/store.hpp,store.hpp} net/gossip; do
         [ ! -e "$include/$header" ] || die "$header is internal, but installed"
     done
+    # The public headers need these four.
+    header=$(find "$include/lib/space" -type f ! -name watches.hpp ! -name change_log.hpp ! -name index_page.hpp ! -name comparison_pace.hpp)
+    [ -z "$header" ] || die "$header is internal, but installed"
     find "$include" -name '*.hpp' -printf '#include <dunlin/%P>\n' | sort >all.cpp
     "${compile[@]}" -fsyntax-only all.cpp
     # released_tests compiles these programs. Here it is enough that they find their headers.

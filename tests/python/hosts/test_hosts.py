@@ -94,8 +94,10 @@ def test_a_server(web, name):
     process, get = web(SERVERS[name])
     with ThreadPoolExecutor(4) as clients:
         assert list(clients.map(get, ["call"] * 4)) == ["ok"] * 4
-        list(clients.map(get, ["add"] * 15))
+        workers = set(clients.map(get, ["add"] * 15))
     assert saved_after_sigterm(process) == 15
+    killed = re.findall(r"\(pid: (\d+)\) is taking too much time", Path("log").read_text())
+    assert not workers & set(map(int, killed)), "a worker with a node did not end by itself"
 
 
 def test_the_reloader_of_django(web):
