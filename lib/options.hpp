@@ -120,10 +120,16 @@ public:
         return *this;
     }
 
+    /// How long stop() lets running jobs and periodic work go on, before it cancels them. Up to a day. Default 1 s.
+    options& stop_grace(time_span<std::chrono::milliseconds> d) {
+        stop_grace_ = d;
+        return *this;
+    }
+
     /// Reads the variables DUNLIN_DATA, _LISTEN, _ANNOUNCE, _JOIN, _KEY_FILE, _NAME, _ZONE, _DISK; _MEMORY,
-    /// _NODE_MEMORY and _LOG_BUDGET (bytes); _SYNC_DEADLINE and _SAVE_DELAY (milliseconds); _REMOVE_AFTER and
-    /// _PRESENCE_TIMEOUT (seconds); _DETECT_FAILURES and _RELEASE_AFTER_CRASH (0 or 1); and _VOTERS. Throws bad_option
-    /// with the variable's name.
+    /// _NODE_MEMORY and _LOG_BUDGET (bytes); _SYNC_DEADLINE, _SAVE_DELAY and _STOP_GRACE (milliseconds);
+    /// _REMOVE_AFTER and _PRESENCE_TIMEOUT (seconds); _DETECT_FAILURES and _RELEASE_AFTER_CRASH (0 or 1);
+    /// and _VOTERS. Throws bad_option with the variable's name.
     static options from_env();
 
     ///@{
@@ -140,6 +146,7 @@ public:
     std::chrono::seconds remove_after() const { return remove_after_; }
     std::size_t node_memory() const { return node_memory_; }
     std::chrono::milliseconds save_delay() const { return save_delay_; }
+    std::chrono::milliseconds stop_grace() const { return stop_grace_; }
     std::chrono::seconds presence_timeout() const { return presence_timeout_; }
     bool detect_failures() const { return detect_failures_; }
     bool release_after_crash() const { return release_after_crash_; }
@@ -156,7 +163,7 @@ private:
     std::chrono::milliseconds sync_deadline_{3000};
     std::chrono::seconds remove_after_{0};
     std::size_t node_memory_ = 0;
-    std::chrono::milliseconds save_delay_{100};
+    std::chrono::milliseconds save_delay_{100}, stop_grace_{1000};
     std::chrono::seconds presence_timeout_{90};
     bool detect_failures_ = false, release_after_crash_ = false, all_spaces_ = false;
     std::size_t voters_ = 0;

@@ -50,16 +50,20 @@ void decisions_body::refuse(error_code why) {
         context().setup.alarm({alarm_kind::job, "no job runs on this node: " + why.message(), severity::error});
 }
 
-awaitable<void> decisions_body::stop(procedures& tasks) {
-    auto const is_busy = [this] { return std::ranges::any_of(duties_, [](auto const& d) { return d->is_busy(); }); };
+awaitable<void> decisions_body::end_duties(procedures& tasks, std::chrono::milliseconds grace) {
     for (auto const& d : duties_) d->halt();
-    for (auto const since = context().now(); is_busy() && context().now() - since < 2s;) {
-        if (context().now() - since >= 1s)
+    auto const until = context().now() + grace;
+    while (std::ranges::any_of(duties_, &duty::is_busy) && context().now() < until + 1s) {
+        for (auto const& d : duties_) d->stand_down(true); // a long job must not hold up the other queues
+        if (context().now() >= until)
             for (auto const& d : duties_) d->cancel();
         co_await tasks.sleep(5ms);
     }
+}
+
+awaitable<void> decisions_body::stop(procedures& tasks) {
     // If a job still runs, the other nodes must wait until the lease is over.
-    bool const may_release = !is_busy();
+    bool const may_release = std::ranges::none_of(duties_, &duty::is_busy);
     // The next owner of a queue should see which jobs are done.
     main_->turns().try_seal();
     if (main_->gossip().has_machine())

@@ -43,7 +43,9 @@ public:
     void refuse_waiting(error_code why);
     /// Fails all requests from now on, and ends all ownerships. It tells nobody.
     void refuse(error_code why);
-    /// Lets the duties end, releases all names, and gives up the office. That takes at most three seconds.
+    /// Gives the coroutines of the duties `grace` to end. Then it cancels them, and waits for at most a second.
+    awaitable<void> end_duties(procedures& tasks, std::chrono::milliseconds grace);
+    /// After end_duties(): releases all names, and gives up the office. That takes at most a second.
     awaitable<void> stop(procedures& tasks);
     void drop();
     decision_stats stats() const;
@@ -63,6 +65,8 @@ public:
 
     // ---- for the parts
     owned_names& owned() { return owned_; }
+    std::vector<std::shared_ptr<duty>> const& duties() const { return duties_; }
+    node_set voters() const { return group_ ? group_->values().latest().voters : node_set(); }
     /// `then` is not called if the node ends first.
     void ask_until_answered(request r, std::function<void(result&&)> then);
     error_code refusal() const;

@@ -7,6 +7,8 @@
 namespace dunlin::deciding {
 
 namespace {
+constexpr char const* too_long_text = "it was cancelled, because it took longer than its time limit";
+
 std::string text_of(std::exception_ptr const& e) {
     constexpr std::size_t text_max = 1000;
     try {
@@ -19,20 +21,44 @@ std::string text_of(std::exception_ptr const& e) {
 
 void duty::begin() {
     auto const alive = body();
-    if (!alive || is_halted_) return;
+    is_idle_ = stands_down_;
+    if (!alive || is_halted_ || is_idle_) return;
     auto ended = while_alive(weak_from_this(), [this](boost::system::error_code) {
         tenure_.reset();
+        is_resigning_ = false;
         cancel();
         lost();
         duty::begin();
     });
     auto granted = [this, ended](boost::system::error_code failed, std::shared_ptr<tenure> t) {
         if (failed || is_halted_) return;
+        is_idle_ = stands_down_;
+        if (is_idle_) return;
         tenure_ = std::move(t);
         tenure_->when_ended(ended);
         take_over_unless_paused();
     };
     alive->own(key_, std::chrono::nanoseconds::max(), while_alive(weak_from_this(), granted));
+}
+
+/// An ownership that was to end does so in any case, so that the work always resumes with took_over().
+void duty::stand_down(bool is) {
+    if (std::exchange(stands_down_, is) == is) return;
+    if (is_idle_) return duty::begin();
+    is_resigning_ = tenure_ != nullptr;
+    release_if_resigning();
+}
+
+void duty::release_if_resigning() {
+    if (!is_resigning_ || is_busy()) return;
+    context().post(while_owning([this] {
+        thread_check::scope const inside(context().threads());
+        // The next owner should see which jobs are done.
+        main_->turns().try_seal();
+        if (main_->gossip().has_machine())
+            main_->gossip().run([](auto& machine, auto& out) { machine.push_gathered(out); });
+        tenure_->release();
+    }));
 }
 
 /// A node that has not caught up may lack the pause. Only a cluster that was restored can have one.
@@ -67,21 +93,28 @@ void duty::cancel() {
     for (auto const& signal : signals) signal->emit(boost::asio::cancellation_type::terminal);
 }
 
-void duty::run(std::function<awaitable<void>()> work, std::chrono::nanoseconds limit,
-               std::function<void(ending)> done) {
+void duty::run(std::function<awaitable<void>()> work, std::chrono::nanoseconds limit, std::function<void(ending)> done,
+               std::function<void(ending)> late) {
     auto const& executor = context().setup.executor;
     auto const signal = std::make_shared<stop_signal>(executor);
     auto& one = running_[++tasks_] = {signal, context().make_timer()};
     if (limit != std::chrono::nanoseconds::max())
-        one.limit->expires_after(limit, [&one] {
+        one.limit->expires_after(limit, [this, &one, late = std::move(late)] {
             one.is_late = true;
+            if (late) {
+                one.overdue = context().make_timer();
+                one.overdue->expires_after(std::chrono::milliseconds(100), [&one, late] {
+                    late({too_long_text, one.was_cancelled});
+                });
+            }
             std::shared_ptr(one.signal)->emit(boost::asio::cancellation_type::terminal);
         });
     auto ended = [this, signal, number = tasks_, done = std::move(done)](std::exception_ptr const& e) {
         auto const was = std::move(running_.extract(number).mapped());
         ending how{std::nullopt, was.was_cancelled};
-        if (e) how.error = was.is_late ? "it was cancelled, because it took longer than its time limit" : text_of(e);
+        if (e) how.error = was.is_late ? too_long_text : text_of(e);
         done(std::move(how));
+        release_if_resigning();
     };
     // Asio calls `work` inside of the new coroutine, so an exception of that call arrives here too.
     boost::asio::co_spawn(executor, std::move(work),

@@ -22,6 +22,8 @@ public:
     virtual void begin();
     /// No further coroutine begins.
     void halt() { is_halted_ = true; }
+    /// While this is set, no coroutine begins, the name is released once all have ended, and it is not applied for.
+    void stand_down(bool is);
     bool is_busy() const { return !running_.empty(); }
     /// Cancels the coroutines. They end at their next wait.
     void cancel();
@@ -37,7 +39,7 @@ protected:
     virtual void took_over() = 0;
     virtual void lost() = 0;
 
-    bool may_run() const { return !is_halted_ && is_unpaused_ && tenure_ && tenure_->is_valid(); }
+    bool may_run() const { return !is_halted_ && !is_resigning_ && is_unpaused_ && tenure_ && tenure_->is_valid(); }
     std::shared_ptr<tenure> const& held() const { return tenure_; }
     std::shared_ptr<decisions_body> body() const { return body_.lock(); }
     std::shared_ptr<space_body> const& main() const { return main_; }
@@ -49,12 +51,14 @@ protected:
         });
     }
     /// Runs `work`, and cancels it after `limit`. `done` is not called if the duty is destroyed first.
-    void run(std::function<awaitable<void>()> work, std::chrono::nanoseconds limit, std::function<void(ending)> done);
+    /// `late` is called if the coroutine has not ended soon after its limit.
+    void run(std::function<awaitable<void>()> work, std::chrono::nanoseconds limit, std::function<void(ending)> done,
+             std::function<void(ending)> late = {});
 
 private:
     struct task {
         std::shared_ptr<stop_signal> signal;
-        std::unique_ptr<timer> limit;
+        std::unique_ptr<timer> limit, overdue{};
         bool was_cancelled = false, is_late = false;
     };
     std::weak_ptr<decisions_body> body_;
@@ -63,10 +67,13 @@ private:
     std::shared_ptr<tenure> tenure_;
     std::map<std::uint64_t, task> running_;
     std::uint64_t tasks_ = 0;
-    bool is_halted_ = false;
+    bool is_halted_ = false, stands_down_ = false;
+    bool is_idle_ = false;                                 // it has begun, and neither has the name nor waits for it
+    bool is_resigning_ = false;                            // the present ownership ends with its last coroutine
     bool is_unpaused_ = false, has_told_of_pause_ = false; // see pause.hpp
     std::unique_ptr<timer> look_again_;
 
+    void release_if_resigning();
     void take_over_unless_paused();
     void tell_of_pause(bool lasts);
 };

@@ -72,6 +72,10 @@ void node_decisions::begin() {
     } catch (boost::system::system_error const& e) { decisions_->refuse(e.code()); }
 }
 
+awaitable<void> node_decisions::end_duties() {
+    if (decisions_) co_await decisions_->end_duties(node_.context.tasks, node_.context.settings.stop_grace());
+}
+
 awaitable<void> node_decisions::stop() {
     if (decisions_) co_await decisions_->stop(node_.context.tasks);
 }

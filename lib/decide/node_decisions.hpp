@@ -21,7 +21,9 @@ public:
     std::optional<decision_stats> figures() const;
     /// Grows with each call, and follows the wall clock.
     std::uint64_t next_job_stamp();
-    /// Lets running jobs end, and releases what the node owns. That takes at most three seconds.
+    /// Lets running jobs end. That takes at most a second more than options::stop_grace().
+    awaitable<void> end_duties();
+    /// Releases what the node owns. That takes at most a second.
     awaitable<void> stop();
     void drop();
 

@@ -120,6 +120,7 @@ void node_body::stop(done_handler handler) {
 
 /// Each wait for peers or for the program has its own limit. The deadline is for a disk or a thread that hangs.
 awaitable<void> node_body::shut_down(bool may_have_changes) {
+    co_await decisions.end_duties(); // first, because jobs may use all other parts
     auto const deadline = context.make_timer();
     auto const give_up = context.guarded([this] {
         halt(reworded(node_errc::timed_out, "the disk or the thread of a space hangs, so the node has stopped without "

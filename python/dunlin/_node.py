@@ -48,12 +48,13 @@ class Node(Space, Decisions):
         voters: int | None = None,
         save_delay: Duration | None = None,
         sync_deadline: Duration | None = None,
+        stop_grace: Duration | None = None,
     ) -> None:
         addresses = {"listen": listen, "announce": announce, "join": join}
         given = {"data": data, "key_file": key_file, "name": name, "zone": zone, "disk": disk, **addresses}
         texts = {option: text for option, value in given.items() if (text := _text_of(option, value))}
         counts = {"memory": memory, "node_memory": node_memory, "log_budget": log_budget, "voters": voters}
-        amounts = {"save_delay": save_delay, "sync_deadline": sync_deadline, **counts}
+        amounts = {"save_delay": save_delay, "sync_deadline": sync_deadline, "stop_grace": stop_grace, **counts}
         numbers = {option: _number_of(option, value) for option, value in amounts.items() if value is not None}
         if workers is not None and workers < 0:
             raise error("bad_option", f"workers={workers}: it is 0 or more")

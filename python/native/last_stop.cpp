@@ -27,6 +27,7 @@ struct started_nodes {
     std::array<int, 2> sigterm_pipe{-1, -1};
 };
 std::atomic<started_nodes*> of_this_process = nullptr;
+std::atomic<std::chrono::seconds> longest_grace{std::chrono::seconds(1)};
 
 void report_unsaved(std::string const& why) {
     log_to_standard_error(severity::error, "the node could not save everything: " + why, {});
@@ -46,8 +47,9 @@ void stop_and_wait(started_nodes& nodes) {
             one.second.get().stop(boost::asio::bind_executor(nodes.of.executor(), done));
         }
     });
-    if (stopped.wait_for(std::chrono::seconds(10)) == std::future_status::timeout)
-        report_unsaved("it has not stopped within 10 s");
+    auto const limit = longest_grace.load() + std::chrono::seconds(9);
+    if (stopped.wait_for(limit) == std::future_status::timeout)
+        report_unsaved("it has not stopped within " + std::to_string(limit.count()) + " s");
 }
 
 void die_of_sigterm() {
@@ -94,6 +96,10 @@ void catch_unhandled_sigterm(started_nodes& nodes) {
 void prepare_last_stop() {
     ::pthread_atfork(nullptr, nullptr, [] { of_this_process = nullptr; });
     Py_AtExit(stop_at_exit);
+}
+
+void allow_for_jobs(std::chrono::milliseconds stop_grace) {
+    longest_grace = std::max(longest_grace.load(), std::chrono::ceil<std::chrono::seconds>(stop_grace));
 }
 
 void stop_at_the_end(held<node> const& started) {

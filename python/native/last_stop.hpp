@@ -10,7 +10,8 @@ namespace dunlin::python {
 /// Called once, when the module is loaded.
 void prepare_last_stop();
 
-/// Both need the engine's lock.
+/// These need the engine's lock.
+void allow_for_jobs(std::chrono::milliseconds stop_grace);
 void stop_at_the_end(held<node> const& started);
 void forget_at_the_end(held<node> const& stopped);
 

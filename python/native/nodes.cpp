@@ -37,6 +37,8 @@ options options_of(std::map<std::string, std::string> const& texts, std::map<std
             o.save_delay(in_ms(number));
         else if (name == "sync_deadline")
             o.sync_deadline(in_ms(number));
+        else if (name == "stop_grace")
+            o.stop_grace(in_ms(number));
         else
             (o.*of_count.at(name))(count_of(name, number));
     }
@@ -50,6 +52,7 @@ any_node make_node(std::map<std::string, std::string> const& texts, std::map<std
     engine::access const locked(e);
     locked.require_no_atomic();
     node made(e.executor(), o);
+    allow_for_jobs(o.stop_grace());
     made.on_log([log](severity level, std::string const& text, log_fields const& fields) {
         // Texts may have names from other nodes, which need not be UTF-8.
         log.put(

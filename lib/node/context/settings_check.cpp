@@ -21,6 +21,9 @@ void check_settings(options const& o) {
     if (auto delay = o.save_delay(); delay < 0s || delay > 10s)
         refuse_start(node_errc::bad_option, setting_text("save_delay", std::to_string(delay.count())) +
                                                 " is not between 0 and 10,000 milliseconds");
+    if (auto grace = o.stop_grace(); grace < 0s || grace > 24h)
+        refuse_start(node_errc::bad_option, setting_text("stop_grace", std::to_string(grace.count())) +
+                                                " is not between 0 and 86,400,000 milliseconds");
     if (auto timeout = o.presence_timeout(); timeout < 5s || timeout > 90s)
         refuse_start(node_errc::bad_option, setting_text("presence_timeout", std::to_string(timeout.count())) +
                                                 " is not between 5 and 90 seconds");
