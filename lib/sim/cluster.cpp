@@ -98,7 +98,8 @@ bool cluster::restart(std::size_t i, nanoseconds limit) {
     m.chance = std::make_unique<generator>(world_.seed(), whose.empty() ? m.name : whose, ++m.runs);
     surroundings outside{{m.clock, *m.chance, host}, m.disk.vfs_name(), {}, {}, key_};
     outside.make_runner = [&m](any_io_executor e) {
-        return make_inline_store_runner(std::move(e), m.clock, [&m] { return m.disk.take_time(); });
+        return make_inline_store_runner(
+            std::move(e), m.clock, [&m] { return m.disk.take_time(); }, [&m] { return m.disk.hangs; });
     };
     outside.identity = [&m](std::string const&) { return m.own; };
     outside.run = std::exchange(m.same_run, 0);

@@ -118,6 +118,7 @@ class disk {
 public:
     disk_timing timing;
     disk_counts counts;
+    bool hangs = false; ///< while it is set, a node of a sim::cluster gets no answer from this disk
 
     /// If `time` is not null, SQLite reads the time from that clock. The clock must outlive the disk.
     disk(std::string name, std::uint64_t seed, clock const* time = nullptr);

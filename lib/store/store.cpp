@@ -112,6 +112,9 @@ std::string store::name(name_kind kind, std::uint32_t number) const { return cor
 void store::rename_space(std::uint32_t number, bytes_view name) { core_->rename_space(number, name); }
 void store::reuse_space_number(std::uint32_t number) { core_->reuse_space_number(number); }
 store_state store::state() const { return core_->state(); }
+std::chrono::nanoseconds store::stalled_for() const {
+    return core_->takes_long() ? std::chrono::nanoseconds(0) : runner_->running_for();
+}
 std::size_t store::queued_bytes() const { return core_->queued_bytes(); }
 std::uint64_t store::first_row() const { return core_->first_row(); }
 std::uint64_t store::checkpoint_row() const { return core_->checkpoint_row(); }

@@ -112,6 +112,9 @@ public:
     void reuse_space_number(std::uint32_t number);
 
     store_state state() const;
+    /// For how long the present commit, checkpoint or read has been running. It is zero when the store is idle, and
+    /// during work that takes long on a sound disk too, such as open() and scrub(). Call it on the executor.
+    std::chrono::nanoseconds stalled_for() const;
     bool full() const { return queued_bytes() >= queue_bytes_max_; }
     bool half_full() const { return queued_bytes() >= queue_bytes_max_ / 2; }
     std::size_t queued_bytes() const;

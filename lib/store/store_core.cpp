@@ -13,6 +13,7 @@ std::size_t entries_of(store_write const& write) {
 } // namespace
 
 store::core::nanoseconds store::core::step() {
+    file_.takes_long = false;
     answer_refused();
     if (run_control()) return nanoseconds(0);
     if (!writes_next_ && run_reads()) {
@@ -279,6 +280,7 @@ void store::core::make_room() {
 void store::core::checkpoint(bool resting) {
     // If another file has replaced ours at the path, nothing may be written. So check the path first.
     bool ours = keep_place();
+    if (ours && file_.wal_frames() > 16 * wal_frames_max) file_.takes_long = true; // a backup has held the file
     if (ours && (resting ? file_.check_in() : file_.checkpoint())) return note_sizes();
     checkpoint_at_ = clock_.steady_now() + full_retry;
     if (file_.is_open() && file_.broken()) give_up(file_.broken_reason());

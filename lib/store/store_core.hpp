@@ -50,6 +50,7 @@ public:
         work_.reset();
     }
     store_state state() const { return state_; }
+    bool takes_long() const { return file_.takes_long; }
     std::size_t queued_bytes() const { return queued_bytes_; }
     std::uint64_t first_row() const { return first_row_; }
     std::uint64_t checkpoint_row() const { return checkpoint_row_; }

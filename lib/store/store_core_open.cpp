@@ -64,6 +64,7 @@ bool store::core::run_control() {
         now = std::exchange(opening_, std::nullopt);
     }
     if (!now) return false;
+    file_.takes_long = true;
     collector_.give_up();
     store_sink nobody;
     naming_sink sink(*this, now->sink ? *now->sink : nobody);

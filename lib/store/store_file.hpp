@@ -41,6 +41,7 @@
 #pragma once
 #include "store_error.hpp"
 #include "store_rows.hpp"
+#include <atomic>
 #include <map>
 #include <memory>
 #include <span>
@@ -60,6 +61,9 @@ public:
     static constexpr std::size_t page_bytes = 4096;
     static constexpr std::size_t quarantine_rows_max = 1024;
     static constexpr std::size_t quarantine_bytes_max = 1 << 20;
+
+    /// Set before work whose time grows with the size of the file. The owner resets it. Any thread may read it.
+    std::atomic<bool> takes_long = false;
 
     store_file();
     ~store_file();

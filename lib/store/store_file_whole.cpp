@@ -36,6 +36,7 @@ bool store_file::read_bytes(std::uint64_t offset, std::string& into) const {
 boost::system::error_code store_file::scrub(std::uint64_t row) {
     BOOST_ASSERT(connection_ && !in_batch_);
     if (row > now_.checkpoint_row) return store_errc::busy; // the file was opened again, and has lost a checkpoint
+    takes_long = true;
     first_row_wanted_ = std::max(first_row_wanted_, row + 1);
     begin(now_ms_);
     cut(options_.log_budget_bytes, INT64_MIN, std::size_t(row + 1));

@@ -3,6 +3,7 @@
 #include <boost/asio/post.hpp>
 #include <condition_variable>
 #include <mutex>
+#include <optional>
 #include <thread>
 #include <vector>
 
@@ -23,6 +24,8 @@ class store_thread final : public store_runner {
     std::condition_variable changed_;
     std::atomic<bool> woken_ = false, ending_ = false, sleeping_ = false;
     bool const may_spin_ = std::thread::hardware_concurrency() > 1;
+    static constexpr auto no_step = std::chrono::steady_clock::time_point::max();
+    std::atomic<std::chrono::steady_clock::time_point> step_began_ = no_step;
     std::thread thread_;
 
     bool due() const { return woken_ || ending_; }
@@ -39,9 +42,11 @@ class store_thread final : public store_runner {
     }
     void run(step const& work) {
         for (auto wait = nanoseconds(0);; wait = work()) {
+            step_began_ = no_step;
             if (wait.count() > 0) pause(wait);
             if (ending_) return;
             woken_ = false;
+            step_began_ = std::chrono::steady_clock::now();
         }
     }
     void notify() {
@@ -66,11 +71,18 @@ public:
         if (!woken_.exchange(true)) notify();
     }
     void deliver(std::function<void()> completion) override { boost::asio::post(executor_, std::move(completion)); }
+    nanoseconds running_for() const override {
+        auto const now = std::chrono::steady_clock::now();
+        return now - std::min(now, step_began_.load());
+    }
 };
 
 class inline_runner final : public store_runner {
     any_io_executor executor_;
+    clock& clock_;
     std::function<nanoseconds()> took_;
+    std::function<bool()> hangs_;
+    std::optional<nanoseconds> step_began_;
     std::unique_ptr<timer> done_, idle_;
     step work_;
     std::vector<std::function<void()>> completions_;
@@ -82,9 +94,17 @@ class inline_runner final : public store_runner {
         woken_ = false;
         idle_->cancel();
         auto wait = work_();
-        done_->expires_after(took_(), [this, wait] { finish(wait); });
+        step_began_ = clock_.steady_now();
+        finish_after(took_(), wait);
+    }
+    void finish_after(nanoseconds took, nanoseconds wait) {
+        done_->expires_after(took, [this, took, wait] {
+            if (took.count() && hangs_ && hangs_()) return finish_after(std::chrono::milliseconds(10), wait);
+            finish(wait);
+        });
     }
     void finish(nanoseconds wait) {
+        step_began_.reset();
         auto completions = std::exchange(completions_, {});
         auto self = self_;
         for (auto& completion : completions) {
@@ -106,9 +126,10 @@ class inline_runner final : public store_runner {
     }
 
 public:
-    inline_runner(any_io_executor executor, clock& clock, std::function<nanoseconds()> took)
-        : executor_(executor), took_(std::move(took)), done_(clock.make_timer(executor)),
-          idle_(clock.make_timer(executor)) {}
+    inline_runner(any_io_executor executor, clock& clock, std::function<nanoseconds()> took,
+                  std::function<bool()> hangs)
+        : executor_(executor), clock_(clock), took_(std::move(took)), hangs_(std::move(hangs)),
+          done_(clock.make_timer(executor)), idle_(clock.make_timer(executor)) {}
     ~inline_runner() override { *self_ = nullptr; }
     void start(step work) override {
         work_ = std::move(work);
@@ -119,6 +140,9 @@ public:
         if (work_) schedule();
     }
     void deliver(std::function<void()> completion) override { completions_.push_back(std::move(completion)); }
+    nanoseconds running_for() const override {
+        return step_began_ ? clock_.steady_now() - *step_began_ : nanoseconds(0);
+    }
 };
 
 } // namespace
@@ -128,8 +152,8 @@ std::unique_ptr<store_runner> make_store_thread(any_io_executor executor) {
 }
 
 std::unique_ptr<store_runner> make_inline_store_runner(any_io_executor executor, clock& clock,
-                                                       std::function<nanoseconds()> took) {
-    return std::make_unique<inline_runner>(std::move(executor), clock, std::move(took));
+                                                       std::function<nanoseconds()> took, std::function<bool()> hangs) {
+    return std::make_unique<inline_runner>(std::move(executor), clock, std::move(took), std::move(hangs));
 }
 
 } // namespace dunlin

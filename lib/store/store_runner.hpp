@@ -25,14 +25,18 @@ public:
     virtual void start(step work) = 0;
     virtual void wake() = 0;
     virtual void deliver(std::function<void()> completion) = 0;
+    /// For how long the present step has been running; zero between steps. Call it on the executor.
+    virtual std::chrono::nanoseconds running_for() const { return {}; }
 };
 
 /// Runs the steps on a new thread.
 std::unique_ptr<store_runner> make_store_thread(any_io_executor executor);
 
 /// Runs the steps on the executor, without a thread. After each step it calls `took`, which returns the time that the
-/// disk needed since the last call. The completions run when this virtual time has passed.
+/// disk needed since the last call. The completions run when this virtual time has passed. A step that has used
+/// the disk does not end while `hangs` returns true.
 std::unique_ptr<store_runner> make_inline_store_runner(any_io_executor executor, clock& clock,
-                                                       std::function<std::chrono::nanoseconds()> took);
+                                                       std::function<std::chrono::nanoseconds()> took,
+                                                       std::function<bool()> hangs = {});
 
 } // namespace dunlin
