@@ -53,12 +53,15 @@ int purge(call const& c);
 // decisions.cpp
 int decisions(call const& c);
 int force_decisions(call const& c);
+int trust_files(call const& c);
 int jobs(call const& c);
 int retry_job(call const& c);
 int start_jobs(call const& c);
 int shards(call const& c);
 int refound_shards(call const& c);
 int drain(call const& c);
+// health.cpp
+int health(call const& c);
 // objects.cpp
 int get(call const& c);
 int set(call const& c);

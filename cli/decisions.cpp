@@ -12,7 +12,7 @@ int ask_new_node(call const& c, std::vector<std::string> const& question,
                  void (*for_people)(boost::json::value const&) = nullptr) {
     auto answer = c.connect().ask(question);
     if (answer.failed && answer.text == dunlin::unknown_question)
-        answer.text = "this node is of an older version, which knows neither decisions nor jobs; ask another node";
+        answer.text = "this node is of an older version, which does not know this command; ask another node";
     if (answer.failed || c.wants_json || !for_people) return print(answer, c.words[0]);
     for_people(boost::json::parse(answer.text));
     return 0;
@@ -21,7 +21,9 @@ int ask_new_node(call const& c, std::vector<std::string> const& question,
 void print_decisions(boost::json::value const& d) {
     if (d.is_null()) return void(std::cout << "No node of this cluster uses decisions or jobs.\n");
     auto const trouble = plain_text(d.at("trouble"));
-    std::cout << "term " << d.at("term") << ", " << (trouble.empty() ? "no trouble" : shown_text(trouble)) << "\n\n";
+    std::cout << "term " << d.at("term") << ", " << (trouble.empty() ? "no trouble" : shown_text(trouble)) << "\n";
+    auto const* const trusts = d.as_object().if_contains("trusts_files");
+    std::cout << (trusts && *trusts == true ? "Voters trust their files.\n\n" : "Voters do not trust their files.\n\n");
     table voters({"VOTER", "DECIDES"}), owned({"OWNED HERE", "TOKEN"});
     table queues({"QUEUE", "RUNS HERE", "WAITING", "RUNNING", "SET ASIDE", "DONE"});
     for (auto const& n : d.at("voters").as_array())
@@ -45,6 +47,11 @@ void print_jobs(boost::json::value const& answer) {
 
 int decisions(call const& c) { return ask_new_node(c, {"decisions"}, print_decisions); }
 int force_decisions(call const& c) { return ask_new_node(c, {"decisions", "force"}, print_decisions); }
+int trust_files(call const& c) {
+    if (c.words[1] != "on" && c.words[1] != "off")
+        throw wrong_arguments{"'decisions trust' takes on or off, and got '" + c.words[1] + "'"};
+    return ask_new_node(c, {"trust", c.words[1]}, print_decisions);
+}
 int jobs(call const& c) { return ask_new_node(c, {"jobs", c.words[1]}, print_jobs); }
 int retry_job(call const& c) { return ask_new_node(c, {"jobs", c.words[1], c.words[2]}); }
 int start_jobs(call const& c) { return ask_new_node(c, {"start-jobs"}); }

@@ -62,6 +62,11 @@ void add_node(exposition& out, node_stats const& s) {
     out.family("dunlin_node_info", "gauge", "Always 1; the labels say which node this is.");
     out.add({{"id", hex_of(s.node)}, {"name", s.name}, {"address", s.address}}, std::uint64_t(1));
     out.gauge("dunlin_ready", "Whether the node is ready, as /readyz says.", s.readiness == readiness::ready);
+    out.gauge("dunlin_can_save", "Whether the disk works, has room, and does not hang.", s.health.can_save);
+    out.gauge("dunlin_caught_up", "Whether the node has caught up with its cluster since its start.",
+              s.health.has_caught_up);
+    out.gauge("dunlin_gets_decisions", "Whether the node gets decisions, or none are used.", s.health.gets_decisions);
+    out.gauge("dunlin_founded", "Whether the node has found or founded its cluster.", s.health.is_founded);
     out.gauge("dunlin_file_bytes", "Size of the data file with its WAL.", s.file_bytes);
     out.gauge("dunlin_log_bytes", "Size of the past changes that are kept for peers.", s.log_bytes);
     out.gauge("dunlin_log_budget_bytes", "The option log_budget.", s.log_budget_bytes);
@@ -194,6 +199,14 @@ probe_answer ready_answer(readiness r) {
         return {false, "the node is being repaired\n"};
     case readiness::wrong_key:
         return {false, "the node has no link, and its cluster key is refused; its alarms say by whom\n"};
+    case readiness::refused:
+        return {false, "the nodes that this one joins belong to another cluster; its alarms say which\n"};
+    case readiness::cannot_save:
+        return {false, "the disk of the node is full or hangs, and that of a peer works\n"};
+    case readiness::catching_up:
+        return {false, "the node is catching up with its peers\n"};
+    case readiness::no_decisions:
+        return {false, "the node gets no decisions, and a peer does; check its links to the voters\n"};
     case readiness::stopped:
         break;
     }

@@ -199,7 +199,7 @@ public:
     /// Returns the current statistics about the activity and health of the node: see stats.hpp.
     node_stats stats() const;
     /// The node is ready when its file is open and it has heard from the cluster or waited for sync_deadline. It stays
-    /// ready if it loses its peers later.
+    /// ready if it loses its peers later, but not while it is worse than one of them: see stats.hpp.
     dunlin::readiness readiness() const;
     /// For tools and tests.
     std::shared_ptr<node_body> const& body() const { return not_empty(body_, "node"); }

@@ -13,4 +13,11 @@ options& options::join(std::string const& addresses) {
     return *this;
 }
 
+options& options::founders(std::string const& addresses) {
+    auto const before = std::ssize(join_);
+    join(addresses);
+    founders_.insert(founders_.end(), join_.begin() + before, join_.end());
+    return *this;
+}
+
 } // namespace dunlin

@@ -35,6 +35,9 @@ public:
     /// of them can be reached. A host name may stand for several nodes, including this node. So all nodes can use the
     /// same setting.
     options& join(std::string const& addresses);
+    /// The addresses of the first members, written like `join`, to which they are added. Only a majority of these can
+    /// found the cluster, and later nodes never do. Default: the nodes at the `join` addresses found it.
+    options& founders(std::string const& addresses);
     /// The file with the cluster's key, made by `dunlin key new`. Needed to listen beyond loopback.
     options& key_file(std::string path) {
         key_file_ = std::move(path);
@@ -79,7 +82,13 @@ public:
         release_after_crash_ = at_once;
         return *this;
     }
-    /// Where the node runs, such as a data centre or a rack. The copies of a shard go to different zones.
+    /// After a clean stop with this option, the node spends its own rights in bounded counters while it reaches a plain
+    /// majority. An old copy of its file can then overspend. Default: after each start, it needs most other members once.
+    options& trust_clean_stop(bool trusts) {
+        trust_clean_stop_ = trusts;
+        return *this;
+    }
+    /// Where the node runs, such as a data centre or a rack. Voters and the copies of a shard go to different zones.
     options& zone(std::string name) {
         zone_ = std::move(name);
         return *this;
@@ -101,7 +110,7 @@ public:
         log_budget_ = bytes;
         return *this;
     }
-    /// How long open() waits until this node has synchronized with the cluster. Default 3 s.
+    /// How long after its start the node lets open() wait until it has synchronized with the cluster. Default 3 s.
     options& sync_deadline(time_span<std::chrono::milliseconds> d) {
         sync_deadline_ = d;
         return *this;
@@ -126,9 +135,9 @@ public:
         return *this;
     }
 
-    /// Reads the variables DUNLIN_DATA, _LISTEN, _ANNOUNCE, _JOIN, _KEY_FILE, _NAME, _ZONE, _DISK; _MEMORY,
+    /// Reads the variables DUNLIN_DATA, _LISTEN, _ANNOUNCE, _JOIN, _FOUNDERS, _KEY_FILE, _NAME, _ZONE, _DISK; _MEMORY,
     /// _NODE_MEMORY and _LOG_BUDGET (bytes); _SYNC_DEADLINE, _SAVE_DELAY and _STOP_GRACE (milliseconds);
-    /// _REMOVE_AFTER and _PRESENCE_TIMEOUT (seconds); _DETECT_FAILURES and _RELEASE_AFTER_CRASH (0 or 1);
+    /// _REMOVE_AFTER and _PRESENCE_TIMEOUT (seconds); _DETECT_FAILURES, _TRUST_CLEAN_STOP and _RELEASE_AFTER_CRASH (0 or 1);
     /// and _VOTERS. Throws bad_option with the variable's name.
     static options from_env();
 
@@ -138,6 +147,7 @@ public:
     std::string const& listen() const { return listen_; }
     std::string const& announce() const { return announce_; }
     std::vector<std::string> const& join() const { return join_; }
+    std::vector<std::string> const& founders() const { return founders_; }
     std::string const& key_file() const { return key_file_; }
     std::string const& name() const { return name_; }
     std::size_t memory() const { return memory_; }
@@ -150,6 +160,7 @@ public:
     std::chrono::seconds presence_timeout() const { return presence_timeout_; }
     bool detect_failures() const { return detect_failures_; }
     bool release_after_crash() const { return release_after_crash_; }
+    bool trust_clean_stop() const { return trust_clean_stop_; }
     std::size_t voters() const { return voters_; }
     std::string const& zone() const { return zone_; }
     std::string const& disk() const { return disk_; }
@@ -158,14 +169,14 @@ public:
 
 private:
     std::string data_, listen_, announce_, key_file_, name_, zone_, disk_;
-    std::vector<std::string> join_;
+    std::vector<std::string> join_, founders_;
     std::size_t memory_ = std::size_t(256) << 20, log_budget_ = std::size_t(256) << 20;
     std::chrono::milliseconds sync_deadline_{3000};
     std::chrono::seconds remove_after_{0};
     std::size_t node_memory_ = 0;
     std::chrono::milliseconds save_delay_{100}, stop_grace_{1000};
     std::chrono::seconds presence_timeout_{90};
-    bool detect_failures_ = false, release_after_crash_ = false, all_spaces_ = false;
+    bool detect_failures_ = false, release_after_crash_ = false, trust_clean_stop_ = false, all_spaces_ = false;
     std::size_t voters_ = 0;
 };
 

@@ -55,18 +55,20 @@ call_start<pinned> space::opening(struct_ops const& type, std::string key, std::
         auto wait = usual && node ? node->context.sync_deadline() : std::max(deadline, std::chrono::nanoseconds(0));
         auto clock = node ? &node->context.seams.clock : nullptr; // the space keeps the clock alive
         auto asked = clock ? clock->steady_now() : std::chrono::nanoseconds(0);
-        s.when_started([body = s.body_, &t, key, h, most = wait, clock, asked](boost::system::error_code failed) {
-            if (failed) return std::move(*h)(failed, pinned());
-            auto left = clock ? left_of(most, clock->steady_now() - asked) : most;
-            boost::asio::post(body->executor(), [body, &t, key, h, left] {
-                auto open = [body, &t, key, h](boost::system::error_code) {
-                    body->open(t, key, [body, h](boost::system::error_code ec, object* o) {
-                        std::move (*h)(ec, pinned(body, o));
-                    });
-                };
-                body->synced() ? open({}) : body->waits().for_sync(left, open);
+        s.when_started(
+            [body = s.body_, &t, key, h, usual, most = wait, clock, asked](boost::system::error_code failed) {
+                if (failed) return std::move(*h)(failed, pinned());
+                auto left = clock ? left_of(most, clock->steady_now() - asked) : most;
+                boost::asio::post(body->executor(), [body, &t, key, h, usual, left] {
+                    auto open = [body, &t, key, h](boost::system::error_code) {
+                        body->open(t, key, [body, h](boost::system::error_code ec, object* o) {
+                            std::move (*h)(ec, pinned(body, o));
+                        });
+                    };
+                    if (body->synced()) return open({});
+                    usual ? body->waits().for_first_sync(left, open) : body->waits().for_sync(left, open);
+                });
             });
-        });
     };
 }
 
@@ -132,7 +134,7 @@ void space::when_synced(std::function<void(boost::system::error_code)> then) con
     when_started([body = body(), wait, then = std::move(then)](boost::system::error_code failed) {
         if (failed) return then(failed);
         if (body->synced()) return then({});
-        body->waits().for_sync(wait, [then, weak = std::weak_ptr(body)](boost::system::error_code) {
+        body->waits().for_first_sync(wait, [then, weak = std::weak_ptr(body)](boost::system::error_code) {
             auto const alive = weak.lock();
             then(alive && alive->is_shut_out() ? alive->context().ended() : boost::system::error_code());
         });

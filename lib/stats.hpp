@@ -24,6 +24,10 @@ enum class readiness : std::uint8_t {
     needs_restart, // only a restart can help, for example because the data file is outdated; an alarm says why
     repairing,     // `dunlin repair` is replacing the state of the node
     wrong_key,     // the node has no link, and a node that it dials has another cluster key
+    refused,       // the same, but that node belongs to another cluster
+    cannot_save,   // its disk is full or hangs, and that of a peer works
+    catching_up,   // it lacks what a linked peer has had since before its start
+    no_decisions,  // it gets no decisions, and a peer does
 };
 
 /// Counts events by the time that they took.
@@ -98,12 +102,13 @@ struct decision_stats {
     std::uint64_t term = 0;         // grows with each election
     std::optional<node_id> decider; // of that term
     std::vector<node_id> voters;    // empty until the first ones are chosen
-    bool is_ready = false;          // this node could vote: it has heard from the other voters since its start
+    bool is_ready = false;          // this node could vote: it trusts its file, or has heard from the other voters
     std::string trouble;            // names the voters that do not answer; empty if this node knows of none
     std::uint64_t answered = 0, failed = 0, waiting = 0; // calls of this node
     std::uint64_t owned = 0;                             // names that this node owns, with its queues and periodic work
     std::vector<std::pair<std::string, std::uint64_t>> owned_names; // the first 100, with their tokens
     std::vector<queue_stats> queues;
+    bool trusts_files = false; // a setting of the cluster: a voter that restarts believes its file
 };
 
 struct shard_stats {
@@ -118,6 +123,14 @@ struct sharded_stats {
     std::size_t copies = 0; // that each shard should have
     bool is_draining = false;
     std::vector<shard_stats> shards;
+};
+
+/// What a node can do now. Elections, queues, calls of shards and the probes go by it.
+struct health_stats {
+    bool can_save = true;       // its disk is not full, has not failed, and has not hung for two seconds
+    bool has_caught_up = true;  // with its cluster, since its start
+    bool gets_decisions = true; // also if no node uses them
+    bool is_founded = true;     // it has found or founded its cluster
 };
 
 struct node_stats {
@@ -137,6 +150,7 @@ struct node_stats {
     bool detects_failures = false;             // the failure detector is on
     std::optional<decision_stats> decisions;   // empty while no node of the cluster uses them
     std::vector<sharded_stats> sharded;        // those that the program has named
+    health_stats health;
 };
 
 } // namespace dunlin

@@ -1,4 +1,5 @@
 #include "caller.hpp"
+#include "../error.hpp"
 
 namespace dunlin::deciding {
 
@@ -49,6 +50,13 @@ void caller::fail(instant until, boost::system::error_code why) {
     std::vector<result_handler> late;
     while (!deadlines_.empty() && deadlines_.begin()->first <= until) late.push_back(take(deadlines_.begin()->second));
     for (auto& done : late) std::move(done)(why, result());
+}
+
+void caller::forget_leases() {
+    std::vector<std::uint64_t> ids;
+    for (auto const& [id, one] : calls_)
+        if (one.request.lease) ids.push_back(id);
+    for (auto const id : ids) take(id)(node_errc::not_owner, result());
 }
 
 } // namespace dunlin::deciding

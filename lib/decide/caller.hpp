@@ -33,6 +33,8 @@ public:
     void receive(reply_message&& reply, instant now);
     /// Fails the requests whose deadline is `until` or earlier.
     void fail(instant until, boost::system::error_code why);
+    /// Fails the requests that name a lease.
+    void forget_leases();
 
     std::size_t size() const { return calls_.size(); }
     instant first_deadline() const { return deadlines_.empty() ? instant::max() : deadlines_.begin()->first; }

@@ -15,7 +15,18 @@ bool is_ready(vote const& v) { return v.is_ready; }
 // ---- events
 
 void consensus::hear(vote const& v, instant now) {
-    if (v.is_ready) ready_at_[v.run.node] = now;
+    if (v.is_ready) choice_.heard(v.run.node, v.plan, now);
+}
+
+void consensus::doubt_file() {
+    follow();
+    trusts_file_ = false;
+    role_ = role::recovering;
+}
+
+void consensus::own_state_is(intent plan, bool can_save) {
+    plan_ = can_save ? plan : std::max(plan, intent::pauses);
+    can_save_ = can_save;
 }
 
 void consensus::asked_by(node_id const& n, bool leads, instant now) {
@@ -37,6 +48,7 @@ void consensus::step(instant now) {
         announced_at_ = now;
         if (role_ == role::recovering) round_began_.reset();
     }
+    if (leads() && !may_lead()) step_down();
     if (role_ == role::recovering) recover(now);
     if (role_ == role::saving && votes_.contains(own_.node)) follow();
     if (role_ == role::following) stand_if_needed(now);
@@ -57,6 +69,16 @@ void consensus::follow() {
     role_ = role::following;
     round_began_.reset();
     missing_since_.reset();
+}
+
+bool consensus::may_lead() const {
+    return !is_retired_ && (can_save_ || values_.latest().voters == node_set{own_.node});
+}
+
+void consensus::step_down() {
+    follow();
+    decider_heard_.reset();
+    values_.begin_round(); // a question that does not lead tells the voters
 }
 
 // ---- quorums
@@ -109,13 +131,7 @@ bool consensus::asks(node_id const& n) const {
     if (p.names(n) || p.voters.empty()) return true;
     if (!roster_.candidates.contains(n)) return false;
     if (role_ != role::deciding) return p.voters.size() == 1 || p.next_voters.size() == 1; // see witnesses()
-    // The decider must know which other nodes answer, before it needs one.
-    auto const is_doubtful = [this](node_id const& voter) {
-        auto const it = ready_at_.find(voter);
-        bool const is_silent = it == ready_at_.end() || it->second + voter_silence / 2 < last_round_;
-        return voter != own_.node && (is_silent || !roster_.candidates.contains(voter));
-    };
-    return p.voters.size() < roster_.voters || std::ranges::any_of(p.voters, is_doubtful);
+    return choice_.may_need(n, p.voters, last_round_);
 }
 
 bool consensus::awaits(node_id const& n) const {
@@ -129,7 +145,7 @@ bool consensus::awaits(node_id const& n) const {
 void consensus::recover(instant now) {
     if (!has_round()) begin_round(now);
     if (values_.knows_later_run(own_)) return;
-    if (!has_recovered()) return;
+    if (!trusts_file_ && !has_recovered()) return;
     role_ = role::saving;
     begin_round(now);
 }
@@ -143,7 +159,7 @@ void consensus::stand_if_needed(instant now) {
     constexpr std::chrono::milliseconds turn{100};
     auto const& p = values_.latest();
     auto const& rivals = p.voters.empty() ? roster_.candidates : p.voters;
-    bool const may_stand = !is_retired_ && (rivals.contains(own_.node) || p.names(own_.node));
+    bool const may_stand = may_lead() && (rivals.contains(own_.node) || p.names(own_.node));
     if (!may_stand || hears_decider(now)) {
         if (std::exchange(missing_since_, std::nullopt)) round_began_.reset();
         return;
@@ -155,21 +171,29 @@ void consensus::stand_if_needed(instant now) {
     auto const is_ahead = [this](node_id const& n) { return n < own_.node && n != term_.run.node; };
     if (now < *missing_since_ + turn * std::ranges::count_if(rivals, is_ahead)) return;
     if (!has_round()) begin_round(now);
-    if (!has_quorum([](vote const& v) { return v.is_ready && !v.has_decider; })) return;
-    term_ = {term_.number + 1, own_};
+    if (has_quorum([](vote const& v) { return v.is_ready && !v.has_decider; })) stand(now);
+}
+
+void consensus::stand(instant now) {
+    auto const rank = values_.rank();
+    // The first term with a rank keeps its number above that rank, because people see that part.
+    term const next{std::max(term_.number + 1, rank + (term_.number < lowest_rank ? term_.number : 0)), own_};
+    values_.write(next);
+    term_ = next;
     role_ = role::standing;
-    values_.write(term_);
     begin_round(now);
 }
 
 void consensus::take_office(instant now) {
     elected_at_ = now;
+    choice_.begin(now);
     auto p = values_.latest();
     p.term = term_;
     p.is_inherited = true;
     if (p.voters.empty() && p.next_voters.empty()) {
-        p.founding = founding_;
-        p.next_voters = wanted_voters(now);
+        p.founding = values_.new_rank();
+        if (p.index < lowest_rank) p.index = p.founding;
+        p.next_voters = wanted_voters({own_.node}, now);
     }
     values_.write(p);
     role_ = role::deciding;
@@ -178,41 +202,29 @@ void consensus::take_office(instant now) {
 
 // ---- deciding
 
-/// Keeps the voters that answer, and adds only nodes that have just answered. A silent one could block every round.
-node_set consensus::wanted_voters(instant now) const {
-    auto const last_answer = [this](node_id const& n) {
-        auto const it = ready_at_.find(n);
-        return it == ready_at_.end() ? instant::min() : it->second;
-    };
-    auto const& present = values_.latest().voters;
-    if (!roster_.is_known) return present;
-    node_set wanted{own_.node};
-    auto const add = [&](node_id const& n) {
-        auto const disk = roster_.disks.find(n);
-        auto const shares_it = [&](node_id const& voter) {
-            return roster_.disks.contains(voter) && roster_.disks.at(voter) == disk->second;
-        };
-        if (disk == roster_.disks.end() || std::ranges::none_of(wanted, shares_it)) wanted.insert(n);
-    };
-    for (auto const& n : present) {
-        bool const stays =
-            roster_.candidates.contains(n) && last_round_ < std::max(last_answer(n), elected_at_) + voter_silence;
-        if (stays && wanted.size() < roster_.voters) add(n);
-    }
-    for (auto const& n : roster_.candidates)
-        if (now < last_answer(n) + round_patience && wanted.size() < roster_.voters) add(n);
-    return wanted;
+node_set consensus::wanted_voters(node_set const& present, instant now) {
+    choice_.heard(own_.node, plan_, now);
+    return choice_.wanted(present, now);
+}
+
+bool consensus::is_in_transition() const {
+    auto const& p = values_.latest();
+    bool const gets_rank = p.index < lowest_rank || (!values_.rank() && rank_given_by(p));
+    return gets_rank || term_.number < values_.rank() || !p.names(own_.node);
 }
 
 void consensus::propose(std::string writes, bool is_awaited, instant now) {
     require(is_idle(), "a proposal was made before the last one was confirmed");
     auto const& last = values_.latest();
-    proposal p{term_, last.index + 1, false, last.founding, last.epoch, last.voters, {}, std::move(writes)};
+    if (!last.voters.empty() && !last.names(own_.node)) return step_down();
+    if (term_.number < values_.rank()) return stand(now);
+    auto const index = last.index < lowest_rank ? highest_rank : last.index + 1;
+    proposal p{term_, index, false, last.founding, last.epoch, last.voters, {}, std::move(writes)};
     if (!last.next_voters.empty())
         p.voters = last.next_voters;
-    else if (auto wanted = wanted_voters(now); wanted != last.voters)
+    else if (auto wanted = wanted_voters(last.voters, now); wanted != last.voters)
         p.next_voters = std::move(wanted);
-    bool const is_news = !p.writes.empty() || !p.next_voters.empty() || !last.next_voters.empty();
+    bool const is_news = !p.writes.empty() || !p.next_voters.empty() || !last.next_voters.empty() || is_in_transition();
     // A proposal without news needs no round. It only says that the one before is applied.
     if (is_news || !last.writes.empty()) values_.write(p);
     if (is_news || is_awaited || now >= last_round_ + heartbeat) begin_round(now);
@@ -225,7 +237,8 @@ void consensus::force() {
     constexpr std::uint64_t jump = std::uint64_t(1) << 32;
     auto p = values_.latest();
     term_ = {values_.greatest_term().number + jump, own_};
-    p = {term_, p.index + jump, true, founding_ + term_.number, p.epoch + 1, {own_.node}, {}, std::move(p.writes)};
+    auto const index = std::max(p.index, values_.rank()) + jump;
+    p = {term_, index, true, values_.new_rank(), p.epoch + 1, {own_.node}, {}, std::move(p.writes)};
     values_.write(term_);
     values_.write(p);
     follow();
@@ -234,9 +247,7 @@ void consensus::force() {
 
 void consensus::retire() {
     is_retired_ = true;
-    if (!leads()) return;
-    follow();
-    values_.begin_round(); // a question that does not lead tells the voters
+    if (leads()) step_down();
 }
 
 } // namespace dunlin::deciding

@@ -51,6 +51,7 @@ void decider::step(instant now) {
     applied_ = values_.latest().index;
     if (!values_.is_sound()) return; // the disk is behind
     send_replies();
+    if (votes_.is_in_transition()) return votes_.propose({}, false, now);
     batch next([this](std::string const& key) { return values_.record(key); }, values_.latest().epoch);
     end_silent_leases(next, now);
     auto decided = fill(next, now);

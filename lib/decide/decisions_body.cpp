@@ -16,8 +16,9 @@ void decisions_body::cluster_is(cluster_facts facts) {
     if (group_) group_->wake();
 }
 
-void decisions_body::begin(std::shared_ptr<space_body> space) {
+void decisions_body::begin(std::shared_ptr<space_body> space, voter_file file) {
     space_ = std::move(space);
+    file_ = std::move(file);
     space_->waits().for_start(while_alive(weak_from_this(), [this](error_code) { open_group(); }));
     for (auto const& d : duties_) d->begin();
 }
@@ -29,13 +30,22 @@ void decisions_body::open_group() {
         auto const alive = weak.lock();
         if (!alive || !takes_owners_ || refusal()) return;
         if (failed) return open_again_->expires_after(1s, [this] { open_group(); });
-        group_ = std::make_shared<group>(space, std::move(entry), facts_.electorate, calls_,
-                                         [this](std::string_view key) { owned_.record_changed(key); });
+        auto const changed = [this](std::string_view key) { owned_.record_changed(key); };
+        group_ =
+            std::make_shared<group>(space, std::move(entry),
+                                    group::host{facts_.electorate, calls_, plan_, file_, changed, [this] { yield(); }});
         space->features().attach(group_);
         group_->wake();
         plan(context().now() + 1s);
     };
     space_->open(space_->type_of(struct_of<group_entry>(), true), "group", std::move(opened));
+}
+
+/// A request may name a lease, whose number means something else in the senior group.
+void decisions_body::yield() {
+    ++yields_;
+    for (auto* const lane : calls_.both()) lane->forget_leases();
+    owned_.give_up_lease();
 }
 
 void decisions_body::refuse_waiting(error_code why) {
@@ -51,6 +61,8 @@ void decisions_body::refuse(error_code why) {
 }
 
 awaitable<void> decisions_body::end_duties(procedures& tasks, std::chrono::milliseconds grace) {
+    plan_ = std::max(plan_, intent::pauses);
+    is_stopping_ = true;
     for (auto const& d : duties_) d->halt();
     auto const until = context().now() + grace;
     while (std::ranges::any_of(duties_, &duty::is_busy) && context().now() < until + 1s) {
@@ -72,8 +84,41 @@ awaitable<void> decisions_body::stop(procedures& tasks) {
     request const release{.operation = operation::end_lease, .lease = owned_.close(node_errc::stopped)};
     if (release.lease && may_release)
         co_await tasks.call<error_and<result>>(&decisions_body::ask, this, release, deadline_after(1s));
+    for (auto const until = context().now() + 1s;
+         has_vote() && group_->has_peer_on_disk() && context().now() < until;) {
+        co_await tasks.call<error_and<result>>(&decisions_body::probe, this, 100ms); // a round tells the decider
+        co_await tasks.sleep(2ms);
+    }
     if (group_) group_->retire();
     refuse(node_errc::stopped);
+}
+
+bool decisions_body::has_vote() const {
+    return group_ && (group_->values().latest().names(context().setup.node) || group_->votes().leads());
+}
+
+void decisions_body::leave(bool leaves) {
+    if (is_stopping_) return;
+    plan_ = leaves ? intent::leaves : intent::stays;
+    check_duties();
+    if (leaves && has_vote()) probe(1s, [](error_code, result const&) {});
+}
+
+/// A node that lags may not know of its vote.
+bool decisions_body::has_left() const {
+    return group_ && space_->synced() && !has_vote() && std::ranges::none_of(duties_, &duty::is_busy);
+}
+
+/// A coroutine that waits for a hanging disk would keep its queue for ever.
+void decisions_body::check_duties() {
+    constexpr std::chrono::seconds patience{5};
+    if (is_stopping_ || !group_) return;
+    bool const is_unable = !file_.can_save() && voters() != node_set{context().setup.node};
+    unable_since_ = is_unable ? std::optional(unable_since_.value_or(context().now())) : std::nullopt;
+    for (auto const& d : std::vector(duties_)) {
+        d->stand_down(is_unable || plan_ == intent::leaves);
+        if (is_unable && context().now() >= *unable_since_ + patience) d->cancel();
+    }
 }
 
 void decisions_body::drop() {
@@ -148,7 +193,7 @@ void decisions_body::next_number(std::string const& key, instant deadline, numbe
 
 std::optional<std::uint64_t> decisions_body::epoch() const {
     if (!group_ || group_->values().has_two_foundings()) return std::nullopt;
-    return group_->values().latest().epoch;
+    return group_->values().latest().epoch + (yields_ << 32);
 }
 
 void decisions_body::add(std::shared_ptr<duty> const& d) {
@@ -161,14 +206,28 @@ void decisions_body::add(std::shared_ptr<duty> const& d) {
     if (space_) d->begin();
 }
 
-void decisions_body::force(done_handler handler) {
-    auto const probe = [this](std::chrono::seconds wait, result_handler then) {
-        // It names no lease and changes nothing, but it does not wait behind other requests.
-        ask({operation::renew_lease}, deadline_after(wait), std::move(then));
-    };
+/// It names no lease and changes nothing, but it does not wait behind other requests.
+void decisions_body::probe(std::chrono::nanoseconds wait, result_handler then) {
+    ask({operation::renew_lease}, deadline_after(wait), std::move(then));
+}
+
+/// The entry goes to the decider before the second probe, over the same link.
+void decisions_body::trust_files(bool trusts, done_handler handler) {
     auto const answer = [to = context().setup.executor, h = std::make_shared<done_handler>(std::move(handler))](
                             error_code ec) { post_answer(to, std::move(*h), ec); };
-    probe(5s, [this, probe, answer](error_code failed, result const&) {
+    probe(10s, [this, trusts, answer](error_code failed, result const&) {
+        if (failed) return answer(failed);
+        if (!group_->trust_files(trusts))
+            return answer(reworded(node_errc::bad_call, "the decider is of an older release, or this node cannot save; "
+                                                        "upgrade all nodes, and ask one whose disk works"));
+        probe(10s, [answer](error_code ec, result const&) { answer(ec); });
+    });
+}
+
+void decisions_body::force(done_handler handler) {
+    auto const answer = [to = context().setup.executor, h = std::make_shared<done_handler>(std::move(handler))](
+                            error_code ec) { post_answer(to, std::move(*h), ec); };
+    probe(5s, [this, answer](error_code failed, result const&) {
         if (!failed) return answer(reworded(node_errc::bad_call, "the voters can decide, so nothing was forced"));
         if (failed != node_errc::timed_out && failed != node_errc::no_majority) return answer(failed);
         if (refusal_) return answer(refusal_);
@@ -201,8 +260,11 @@ void decisions_body::look() {
     for (auto* const lane : calls_.both())
         if (lane->first_deadline() <= now) lane->fail(now, why_undecided());
     auto const since = calls_.waits_since();
+    check_duties();
+    // A junior group looks like that while it catches up.
     bool const is_split = group_ && group_->values().has_two_foundings();
-    if ((is_split || (since && now >= *since + 10s)) && now >= next_alarm_) {
+    split_since_ = is_split ? std::optional(split_since_.value_or(now)) : std::nullopt;
+    if (((is_split && now >= *split_since_ + 10s) || (since && now >= *since + 10s)) && now >= next_alarm_) {
         next_alarm_ = now + 1min;
         auto const text = trouble();
         context().setup.alarm({alarm_kind::membership,
@@ -239,6 +301,7 @@ std::string decisions_body::trouble() const {
         return "two parts of this cluster have each chosen voters of their own, so a claim or a token may have been "
                "given twice. Check your data, and then run `dunlin decisions force` at one node";
     auto const& voters = group_->values().latest().voters;
+    if (voters.empty() && facts_.founding_obstacle) return facts_.founding_obstacle();
     if (voters.size() <= 1 && facts_.awaits_member && group_->votes().is() != consensus::role::deciding)
         return "this node has join addresses, and has not reached another member with a data file. "
                "If it is the only one, start it without them";
@@ -264,8 +327,20 @@ std::string decisions_body::trouble() const {
         add("these voters were removed before they could be replaced: " + names_of(removed) +
             (found.missing.empty() ? ". Run `dunlin decisions force`" : ""));
     if (!text.empty() && !voters.empty() && !found.recovering.empty())
-        add("These voters have restarted, and need the others: " + names_of(found.recovering));
+        add("These voters have restarted, do not trust their files, and need the others: " +
+            names_of(found.recovering));
     return text;
+}
+
+bool decisions_body::are_answered() const {
+    auto const since = calls_.waits_since();
+    if (refusal() || !group_ || (since && context().now() >= *since + 3s)) return false;
+    auto const found = group_->trouble();
+    return !found.has_two_foundings && group_->reaches_decider() && (hears_decider() || !found.lacks_majority);
+}
+
+bool decisions_body::is_catching_up() const {
+    return has_vote() && group_->votes().is() == consensus::role::recovering && group_->trouble().missing.empty();
 }
 
 decision_stats decisions_body::stats() const {
@@ -281,7 +356,9 @@ decision_stats decisions_body::stats() const {
     if (refusal_) out.trouble = refusal_.message();
     if (!group_) return out;
     auto const& latest = group_->values().latest();
-    out.term = latest.term.number;
+    auto const rank = group_->values().rank();
+    out.term = latest.term.number - (latest.term.number >= rank ? rank : 0);
+    out.trusts_files = group_->values().trusts_files();
     if (out.term) out.decider = latest.term.run.node;
     out.voters.assign(latest.voters.begin(), latest.voters.end());
     out.is_ready = group_->votes().own_vote(context().now()).is_ready;

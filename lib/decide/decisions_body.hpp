@@ -16,7 +16,8 @@ struct cluster_facts {
     deciding::electorate electorate;
     std::map<node_id, std::string> names; // for people
     node_set older;                       // their release cannot vote
-    bool awaits_member = false;           // the node has `join` addresses, and knows no other member
+    bool awaits_member = false; // the node has `join` addresses, and has not reached its cluster since its start
+    std::function<std::string()> founding_obstacle{}; // null if the cluster is founded
 };
 
 template <class Handler, class... Values>
@@ -38,17 +39,27 @@ public:
     void cluster_is(cluster_facts facts);
     bool has_begun() const { return space_ != nullptr || refusal_; }
     /// Runs the group in this space, and begins the duties.
-    void begin(std::shared_ptr<space_body> space);
+    void begin(std::shared_ptr<space_body> space, voter_file file);
     /// Fails the requests that wait now.
     void refuse_waiting(error_code why);
     /// Fails all requests from now on, and ends all ownerships. It tells nobody.
     void refuse(error_code why);
     /// Gives the coroutines of the duties `grace` to end. Then it cancels them, and waits for at most a second.
     awaitable<void> end_duties(procedures& tasks, std::chrono::milliseconds grace);
-    /// After end_duties(): releases all names, and gives up the office. That takes at most a second.
+    /// After end_duties(): releases all names, and gives up the office. If a member on the same disk runs, that
+    /// gets the vote. It takes at most two seconds.
     awaitable<void> stop(procedures& tasks);
     void drop();
+    /// While this is set, the node gives up its duties, the office and its vote.
+    void leave(bool leaves);
+    bool has_left() const;
     decision_stats stats() const;
+
+    // ---- health
+    bool are_answered() const;
+    bool hears_decider() const { return group_ && group_->votes().own_vote(context().now()).has_decider; }
+    /// True for a voter that doubts its file, while all that it needs to recover answer.
+    bool is_catching_up() const;
 
     // ---- for the program
     space_context& context() const { return main_->context(); }
@@ -62,6 +73,8 @@ public:
     /// Throws bad_call if the node has a duty with this key already.
     void add(std::shared_ptr<duty> const& d);
     void force(done_handler handler);
+    /// Changes the setting of the cluster. The handler is posted when most voters have saved that.
+    void trust_files(bool trusts, done_handler handler);
 
     // ---- for the parts
     owned_names& owned() { return owned_; }
@@ -72,13 +85,15 @@ public:
     error_code refusal() const;
     /// The error for a request whose deadline has passed.
     error_code why_undecided() const;
-    /// How often an operator has forced new voters. Nothing while there is no group, or there are two.
+    /// How often an operator has forced new voters, or this run has yielded. Nothing while there is no group, or there are two.
     std::optional<std::uint64_t> epoch() const;
 
 private:
     std::shared_ptr<space_body> main_, space_;
     std::function<void()> start_node_;
     cluster_facts facts_;
+    voter_file file_;
+    intent plan_ = intent::stays;
     callers calls_;
     owned_names owned_{*this};
     number_blocks numbers_{*this};
@@ -87,10 +102,15 @@ private:
     std::unique_ptr<timer> timer_, open_again_;
     instant timer_at_ = instant::max(), next_alarm_ = instant::min();
     owned_error refusal_;
-    bool takes_owners_ = true;
-    std::uint64_t answered_ = 0, failed_ = 0;
+    bool takes_owners_ = true, is_stopping_ = false;
+    std::uint64_t answered_ = 0, failed_ = 0, yields_ = 0;
+    std::optional<instant> unable_since_, split_since_;
 
     void open_group();
+    void yield();
+    bool has_vote() const;
+    void probe(std::chrono::nanoseconds wait, result_handler then);
+    void check_duties();
     void plan(instant at);
     void look();
     std::string names_of(node_set const& nodes) const;

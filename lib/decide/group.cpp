@@ -1,26 +1,30 @@
 #include "group.hpp"
+#include "yield_report.hpp"
 
 namespace dunlin::deciding {
 
 namespace {
-constexpr std::uint64_t leads_flag = 1;                       // of a question
-constexpr std::uint64_t ready_flag = 1, has_decider_flag = 2; // of an answer
+constexpr std::uint64_t leads_flag = 1;                                                         // of a question
+constexpr std::uint64_t ready_flag = 1, has_decider_flag = 2, pauses_flag = 4, leaves_flag = 8; // of an answer
 constexpr std::chrono::milliseconds tick_every{100};
 
 vote vote_in(word::answer const& a) {
-    return {a.writer, (a.flags & ready_flag) != 0, (a.flags & has_decider_flag) != 0};
+    auto const plan = a.flags & leaves_flag ? intent::leaves : a.flags & pauses_flag ? intent::pauses : intent::stays;
+    return {a.writer, (a.flags & ready_flag) != 0, (a.flags & has_decider_flag) != 0, plan};
 }
-std::uint64_t flags_of(vote const& v) { return (v.is_ready ? ready_flag : 0) | (v.has_decider ? has_decider_flag : 0); }
+std::uint64_t flags_of(vote const& v) {
+    return (v.is_ready ? ready_flag : 0) | (v.has_decider ? has_decider_flag : 0) |
+           (v.plan == intent::pauses ? pauses_flag : 0) | (v.plan == intent::leaves ? leaves_flag : 0);
+}
 } // namespace
 
 /// A node without a file votes only if it is alone.
-group::group(std::shared_ptr<space_body> space, ref<group_entry> entry, electorate const& roster, callers& calls,
-             std::function<void(std::string_view key)> record_changed)
-    : space_(std::move(space)), values_(space_, std::move(entry)), calls_(calls),
-      record_changed_(std::move(record_changed)), has_vote_(space_->file().exists() || roster.members.contains(self())),
+group::group(std::shared_ptr<space_body> space, ref<group_entry> entry, host h)
+    : space_(std::move(space)), values_(space_, std::move(entry)), host_(std::move(h)),
+      has_vote_(space_->file().exists() || host_.roster.members.contains(self())),
       rounds_(space_->known(), space_->file().exists() ? space_->durable() : space_->known().applied(),
               space_->context().writer()),
-      votes_(*this, roster, space_->context().writer(), space_->context().setup.chance->next()),
+      votes_(*this, host_.roster, space_->context().writer(), host_.file.sound_until && values_.trusts_files()),
       tick_(space_->context().make_timer()), tickets_(space_->context().setup.chance->next()) {
     tick_->expires_after(tick_every, [this] { keep_ticking(); });
 }
@@ -32,17 +36,17 @@ void group::object_changed(object& o, object_change const& change) {
         values_.changed();
         if (change.remote) wake();
     } else if (!change.remote) {
-        record_changed_(o.key);
+        host_.record_changed(o.key);
     }
 }
 
 void group::delta_arrived(object_type& type, std::string_view key, bytes_view, entry const&) {
-    if (&type == &values_.record_type()) record_changed_(key);
+    if (&type == &values_.record_type()) host_.record_changed(key);
 }
 
 void group::rows_replaced() {
     values_.changed();
-    record_changed_({});
+    host_.record_changed({});
     wake();
 }
 
@@ -101,6 +105,7 @@ void group::keep_ticking() {
 void group::step() {
     thread_check::scope const inside(space_->context().threads());
     is_posted_ = false;
+    check_own_past();
     if (!values_.is_sound() || values_.has_two_foundings()) return;
     try {
         step_consensus();
@@ -113,13 +118,37 @@ void group::step() {
     if (rounds_.has_questions()) space_->log().hurry();
 }
 
+void group::check_own_past() {
+    auto& file = host_.file;
+    auto const before = std::exchange(rank_, values_.rank());
+    bool const yields = before && before < rank_;
+    // A new member may get the entries of a junior group first, but had no part in it.
+    if (yields && (file.sound_until || votes_.own_vote(now()).is_ready)) yielded_rank_ = before;
+    if (yields || (file.sound_until && values_.knows_own_run_after(*file.sound_until))) {
+        file.sound_until.reset();
+        file.mark_sound(false);
+        decider_.reset();
+        votes_.doubt_file();
+    }
+    if (yields) host_.yielded();
+    if (yielded_rank_ && !values_.has_two_foundings() && votes_.own_vote(now()).is_ready)
+        report_yield(space_, std::exchange(yielded_rank_, 0), rank_);
+}
+
+std::uint64_t group::new_rank() {
+    auto const& setup = space_->context().setup;
+    return rank_of_founding(setup.clock->wall_now(), setup.chance->next());
+}
+
 void group::step_consensus() {
     constexpr std::chrono::milliseconds long_wait{500};
     if (!has_vote_) return;
     for (auto const& answer : rounds_.take_answers()) votes_.count(vote_in(answer));
     if (rounds_.take_own_answer()) votes_.count(votes_.own_vote(now()));
+    votes_.own_state_is(host_.plan, host_.file.can_save());
     votes_.step(now());
-    if (auto const since = calls_.waits_since(); since && now() >= *since + long_wait) votes_.probe(now());
+    if (votes_.own_vote(now()).is_ready) host_.file.mark_sound(true);
+    if (auto const since = host_.calls.waits_since(); since && now() >= *since + long_wait) votes_.probe(now());
     for (auto& [to, answer] : rounds_.take_due(flags_of(votes_.own_vote(now())))) send(to, std::move(answer));
     // Without a decider, each moment counts, and the answers change soon.
     auto const pause = votes_.is() == consensus::role::deciding ? consensus::heartbeat : tick_every;
@@ -166,13 +195,13 @@ void group::send_calls() {
     std::optional<instant> ahead;
     if (is_here) ahead = instant(0);
     if (auto const it = clocks_.find(*peer); it != clocks_.end()) ahead = it->second.ahead;
-    for (auto* const lane : calls_.both())
+    for (auto* const lane : host_.calls.both())
         if (auto m = lane->next_message(*route_, now(), ahead))
             is_here ? decider_->receive(here, std::move(*m)) : send(*peer, word::call{m->bytes()});
 }
 
 void group::take_reply(reply_message&& m) {
-    auto& lane = m.attempt % 2 ? calls_.urgent : calls_.usual;
+    auto& lane = m.attempt % 2 ? host_.calls.urgent : host_.calls.usual;
     lane.receive(std::move(m), now());
 }
 
@@ -214,12 +243,23 @@ std::optional<peer_number> group::peer_of(node_id const& n) const {
     return std::nullopt;
 }
 
+bool group::has_peer_on_disk() const {
+    return std::ranges::any_of(host_.roster.candidates,
+                               [this](node_id const& n) { return host_.roster.share_disk(n, self()) && peer_of(n); });
+}
+
 // ---- the operator
 
 bool group::force() {
     if (!has_vote_ || !values_.is_sound() || space_->log().is_half_full()) return false;
     votes_.force();
     wake();
+    return true;
+}
+
+bool group::trust_files(bool trusts) {
+    if (!values_.rank() || !values_.is_sound() || space_->log().is_half_full()) return false;
+    values_.trust_files(trusts);
     return true;
 }
 

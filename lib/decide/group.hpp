@@ -20,22 +20,46 @@ struct obstacles {
     bool blocks() const { return has_two_foundings || lacks_majority || lacks_decider; }
 };
 
+/// What a group needs of the data file.
+struct voter_file {
+    /// The last run that has used the file, if nothing suggests that the file lacks a vote.
+    std::optional<std::uint32_t> sound_until;
+    /// Saves, for the next run, whether the file has all votes of this node.
+    std::function<void(bool)> mark_sound;
+    std::function<bool()> can_save;
+};
+
 class group final : public space_observer, private shared_values, public std::enable_shared_from_this<group> {
 public:
-    /// `record_changed` gets the key of a record whose copy on this node has changed; an empty key if any may have.
-    /// It is called in the middle of the space's work.
-    group(std::shared_ptr<space_body> space, ref<group_entry> entry, electorate const& roster, callers& calls,
-          std::function<void(std::string_view key)> record_changed);
+    struct host {
+        electorate const& roster;
+        callers& calls;
+        intent const& plan;
+        voter_file file;
+        /// Gets the key of a record whose copy on this node has changed; an empty key if any may have. It is called in
+        /// the middle of the space's work.
+        std::function<void(std::string_view key)> record_changed;
+        /// The group has met a senior one, so its leases and numbers are void.
+        std::function<void()> yielded;
+    };
+
+    group(std::shared_ptr<space_body> space, ref<group_entry> entry, host h);
 
     /// Makes step() run soon. Call it after the roster has changed, or a request was added.
     void wake();
     /// Returns false if the space cannot be changed now.
     bool force();
+    /// Returns false if the group has no rank yet, or the space cannot be changed now.
+    bool trust_files(bool trusts);
     void retire();
 
     space_values const& values() const { return values_; }
     consensus const& votes() const { return votes_; }
     obstacles trouble() const;
+    /// True if this node decides, or has a link to the last decider.
+    bool reaches_decider() const { return decider_ || peer_of(greatest_term().run.node); }
+    /// True if a candidate that shares the disk of this node is linked.
+    bool has_peer_on_disk() const;
 
     void object_changed(object& o, object_change const& change) override;
     void delta_arrived(object_type& type, std::string_view key, bytes_view delta, entry const& e) override;
@@ -49,8 +73,9 @@ private:
     static constexpr peer_number here = 0; // stands for this node; links are numbered from 1
     std::shared_ptr<space_body> space_;
     space_values values_;
-    callers& calls_;
-    std::function<void(std::string_view)> record_changed_;
+    host host_;
+    std::uint64_t rank_ = values_.rank();
+    std::uint64_t yielded_rank_ = 0; // until the alarm is raised
     bool const has_vote_;
     rounds rounds_;
     consensus votes_;
@@ -69,6 +94,8 @@ private:
     term const& greatest_term() const override { return values_.greatest_term(); }
     proposal const& latest() const override { return values_.latest(); }
     bool knows_later_run(writer_id const& than) const override { return values_.knows_later_run(than); }
+    std::uint64_t rank() const override { return values_.rank(); }
+    std::uint64_t new_rank() override;
     void announce_run() override { values_.announce_run(); }
     void write(term const& t) override { values_.write(t); }
     void write(proposal const& p) override { values_.write(p); }
@@ -80,6 +107,7 @@ private:
     void send(peer_number to, space_message content) const { space_->context().setup.send(to, std::move(content)); }
     void keep_ticking();
     void step();
+    void check_own_past();
     void step_consensus();
     void step_decider();
     void send_calls();

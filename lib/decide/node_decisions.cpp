@@ -5,6 +5,22 @@
 
 namespace dunlin {
 
+namespace {
+/// A machine that has lost its disk returns as a new member, at the address of the old one.
+deciding::node_set displaced_members(node_roster const& roster) {
+    auto const& absent = roster.view().absent;
+    deciding::node_set found;
+    for (auto const& p : roster.nodes()) {
+        auto const has_its_address = [&](known_peer const& other) {
+            return other.addresses == p.addresses && !absent.contains(other.node) &&
+                   roster.members().contains(other.node);
+        };
+        if (absent.contains(p.node) && std::ranges::any_of(roster.nodes(), has_its_address)) found.insert(p.node);
+    }
+    return found;
+}
+} // namespace
+
 std::shared_ptr<deciding::decisions_body> const& node_decisions::body() {
     thread_check::scope const inside(*node_.context.threads);
     if (decisions_) return decisions_;
@@ -16,6 +32,7 @@ std::shared_ptr<deciding::decisions_body> const& node_decisions::body() {
     });
     decisions_ =
         std::make_shared<deciding::decisions_body>(node_.spaces.open("main", node_.context.executor), start_node);
+    decisions_->leave(is_leaving_);
     if (node_.context.state.has_ended()) decisions_->refuse(node_errc::stopped);
     // The program may be inside an atomic, where no space can be opened.
     boost::asio::post(node_.context.executor, node_.context.guarded([this] { wake(); }));
@@ -37,10 +54,13 @@ void node_decisions::wake() {
     if (node_.context.settings.voters()) e.voters = node_.context.settings.voters();
     e.members = view.members;
     e.disks = view.disks;
+    e.zones = links->roster.zones();
+    e.displaced = displaced_members(links->roster);
     for (auto const& n : view.members)
         if (!view.older_nodes.contains(n) && !view.without_address.contains(n)) e.candidates.insert(n);
     facts.older = view.older_nodes;
-    facts.awaits_member = !node_.file.is_alone() && view.members.size() == view.members.count(node_.file.id());
+    facts.awaits_member = !node_.file.is_alone() && !(view.is_known && node_.members.is_founded());
+    if (!node_.members.is_founded()) facts.founding_obstacle = [links] { return links->roster.founding().obstacle(); };
     e.is_known = view.is_known && view.members.contains(node_.file.id()) && !facts.awaits_member;
     for (auto const& p : links->roster.nodes()) facts.names[p.node] = node_.members.name_of(p.node);
     decisions_->cluster_is(std::move(facts));
@@ -68,7 +88,10 @@ void node_decisions::begin() {
     if (decisions_->has_begun()) return;
     try {
         auto const space = node_.spaces.open(deciding::space_name, node_.context.executor);
-        space->stopped() ? decisions_->refuse(node_errc::stopped) : decisions_->begin(space);
+        auto& file = node_.file;
+        deciding::voter_file const own{file.trust().sound_until(), [&file](bool is) { file.trust().mark_sound(is); },
+                                       [&file] { return file.can_save(); }};
+        space->stopped() ? decisions_->refuse(node_errc::stopped) : decisions_->begin(space, own);
     } catch (boost::system::system_error const& e) { decisions_->refuse(e.code()); }
 }
 
@@ -83,6 +106,15 @@ awaitable<void> node_decisions::stop() {
 void node_decisions::drop() {
     if (decisions_) decisions_->drop();
 }
+
+void node_decisions::set_leaving(bool is) {
+    if (std::exchange(is_leaving_, is) != is && decisions_) decisions_->leave(is);
+}
+
+bool node_decisions::has_handed_over() const { return !decisions_ || decisions_->has_left(); }
+bool node_decisions::are_answered() const { return !decisions_ || decisions_->are_answered(); }
+bool node_decisions::hears_decider() const { return decisions_ && decisions_->hears_decider(); }
+bool node_decisions::is_catching_up() const { return decisions_ && decisions_->is_catching_up(); }
 
 std::optional<decision_stats> node_decisions::figures() const {
     if (!decisions_) return std::nullopt;

@@ -23,16 +23,28 @@ public:
     std::uint64_t next_job_stamp();
     /// Lets running jobs end. That takes at most a second more than options::stop_grace().
     awaitable<void> end_duties();
-    /// Releases what the node owns. That takes at most a second.
+    /// Releases what the node owns. That takes at most two seconds.
     awaitable<void> stop();
     void drop();
+
+    // ---- leaving. The node gives up its queues, once their running jobs have ended, the office and its vote
+    void begin_hand_over() { set_leaving(true); }
+    void cancel_hand_over() { set_leaving(false); }
+    bool has_handed_over() const;
+
+    // ---- health: see decisions_body.hpp
+    bool are_answered() const;
+    bool hears_decider() const;
+    bool is_catching_up() const;
 
 private:
     node_parts const node_;
     std::function<void(done_handler)> const start_node_;
     std::shared_ptr<deciding::decisions_body> decisions_;
     std::uint64_t last_job_stamp_ = 0;
+    bool is_leaving_ = false;
 
+    void set_leaving(bool is);
     void decide_alone();
     void begin();
 };

@@ -48,6 +48,8 @@ public:
     void release(tenure& t);
     /// Ends all tenures if the lease is no longer trusted.
     void check_lease();
+    /// Ends all tenures. Those who wait for a name go on waiting, under a new lease.
+    void give_up_lease();
     /// This node's copy of the record has changed. An empty key stands for all records.
     void record_changed(std::string_view key);
     /// Ends all tenures and fails all callers that wait. Returns the lease, or 0.
@@ -88,7 +90,6 @@ private:
     void ask(request r, std::function<void(result&&)> then);
     void ask_for_lease();
     void keep_lease();
-    void give_up_lease();
     void advance(std::string const& key);
     void advance_all();
     void answered(std::string const& key, result&& r);

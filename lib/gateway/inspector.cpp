@@ -49,6 +49,14 @@ char const* name_of_state(readiness r) {
         return "repairing";
     case readiness::wrong_key:
         return "wrong_key";
+    case readiness::refused:
+        return "refused";
+    case readiness::cannot_save:
+        return "cannot_save";
+    case readiness::catching_up:
+        return "catching_up";
+    case readiness::no_decisions:
+        return "no_decisions";
     case readiness::stopped:
         return "stopped";
     }

@@ -23,6 +23,12 @@ void node_body::members_changed() {
     if (sharded_) sharded_->wake();
 }
 
+health_stats node_body::health() const {
+    if (!context.state.is(node_stage::running)) return {false, false, false, false};
+    return {file.can_save(), spaces.at("main")->synced() && !decisions.is_catching_up(), decisions.are_answered(),
+            members.is_founded()};
+}
+
 // ---- starting
 
 /// What needs no wait is done in this call. So the id is known after it, and a node without a file has started.
@@ -81,7 +87,11 @@ void node_body::finish_start(boost::system::error_code ec) {
                         {"file", context.settings.data()},
                         {"address", members.address()}};
         context.alarm(std::move(event));
-        if (members.links()) tools_ = std::make_shared<tool_server>(*this, members.links()->mesh);
+        if (auto* const links = members.links()) {
+            tools_ = std::make_shared<tool_server>(*this, links->mesh);
+            links->health.start([this] { return health(); }, [this] { return decisions.hears_decider(); });
+            spaces.tell([](space_body& s) { s.waits().begin_first_wait(); });
+        }
         if (file.order()) context.tasks.spawn(repair.refill());
         members_changed();
     }
@@ -136,6 +146,8 @@ awaitable<void> node_body::shut_down(bool may_have_changes) {
     for (int attempt = 0; attempt < 2; ++attempt) { // the file may fail during the first
         if (may_have_changes) co_await file.mend();
         co_await spaces.end_changes();
+        if (context.state.has_started() && context.settings.trust_clean_stop())
+            file.trust().mark_clean_stop(file.highest_run());
         unsaved = co_await file.save();
         if (!unsaved || unsaved == store_errc::disk_full) break;
     }

@@ -46,6 +46,8 @@ public:
     /// Stops at once, like a crash: nothing more is saved or sent. All callers that wait are answered `stopped`.
     void drop();
 
+    health_stats health() const;
+
     /// Made by the first call.
     sharding::sharded_spaces& sharded_spaces();
     std::vector<sharded_stats> shard_figures() const;

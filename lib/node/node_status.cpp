@@ -57,6 +57,7 @@ boost::json::value decisions_json(std::optional<decision_stats> const& stats) {
         {"decider", stats->decider ? boost::json::value(hex_of(*stats->decider)) : nullptr},
         {"voters", std::move(voters)},
         {"ready", stats->is_ready},
+        {"trusts_files", stats->trusts_files},
         {"trouble", json_name(stats->trouble)},
         {"calls",
          boost::json::object{{"answered", stats->answered}, {"failed", stats->failed}, {"waiting", stats->waiting}}},
@@ -107,7 +108,7 @@ std::string status_of(node_body& node) {
     out["address"] = node.members.address();
     out["run"] = node.file.writer().run;
     out["file"] = json_name(node.context.settings.data());
-    out["ready"] = node.parts.readiness() == readiness::ready;
+    out["ready"] = node.parts.probed_readiness() == readiness::ready;
     out["cluster"] =
         node.file.cluster().value_or(0) ? boost::json::value(std::to_string(*node.file.cluster())) : nullptr;
     std::string key_ids;

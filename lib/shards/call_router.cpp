@@ -260,7 +260,7 @@ std::uint64_t call_router::begin(call_message request, handler done) {
     return id;
 }
 
-/// This node comes first if it is a holder, so that a caller reads its own writes.
+/// This node comes first if it is a holder that can save, so that a caller reads its own writes.
 void call_router::route(std::uint64_t id) {
     constexpr std::size_t bytes_max = 2 << 20;
     constexpr std::chrono::milliseconds pause{50};
@@ -269,13 +269,17 @@ void call_router::route(std::uint64_t id) {
     auto const& keeper = *host_.keeper(c.request.sharded);
     if (keeper.refusal()) return finish(id, keeper.refusal(), {});
     if (node_.readiness() == readiness::removed) return finish(id, node_errc::removed, {});
+    if (now() >= c.deadline && !node_.members.is_founded())
+        c.reason = node_.members.links()->roster.founding().obstacle();
     if (now() >= c.deadline)
         return finish(id, node_errc::no_holder,
                       space_of_shard(c.request.sharded, c.request.shard) + (c.reason.empty() ? "" : ": " + c.reason));
     auto const& holders = keeper.holders(c.request.shard);
-    if (!c.refused.contains(here) && (!node_.members.links() || std::ranges::count(holders, node_.file.id())))
-        return hand_over(c, here);
+    bool const is_here =
+        !c.refused.contains(here) && (!node_.members.links() || std::ranges::count(holders, node_.file.id()));
+    if (is_here && !keeper.is_unable_here()) return hand_over(c, here);
     for (auto const& n : holders) {
+        if (is_here && n == node_.file.id()) return hand_over(c, here);
         auto const p = peers_.find(n);
         if (p == peers_.end() || c.refused.contains(p->second)) continue;
         auto const& l = links_.at(p->second);

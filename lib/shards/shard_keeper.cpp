@@ -68,7 +68,7 @@ void shard_keeper::place() {
     }
     for (auto& s : shards_)
         std::ranges::sort(s.holders, {}, [&](node_id const& n) {
-            return std::pair(std::ranges::find(s.wanted, n) - s.wanted.begin(), n);
+            return std::tuple(facts_.unable.contains(n), std::ranges::find(s.wanted, n) - s.wanted.begin(), n);
         });
 }
 
@@ -123,7 +123,10 @@ bool shard_keeper::look(cluster_facts facts, shard_records records) {
 }
 
 void shard_keeper::serve_own_copies(shard_record const& common) {
-    if (refusal_ || common.count != options_.shards()) return;
+    if (refusal_ || common.count != options_.shards()) {
+        for (auto& s : shards_) answer_visitors(s); // their deadlines pass
+        return;
+    }
     has_looked_ = true;
     facts_.reached = {node_.file.id()};
     for (auto& s : shards_) {
@@ -336,6 +339,11 @@ void shard_keeper::visit(std::uint32_t number, std::function<void(error_code, sp
     if (!s.visitors.empty()) host_.wake();
 }
 
+shard_keeper::error_code shard_keeper::why_no_holder() const {
+    if (node_.members.is_founded()) return node_errc::no_holder;
+    return reworded(node_errc::no_holder, node_.members.links()->roster.founding().obstacle());
+}
+
 void shard_keeper::answer_visitors(shard& s) {
     if (s.visitors.empty()) return;
     auto const is_visit = [&](shard const& other) {
@@ -354,7 +362,7 @@ void shard_keeper::answer_visitors(shard& s) {
     if (here) end_call(s.number);
     for (auto& v : std::exchange(s.visitors, {})) {
         if (here || failed || now() >= v.deadline)
-            v.done(here || failed ? failed : node_errc::no_holder, here.value_or(space()));
+            v.done(here || failed ? failed.code() : why_no_holder(), here.value_or(space()));
         else
             s.visitors.push_back(std::move(v));
     }

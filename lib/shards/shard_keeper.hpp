@@ -23,7 +23,8 @@ namespace dunlin::sharding {
 struct cluster_facts {
     std::set<node_id> members, guests; // with a file, and without one
     std::set<node_id> reached;         // they answer calls now
-    std::set<node_id> silent;          // members that have been away for so long that others take their shards
+    std::set<node_id> silent;   // members that have been away or unable for so long that others take their shards
+    std::set<node_id> unable{}; // they cannot save, so they get a call only if no other holder takes it
 };
 
 class shard_keeper : public std::enable_shared_from_this<shard_keeper> {
@@ -58,6 +59,7 @@ public:
     void declare(struct_ops const& type);
     /// The nodes that take calls for the shard, the best first.
     std::vector<node_id> const& holders(std::uint32_t number) const { return shards_.at(number).holders; }
+    bool is_unable_here() const { return facts_.unable.contains(node_.file.id()); }
     /// Nothing if this node takes no calls for the shard. Otherwise the shard stays until end_call().
     std::optional<space> begin_call(std::uint32_t number);
     void end_call(std::uint32_t number);
@@ -121,6 +123,7 @@ private:
     void probe(shard& s);
     void probed(shard& s, probe_result const& found);
     void drop(shard& s);
+    error_code why_no_holder() const;
     void answer_visitors(shard& s);
     void publish();
 };

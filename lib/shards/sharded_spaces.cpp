@@ -159,7 +159,8 @@ void sharded_spaces::look() {
     if (must_read_) return read_records();
     if (watch_->has_answer()) return; // it wakes us
     auto* const links = node_.members.links();
-    bool const is_current = !links || (node_.members.view().is_known && links->lines.directory().is_current() &&
+    bool const is_current = !links || (node_.members.view().is_known && node_.members.is_founded() &&
+                                       links->lines.directory().is_current() &&
                                        (node_.members.is_member(node_.file.id()) || !node_.context.has_file()));
     bool is_busy = !is_current;
     if (is_current) {
@@ -168,8 +169,8 @@ void sharded_spaces::look() {
         for (auto const& [name, keeper] : keepers_) is_busy = keeper->look(facts, records_[name]) || is_busy;
         if (links) forget_departed(facts);
         calls_->retry_waiting();
-    } else if (!node_.members.view().is_known && links->lines.directory().is_current() &&
-               node_.readiness() == readiness::ready) {
+    } else if ((!node_.members.view().is_known || !node_.members.is_founded()) &&
+               links->lines.directory().is_current() && node_.readiness() == readiness::ready) {
         for (auto const& [name, keeper] : keepers_) keeper->serve_own_copies(records_[name].common);
         calls_->retry_waiting();
     }
@@ -180,12 +181,14 @@ void sharded_spaces::look() {
 cluster_facts sharded_spaces::facts_of(cluster_view const& view) {
     constexpr std::chrono::minutes silence{10};
     cluster_facts facts{view.members, view.others, calls_->reached(), {}};
+    facts.unable = node_.members.links()->health.unable_to_save();
+    if (std::ranges::includes(facts.unable, view.members)) facts.unable.clear();
+    auto const works = [&](node_id const& n) { return facts.reached.contains(n) && !facts.unable.contains(n); };
     auto const now = node_.context.now();
-    std::erase_if(absent_since_, [&](auto const& one) {
-        return facts.reached.contains(one.first) || !view.members.contains(one.first);
-    });
+    std::erase_if(absent_since_,
+                  [&](auto const& one) { return works(one.first) || !view.members.contains(one.first); });
     for (auto const& n : view.members) {
-        if (facts.reached.contains(n)) continue;
+        if (works(n)) continue;
         auto const since = absent_since_.try_emplace(n, now).first->second;
         if (now - since >= silence && 2 * view.absent.size() < view.members.size()) facts.silent.insert(n);
     }

@@ -33,8 +33,9 @@ using command = awaitable<std::string>(request const&);
 // object_commands.cpp
 command list_types, list_fields, list_objects, show_usage, get_object, set_object, erase_object, import_objects,
     watch_object, start_jobs;
-// operator_commands.cpp and verify_report.cpp
+// operator_commands.cpp, health_report.cpp and verify_report.cpp
 command status, quick_status, schema, begin_backup, read_backup, purge, release, repair_status, begin_repair, verify,
-    remove_member, show_decisions, force_decisions, failed_jobs, retry_job, show_shards, drain, refound;
+    remove_member, show_decisions, force_decisions, trust_files, health, failed_jobs, retry_job, show_shards, drain,
+    refound;
 
 } // namespace dunlin::tooling

@@ -96,6 +96,13 @@ awaitable<std::string> force_decisions(request const& r) {
     co_return co_await show_decisions(r);
 }
 
+awaitable<std::string> trust_files(request const& r) {
+    if (r.words[1] != "on" && r.words[1] != "off") throw refusal(unknown_question);
+    auto& all = *r.node().decisions.body();
+    co_await awaited([&](auto done) { all.trust_files(r.words[1] == "on", done); });
+    co_return co_await show_decisions(r);
+}
+
 awaitable<std::string> failed_jobs(request const& r) {
     constexpr std::size_t jobs_max = 1000;
     auto const queue = queue_of(r);

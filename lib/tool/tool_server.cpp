@@ -28,8 +28,10 @@ constexpr table_row command_table[] = {
     {"remove", 1, remove_member}, // a prefix of its id
     {"decisions", 0, show_decisions},
     {"decisions", 1, force_decisions}, // "force"
-    {"jobs", 1, failed_jobs},          // queue
-    {"jobs", 2, retry_job},            // queue, id
+    {"trust", 1, trust_files},         // "on" or "off"
+    {"health", 0, health},
+    {"jobs", 1, failed_jobs}, // queue
+    {"jobs", 2, retry_job},   // queue, id
     {"shards", 0, show_shards},
     {"drain", 1, drain},     // "begin" or "cancel"
     {"refound", 1, refound}, // sharded space

@@ -279,6 +279,21 @@ void mesh::ask_for_links() {
         if (!c->remote.tool && !c->congested) in_->send(*c, word::tool_request{0, inside::links_question});
 }
 
+void mesh::tell_health(std::uint64_t flags) {
+    if (std::exchange(in_->health, flags) == flags) return;
+    for (auto& [number, c] : in_->links)
+        if (!c->remote.tool) in_->send(*c, word::tool_request{flags, inside::health_notice});
+}
+
+std::map<node_id, std::uint64_t> mesh::health_of_peers() const {
+    std::map<node_id, std::uint64_t> all;
+    for (auto& [number, c] : in_->links)
+        if (c->health && !c->detector.suspects()) all[c->over->remote_node()] = *c->health;
+    return all;
+}
+
+seed_answers mesh::answers_at(std::string const& seed) const { return in_->whom.answers_at(seed); }
+
 void mesh::learn(known_peer const& p, peers::source from) {
     if (in_->whom.learn(p, from)) in_->poke();
 }

@@ -164,6 +164,12 @@ public:
     /// Asks each peer which nodes it is linked to, but at most once a second. Older releases do not answer.
     void ask_for_links();
 
+    /// Tells each peer this number, also those that link later. Older releases ignore it, and tell none.
+    void tell_health(std::uint64_t flags);
+    /// What the linked peers that are not suspected have told.
+    std::map<node_id, std::uint64_t> health_of_peers() const;
+
+    seed_answers answers_at(std::string const& seed) const;
     void learn(known_peer const& p, peers::source from);
     void forget(node_id const& n);
     std::vector<known_peer> known() const;

@@ -25,6 +25,7 @@ struct mesh::connection {
     std::uint64_t messages_in = 0, messages_out = 0;
     std::size_t questions = 0; // a tool's questions that are not answered yet
     std::optional<std::vector<node_id>> remote_links;
+    std::optional<std::uint64_t> health;
 
     connection(link_number n, std::unique_ptr<link> made, local_spaces& open, std::set<node_id> const& registered)
         : number(n), over(std::move(made)),

@@ -62,6 +62,8 @@ public:
     std::function<cluster_id()> own_cluster;
     std::function<void(std::uint64_t)> adopt_cluster;
     static constexpr char const* links_question = "links"; // the only question that a peer may ask
+    static constexpr char const* health_notice = "health"; // its id has the flags, and it gets no answer
+    std::optional<std::uint64_t> health;
 
     inside(seams const& w, any_io_executor e, mesh_options o)
         : world(w), executor(e), options(std::move(o)), whom(options.own.node(), options.peers),
@@ -248,6 +250,7 @@ public:
     void introduce(connection& c) {
         constexpr std::size_t few_links = 16;
         spaces.each_for(c.spaces.rights(), [&](auto& name, space_access) { send(c, word::holds{name, true}); });
+        if (health) send(c, word::tool_request{*health, health_notice});
         known_peer other{c.over->remote_node(), c.remote.name, c.remote.addresses, c.remote.kinds};
         auto fresh = learn(other, c.over->remote_address());
         // In a large cluster, a node that was known already has got the list from the first nodes that it met.
@@ -384,6 +387,7 @@ public:
     }
     bool on(connection& c, word::tool_request& w) {
         if (!c.remote.tool && w.text == links_question) tell_links(c, w.id);
+        if (!c.remote.tool && w.text == health_notice) c.health = w.id;
         if (!c.remote.tool || !on_tool) return true;
         // A tool waits a minute for an answer, and asks nothing on a link that was idle for so long. So this question
         // was held up, and its change could undo what the user has done since.

@@ -132,6 +132,7 @@ void peers::leads_to(std::string const& name, std::vector<std::string> const& ad
     if (it == places_.end()) return;
     auto& from = it->second;
     ended(from);
+    from.resolved = addresses;
     if (!std::exchange(from.leads_on, true) && from.from == source::seed) from.node.reset();
     rest(from, now, random);
     // The pause between lookups grows as after a failure. It is short at first, because nodes may still be starting.
@@ -176,6 +177,27 @@ bool peers::knows_only_itself() const {
                auto const& p = one.second;
                return p.own || p.leads_on || (p.led_here && !p.node);
            });
+}
+
+/// A host often has an address of each family, and its node listens at one. So only one family counts.
+seed_answers peers::answers_at(std::string const& seed) const {
+    auto const node_at = [this](std::string const& address) -> std::optional<node_id> {
+        auto const it = places_.find(address);
+        if (it == places_.end()) return std::nullopt;
+        auto const& p = it->second;
+        return p.own || (p.led_here && !p.node) ? own_ : p.node;
+    };
+    auto const weight = [](seed_answers const& all) {
+        return std::pair(std::ranges::count_if(all, [](auto const& one) { return one.second.has_value(); }),
+                         all.size());
+    };
+    seed_answers v4, v6;
+    if (auto const it = places_.find(seed); it != places_.end())
+        for (auto const& address : it->second.resolved)
+            (address.starts_with('[') ? v6 : v4)[address] = node_at(address);
+    auto const& all = weight(v6) > weight(v4) ? v6 : v4;
+    if (all.size() > 1) return all;
+    return {{seed, !all.empty() && all.begin()->second ? all.begin()->second : node_at(seed)}};
 }
 
 void peers::failed(std::string const& address, nanoseconds now, chance& random, bool hopeless) {

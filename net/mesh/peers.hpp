@@ -32,6 +32,7 @@
 namespace dunlin {
 
 using link_number = std::uint32_t;
+using seed_answers = std::map<std::string, std::optional<node_id>>; // by address
 
 struct peers_bounds {
     std::chrono::milliseconds back_off_least{100};
@@ -88,6 +89,10 @@ public:
     /// True if each known address has turned out to be this node.
     bool knows_only_itself() const;
 
+    /// The addresses for which this seed stands, each with the node that has answered there. A host name that stands
+    /// for one address, or for none yet, is listed itself.
+    seed_answers answers_at(std::string const& seed) const;
+
     /// Reports a new link. `dialled` is the address that we dialled, or empty if the other node dialled. Returns
     /// whether to keep the link. If it is kept, `replaced` may name an older link to the same node, which the caller
     /// must close.
@@ -111,6 +116,7 @@ private:
         bool is_its_own = false; // `node` announces this address itself; otherwise several nodes may share it
         unsigned tries = 0;      // successful dials of an address that may be shared; each doubles the next pause
         bool led_here = false;   // the last dial has reached this node; a shared address may lead elsewhere later
+        std::vector<std::string> resolved{}; // of a host name
         unsigned failures = 0;
         std::chrono::nanoseconds due{};
     };

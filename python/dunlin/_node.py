@@ -38,6 +38,7 @@ class Node(Space, Decisions):
         listen: str | None = None,
         announce: str | None = None,
         join: str | None = None,
+        founders: str | None = None,
         key_file: str | os.PathLike[str] | None = None,
         name: str | None = None,
         zone: str | None = None,
@@ -46,16 +47,21 @@ class Node(Space, Decisions):
         node_memory: int | None = None,
         log_budget: int | None = None,
         voters: int | None = None,
+        trust_clean_stop: bool | None = None,
         save_delay: Duration | None = None,
         sync_deadline: Duration | None = None,
         stop_grace: Duration | None = None,
     ) -> None:
-        addresses = {"listen": listen, "announce": announce, "join": join}
+        addresses = {"listen": listen, "announce": announce, "join": join, "founders": founders}
         given = {"data": data, "key_file": key_file, "name": name, "zone": zone, "disk": disk, **addresses}
         texts = {option: text for option, value in given.items() if (text := _text_of(option, value))}
         counts = {"memory": memory, "node_memory": node_memory, "log_budget": log_budget, "voters": voters}
         amounts = {"save_delay": save_delay, "sync_deadline": sync_deadline, "stop_grace": stop_grace, **counts}
         numbers = {option: _number_of(option, value) for option, value in amounts.items() if value is not None}
+        if trust_clean_stop is not None:
+            numbers["trust_clean_stop"] = float(trust_clean_stop)
+        if "founders" in texts:
+            texts["join"] = f"{texts.get('join', '')} {texts['founders']}"
         if workers is not None and workers < 0:
             raise error("bad_option", f"workers={workers}: it is 0 or more")
         if workers == 0 and texts.get("data", ":memory:") == ":memory:" and not texts.get("join", "").strip():

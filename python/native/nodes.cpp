@@ -31,10 +31,19 @@ options options_of(std::map<std::string, std::string> const& texts, std::map<std
                                                                              {"node_memory", &options::node_memory},
                                                                              {"log_budget", &options::log_budget},
                                                                              {"voters", &options::voters}};
-    for (auto const& [name, text] : texts) name == "join" ? o.join(text) : (o.*of_text.at(name))(text);
+    for (auto const& [name, text] : texts) {
+        if (name == "join")
+            o.join(text);
+        else if (name == "founders")
+            o.founders(text);
+        else
+            (o.*of_text.at(name))(text);
+    }
     for (auto const& [name, number] : numbers) {
         if (name == "save_delay")
             o.save_delay(in_ms(number));
+        else if (name == "trust_clean_stop")
+            o.trust_clean_stop(number != 0);
         else if (name == "sync_deadline")
             o.sync_deadline(in_ms(number));
         else if (name == "stop_grace")

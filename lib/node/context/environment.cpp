@@ -25,6 +25,7 @@ constexpr std::string_view known[] = {"DUNLIN_DATA",
                                       "DUNLIN_LISTEN",
                                       "DUNLIN_ANNOUNCE",
                                       "DUNLIN_JOIN",
+                                      "DUNLIN_FOUNDERS",
                                       "DUNLIN_KEY_FILE",
                                       "DUNLIN_NAME",
                                       "DUNLIN_MEMORY",
@@ -37,6 +38,7 @@ constexpr std::string_view known[] = {"DUNLIN_DATA",
                                       "DUNLIN_PRESENCE_TIMEOUT",
                                       "DUNLIN_DETECT_FAILURES",
                                       "DUNLIN_RELEASE_AFTER_CRASH",
+                                      "DUNLIN_TRUST_CLEAN_STOP",
                                       "DUNLIN_VOTERS",
                                       "DUNLIN_ZONE",
                                       "DUNLIN_DISK"};
@@ -154,6 +156,7 @@ options options::from_env() {
     text("DUNLIN_LISTEN", [&](auto v) { o.listen(trimmed(v)); });
     text("DUNLIN_ANNOUNCE", [&](auto v) { o.announce(trimmed(v)); });
     text("DUNLIN_JOIN", [&](auto v) { o.join(v); });
+    text("DUNLIN_FOUNDERS", [&](auto v) { o.founders(v); });
     text("DUNLIN_KEY_FILE", [&](auto v) { o.key_file(v); });
     text("DUNLIN_NAME", [&](auto v) { o.name(v); });
     bytes("DUNLIN_MEMORY", [&](auto n) { o.memory(n); });
@@ -175,6 +178,7 @@ options options::from_env() {
     };
     flag("DUNLIN_DETECT_FAILURES", [&](bool on) { o.detect_failures(on); });
     flag("DUNLIN_RELEASE_AFTER_CRASH", [&](bool on) { o.release_after_crash(on); });
+    flag("DUNLIN_TRUST_CLEAN_STOP", [&](bool on) { o.trust_clean_stop(on); });
     text("DUNLIN_VOTERS", [&](std::string const& v) { o.voters(number("DUNLIN_VOTERS", v, "voters, such as 3")); });
     text("DUNLIN_ZONE", [&](std::string const& v) { o.zone(v); });
     text("DUNLIN_DISK", [&](std::string const& v) { o.disk(v); });

@@ -12,6 +12,7 @@ void check_settings(options const& o) {
     auto& listen = o.listen();
     if (!listen.empty()) check("listen", listen);
     if (!listen.empty() && !o.announce().empty()) check("announce", o.announce());
+    for (auto& a : o.founders()) check("founders", a);
     for (auto& a : o.join()) check("join", a);
     auto silence = o.remove_after();
     if (silence != std::chrono::seconds(0) && silence < std::chrono::minutes(1))

@@ -38,6 +38,18 @@ void data_file::enter(stage next) {
     stage_ = next;
 }
 
+/// The only founder needs nobody.
+bool data_file::is_alone() const {
+    auto const& o = node_.settings;
+    auto const is_own = [&](auto const& address) { return address == o.listen() || address == o.announce(); };
+    return !run_before_ && (o.join().empty() || (!o.founders().empty() && std::ranges::all_of(o.join(), is_own)));
+}
+
+bool data_file::can_save() const {
+    constexpr std::chrono::seconds hangs_after{2};
+    return !store_ || (!is_doubtful() && store_->state() == store_state::open && store_->stalled_for() < hangs_after);
+}
+
 std::string data_file::name() const { return setting_text("data", node_.settings.data()); }
 
 /// Adds the name of the data file to an error. Also adds the reason, if one can be found: SQLite often reports only
@@ -144,6 +156,7 @@ awaitable<std::shared_ptr<file_content>> data_file::open() {
     if (node_.outside && node_.outside->run) run = node_.outside->run;
     writer_ = {id(), run, std::uint32_t(node_.seams.chance.next())};
     write_number(meta_run, run);
+    trust_.opened(*found, id(), is_simulated() ? std::string() : path_);
     co_return found;
 }
 
@@ -220,6 +233,7 @@ void data_file::store_is(store_state s, error_code ec) {
     if (s == store_state::open && ec) { // it was deleted, and the store has written it again
         node_.alarm({"the file: " + about(ec).message()});
         identity_.write_if_gone();
+        trust_.reopened();
     }
     if (s == store_state::broken) failed(ec);
     if (s == store_state::disk_full) on_full();
@@ -285,6 +299,7 @@ void data_file::reopened(file_content& found, boost::system::error_code ec, stor
     if (stage_ != stage::failed) return;
     if (found.run < highest_run()) write_number(meta_run, highest_run());
     if (cluster_.value_or(0) != found.cluster) join_cluster(cluster_.value_or(0));
+    trust_.reopened();
     reopen_delay_ = std::chrono::seconds(1);
     enter(stage::open);
     on_reopened(found, summary);

@@ -10,7 +10,7 @@
 #pragma once
 #include "../../store/store.hpp"
 #include "../context/node_context.hpp"
-#include "file_content.hpp"
+#include "file_trust.hpp"
 #include "node_identity.hpp"
 #include "repair_order.hpp"
 
@@ -29,6 +29,7 @@ public:
     /// Null without a file, and when the node has stopped. A space on another executor shares it until it has stopped.
     std::shared_ptr<dunlin::store> const& store() const { return store_; }
     node_identity& identity() { return identity_; }
+    file_trust& trust() { return trust_; }
     node_id const& id() const { return identity_.id(); }
     writer_id const& writer() const { return writer_; }
     /// The next run of this node must have a greater number than this.
@@ -39,7 +40,9 @@ public:
     std::optional<repair_order> const& order() const { return order_; }
     bool began_empty() const { return began_empty_; }
     /// True if the node expects no peer that fills its file.
-    bool is_alone() const { return node_.settings.join().empty() && !run_before_; }
+    bool is_alone() const;
+    /// False while the disk is full or hangs, or the file has failed. True without a file.
+    bool can_save() const;
     /// True if the file has failed, and was not found whole since.
     bool is_doubtful() const { return stage_ != stage::open || store_->state() == store_state::broken; }
     std::string const& path() const { return path_; }
@@ -75,6 +78,7 @@ private:
     std::string const path_; // absolute, because the program may change its working directory
     node_identity identity_{node_, path_};
     std::shared_ptr<dunlin::store> store_;
+    file_trust trust_{store_};
     stage stage_ = stage::closed;
     writer_id writer_;
     std::uint32_t run_before_ = 0; // the latest run of a file that was moved aside

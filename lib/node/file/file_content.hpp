@@ -21,6 +21,7 @@ public:
     std::vector<std::uint32_t> never_synced;      // the numbers of spaces
     std::uint32_t run = 0;
     std::uint64_t cluster = 0;
+    std::string sound_votes, clean_stop; // the values of these rows
     bool is_removed = false, is_outdated = false;
     std::vector<store_damage> damage;
     std::uint64_t checkpoint_row = 0; // must be set before take() is called

@@ -57,7 +57,8 @@ link_alarms::link_alarms(node_context& node, mesh& links, std::set<node_id> cons
         bool was_set = std::find(joined.begin(), joined.end(), address) != joined.end();
         bool const is_about_keys =
             ec == net_error::wrong_key || ec == net_error::key_missing || ec == net_error::peer_without_key;
-        if (is_about_keys && (was_set || node_at(address))) refusing_.insert(address);
+        if ((is_about_keys || ec == net_error::other_cluster) && (was_set || node_at(address)))
+            refusing_[address] = is_about_keys ? readiness::wrong_key : readiness::refused;
         auto a = link_alarm(address, was_set ? setting_name("join", address) : std::string(), ec, text);
         // Find the node at this address, so that failures at all its addresses raise only one alarm.
         auto gone = a.patience.count() ? node_at(address) : std::nullopt;
@@ -88,7 +89,11 @@ void link_alarms::end_troubles(std::function<bool(std::string const& cause)> con
 
 void link_alarms::linked(known_peer const& p, bool up) {
     if (up) {
-        refusing_.clear();
+        // A link to another newcomer, or to a worker of the same folder, ends no refusal.
+        std::erase_if(refusing_, [&](auto const& one) {
+            auto const answers = mesh_.answers_at(one.first);
+            return std::ranges::any_of(answers, [&](auto const& answer) { return answer.second == p.node; });
+        });
         end_troubles([&](std::string const& cause) {
             auto const names = [&](auto& a) {
                 return cause == "link " + a || cause.starts_with(std::string(host_of(a)) + " ");

@@ -13,8 +13,8 @@ public:
     link_alarms(node_context& node, mesh& links, std::set<node_id> const& members);
 
     void linked(known_peer const& p, bool up);
-    /// True if a node that this one dials has refused its key since the last new link.
-    bool is_refused() const { return !refusing_.empty(); }
+    /// `ready`, or why a node that this one dials refuses it.
+    readiness refusal() const { return refusing_.empty() ? readiness::ready : refusing_.begin()->second; }
 
 private:
     struct trouble {
@@ -23,8 +23,8 @@ private:
     };
     node_context& node_;
     mesh& mesh_;
-    std::map<std::string, trouble> troubles_; // by cause; at most 1,024
-    std::set<std::string> refusing_;          // the addresses whose last answer was that they have another key
+    std::map<std::string, trouble> troubles_;   // by cause; at most 1,024
+    std::map<std::string, readiness> refusing_; // by address
 
     bool is_news(node_alarm const& a);
     void end_troubles(std::function<bool(std::string const& cause)> const& is_over);

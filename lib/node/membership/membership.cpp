@@ -112,10 +112,14 @@ void membership::opened(std::shared_ptr<space_body> const& s, bool) {
     });
 }
 
-/// A node belongs to an ordinary cluster once it has both a roster and data. So new nodes that meet each other first
-/// can still join a restored cluster.
+/// A node belongs to an ordinary cluster once that is founded, and the node has both a roster and data. So new nodes
+/// that meet each other first can still join a restored cluster.
 std::optional<std::uint64_t> membership::cluster_id() const {
-    if (file_.cluster() || !links_) return file_.cluster();
+    if (!links_) return file_.cluster();
+    auto const& founding = links_->roster.founding();
+    // The id 0 may be from another newcomer, which had not read its roster yet.
+    if (founding.is_newcomer() && file_.cluster() == 0U) return std::nullopt;
+    if (file_.cluster() || founding.is_awaited()) return file_.cluster();
     auto const& roster = spaces_.at("dunlin")->known();
     bool const belongs = (roster.size() || roster.closed().closing()) && (spaces_.has_data() || has_decisions());
     return belongs ? std::optional<std::uint64_t>(0) : std::nullopt;

@@ -7,6 +7,7 @@
 #pragma once
 #include "cluster_keys.hpp"
 #include "link_alarms.hpp"
+#include "peer_health.hpp"
 #include "space_lines.hpp"
 
 namespace dunlin {
@@ -17,11 +18,13 @@ struct node_links {
     dunlin::departures departures;
     node_roster roster;
     link_alarms alarms;
+    peer_health health;
     space_lines lines;
 
     node_links(node_context& node, data_file& file, space_set& spaces, mesh_options o, std::function<void()> on_change)
         : mesh(node.seams, node.executor, std::move(o)), departures({node, file, spaces, mesh}),
           roster({node, file, spaces, mesh}, departures), alarms(node, mesh, roster.members()),
+          health({node, file, spaces, mesh}, roster),
           lines({node, file, spaces, mesh}, departures, roster, std::move(on_change)) {}
 };
 
@@ -39,6 +42,8 @@ public:
     /// Not `is_known` until the roster was read.
     cluster_view const& view() const { return links_ ? links_->roster.view() : unlinked_view_; }
     bool is_member(node_id const& n) const { return links_ && links_->roster.members().contains(n); }
+    /// Voters and shards wait for this.
+    bool is_founded() const { return !links_ || links_->roster.founding().is_founded(); }
     std::string address() const { return links_ ? links_->mesh.local_address() : std::string(); }
     /// For people: the beginning of the id, the name and the address.
     std::string name_of(node_id const& n) const;

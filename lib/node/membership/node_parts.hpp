@@ -10,6 +10,12 @@ struct node_parts {
     space_set& spaces;
     membership& members;
 
+    /// The answer of the probes: the node is ready by itself, and no worse than its peers.
+    dunlin::readiness probed_readiness() const {
+        auto const own = readiness();
+        return own == dunlin::readiness::ready && members.links() ? members.links()->health.standing() : own;
+    }
+
     dunlin::readiness readiness() const {
         using is = dunlin::readiness;
         auto const& state = context.state;
@@ -21,7 +27,8 @@ struct node_parts {
         if (saving != store_state::open && saving != store_state::disk_full) return is::file_failed;
         if (state.repair() > repair_stage::checking) return is::repairing;
         auto const* const links = members.links();
-        if (links && links->roster.linked().empty() && links->alarms.is_refused()) return is::wrong_key;
+        if (links && links->alarms.refusal() != is::ready && !links->health.reaches_cluster())
+            return links->alarms.refusal();
         bool const has_waited = context.now() - context.started_at >= context.sync_deadline();
         return has_waited || spaces.at("main")->synced() ? is::ready : is::awaiting_cluster;
     }

@@ -123,22 +123,27 @@ awaitable<void> node_roster::refresh() {
         return roster_row{e.name.value(), e.address.value(), bool(e.member)};
     };
     auto const kinds_in = [](reader_entry const& e) { return e.kinds.value(); };
-    auto const name_in = [](disk_entry const& e) { return e.name.value(); };
+    auto const place_in = [](disk_entry const& e) { return std::pair(e.name.value(), e.zone.value()); };
     bool const was_synced = roster_space_->synced();
+    dunlin::founding::records newcomers;
+    co_await founding_.read(newcomers);
     auto guests = co_await read_by_node<guest_entry>(node_.tasks, roster_space_, is_here);
     auto const rows = co_await read_by_node<roster_entry>(node_.tasks, roster_space_, row_of);
-    // These two are written before the roster_entry, so they must be read after it.
+    // These three are written before the roster_entry, so they must be read after it.
     auto readers = co_await read_by_node<reader_entry>(node_.tasks, roster_space_, kinds_in);
-    auto disks = co_await read_by_node<disk_entry>(node_.tasks, roster_space_, name_in);
+    auto const disks = co_await read_by_node<disk_entry>(node_.tasks, roster_space_, place_in);
+    co_await founding_.read(newcomers);
     if (leaving_) co_return;
     if (rows.error) co_return roster_unreadable(rows.error);
-    for (auto const ec : {guests.error, readers.error, disks.error})
+    for (auto const ec : {guests.error, readers.error, disks.error, newcomers.error})
         if (ec.category() == store_category()) co_return roster_unreadable(ec);
     if (guests.error) guests.all.merge(guests_);
     guests_ = std::move(guests.all);
-    if (disks.error) disks.all.merge(disks_);
-    disks_ = std::move(disks.all);
-    std::erase_if(disks_, [](auto const& one) { return one.second.empty(); });
+    take_places(disks);
+    std::set<node_id> declared;
+    for (auto const& [n, row] : rows.all)
+        if (row.member || guests_.contains(n)) declared.insert(n);
+    founding_.take(std::move(newcomers), declared, disks_);
     // A guest may have erased its objects between two reads. So its record stays while the roster names it.
     std::erase_if(readers_, [&](auto const& one) { return !rows.all.contains(one.first); });
     readers.all.merge(readers_);
@@ -149,9 +154,15 @@ awaitable<void> node_roster::refresh() {
     sponsor();
 }
 
-bool node_roster::has_new_disk() const {
-    auto const known = disks_.find(file_.id());
-    return node_.has_file() && node_.settings.disk() != (known == disks_.end() ? "" : known->second);
+void node_roster::take_places(node_records<std::pair<std::string, std::string>> const& found) {
+    if (!found.error) disks_ = zones_ = {};
+    for (auto const& [n, place] : found.all) std::tie(disks_[n], zones_[n]) = place;
+    for (auto* const all : {&disks_, &zones_}) std::erase_if(*all, [](auto const& one) { return one.second.empty(); });
+}
+
+bool node_roster::has_new_place() const {
+    auto const own = [this](auto const& all) { return all.contains(file_.id()) ? all.at(file_.id()) : std::string(); };
+    return node_.has_file() && (node_.settings.disk() != own(disks_) || node_.settings.zone() != own(zones_));
 }
 
 /// Which kinds of fields a node in the roster can read. Only a node of the first release has no reader_entry. But while
@@ -255,11 +266,15 @@ void node_roster::sponsor() {
     // roster, or to update its data.
     if (!known ? founds_the_roster()
                : mine->addresses != self.addresses || mine->name != self.name || mine->kinds != self.kinds ||
-                     members_.contains(self.node) != node_.has_file() || has_new_disk())
+                     members_.contains(self.node) != node_.has_file() || has_new_place())
         write(self, node_.has_file());
+    else if (known && !node_.has_file() && !guests_.contains(self.node))
+        founding_.write(
+            change_step<guest_entry>(roster_space_, hex_of(self.node), [](auto const& e) { e->here = true; }, {}));
+    else if (known)
+        founding_.write({});
     if (known) on_listed();
-    if (known && !node_.has_file() && !guests_.contains(self.node))
-        change_object<guest_entry>(roster_space_, hex_of(self.node), [](auto const& e) { e->here = true; });
+    if (!founding_.is_founded() && !linked_.empty()) refresh_soon(std::chrono::seconds(1)); // a dial may end unseen
     if (!known && !founds_the_roster()) return refresh_soon(std::chrono::milliseconds(1000));
     auto const now = node_.now();
     for (auto& [n, p] : linked_) {
@@ -291,9 +306,12 @@ void node_roster::write(known_peer const& who, bool member) {
         if (member && !e->member) e->member = true;
     };
     auto steps = change_step<roster_entry>(roster_space_, key, fill_in, {});
-    if (who.node == file_.id() && has_new_disk()) {
-        auto const name_disk = [name = node_.settings.disk()](ref<disk_entry> const& e) { e->name = name; };
-        steps = change_step<disk_entry>(roster_space_, key, name_disk, steps);
+    if (who.node == file_.id() && has_new_place()) {
+        auto const name_place = [disk = node_.settings.disk(), zone = node_.settings.zone()](ref<disk_entry> const& e) {
+            e->name = disk;
+            e->zone = zone;
+        };
+        steps = change_step<disk_entry>(roster_space_, key, name_place, steps);
     }
     auto known = readers_.find(who.node);
     // A node without a file erases both objects when it leaves. readers_ may not show that yet.
@@ -302,7 +320,7 @@ void node_roster::write(known_peer const& who, bool member) {
         auto const name_kinds = [kinds = who.kinds](ref<reader_entry> const& e) { e->kinds = kinds; };
         steps = change_step<reader_entry>(roster_space_, key, name_kinds, steps);
     }
-    steps({});
+    who.node == file_.id() ? founding_.write(steps) : steps({});
 }
 
 /// The objects of a node without a file are in memory. One entry erases them all: a roster_entry without the others
@@ -313,7 +331,8 @@ void node_roster::leave() {
     roster_observer_.reset();
     auto& space = *roster_space_;
     if (node_.has_file() || space.stopped() || space.overloaded()) return;
-    for (auto const type : {struct_of<roster_entry>, struct_of<reader_entry>, struct_of<guest_entry>})
+    for (auto const type :
+         {struct_of<roster_entry>, struct_of<reader_entry>, struct_of<guest_entry>, struct_of<newcomer_entry>})
         if (auto o = space.find(space.type_of(type(), true), hex_of(file_.id())); o && o->live())
             space.turns().erase(*o);
     space.seal();

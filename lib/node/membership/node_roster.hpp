@@ -5,7 +5,7 @@
 //                   in it may use the other spaces (register_nodes)
 //   sponsor()       adds linked peers that are not in the list yet, and updates the data of this node
 #pragma once
-#include "departures.hpp"
+#include "founding.hpp"
 
 namespace dunlin {
 
@@ -21,6 +21,8 @@ public:
     std::set<node_id> const& members() const { return members_; }
     std::map<node_id, known_peer> const& linked() const { return linked_; }
     cluster_view const& view() const { return view_; }
+    std::map<node_id, std::string> const& zones() const { return zones_; }
+    dunlin::founding const& founding() const { return founding_; }
     bool has_left() const { return leaving_; }
     bool has_room_for(node_id const& n) const;
 
@@ -39,6 +41,7 @@ private:
     };
 
     departures& departures_;
+    dunlin::founding founding_{*this};
     std::shared_ptr<space_observer> roster_observer_; // null after the stop
     std::vector<known_peer> roster_;
     /// For a node that listens on 0.0.0.0: true until sponsor() has made the peers write its address to the roster
@@ -50,7 +53,7 @@ private:
     std::set<node_id> registered_;             // the nodes in the roster, as it is on the disk of this node
     std::map<node_id, known_peer> linked_;
     std::map<node_id, std::chrono::nanoseconds> sponsor_at_; // when it is this node's turn to add each linked peer
-    std::map<node_id, std::string> disks_;
+    std::map<node_id, std::string> disks_, zones_;
     cluster_view view_;
     std::unique_ptr<timer> refresh_ = node_.make_timer();
     std::chrono::nanoseconds refresh_at_ = std::chrono::nanoseconds::max();
@@ -62,7 +65,8 @@ private:
     void refresh_when_synced(std::chrono::milliseconds at_most);
     void roster_unreadable(boost::system::error_code ec);
     bool all_registered() const;
-    bool has_new_disk() const;
+    void take_places(node_records<std::pair<std::string, std::string>> const& found);
+    bool has_new_place() const;
     std::uint64_t kinds_of(node_id const& n) const;
     void read_roster(std::map<node_id, roster_row> const& rows);
     void register_nodes();

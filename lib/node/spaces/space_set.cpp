@@ -269,8 +269,10 @@ void space_set::start_space(std::shared_ptr<space_body> const& s, stored_space s
                      ", which an earlier release could not save: they are made from its log"});
     auto const& order = file_.order();
     auto const source = order && order->spaces.contains(s->name()) ? std::optional(order->source) : std::nullopt;
-    auto then = [s, me = writer_for(s->name()), waits = !file_.is_alone(), source, done = std::move(done)] {
+    bool const trusts = !needs_filling && node_.settings.trust_clean_stop() && file_.trust().has_stopped_cleanly();
+    auto then = [s, me = writer_for(s->name()), trusts, waits = !file_.is_alone(), source, done = std::move(done)] {
         if (waits) s->context().setup.alone = false;
+        s->context().setup.trusts_clean_stop = trusts;
         s->own(me);
         if (source) s->machine().refill_from(*source);
         s->recovery().start(done);

@@ -12,6 +12,8 @@ constexpr std::uint32_t meta_run = 16;      // the number of this node's latest 
 constexpr std::uint32_t meta_removed = 17;  // present if this node was removed from the cluster
 constexpr std::uint32_t meta_outdated = 18; // this file is outdated: no other node accepts its changes
 constexpr std::uint32_t meta_cluster = 19;  // the id of a cluster that was restored as a new one, with encoder::u
+/// Present, with the fingerprint of this file: it has all votes of this node; its last run has stopped cleanly.
+constexpr std::uint32_t meta_sound_votes = 24, meta_clean_stop = 25;
 /// This key plus the number of a space has the file_runs of that space.
 constexpr std::uint32_t meta_file_runs = 1024;
 /// This key plus the number of a closed space has the last log row at its close, written with encoder::u.

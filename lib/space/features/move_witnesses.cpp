@@ -69,6 +69,11 @@ bool move_witnesses::are_linked() const {
 
 // ---- greetings
 
+void move_witnesses::started() {
+    if (context_.setup.trusts_clean_stop) rule_.trust(seen());
+    look_soon();
+}
+
 void move_witnesses::tick() {
     has_failed_ = false;
     look_soon();

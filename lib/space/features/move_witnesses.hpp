@@ -36,7 +36,7 @@ public:
     bool are_linked() const;
 
     // ---- events
-    void started() override { look_soon(); }
+    void started() override;
     void type_declared(object_type&) override { look_soon(); }
     void synced() override { look_soon(); }
     void copies_changed() override { look_soon(); }

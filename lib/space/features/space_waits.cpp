@@ -61,11 +61,19 @@ void space_waits::for_sync(nanoseconds deadline, done_handler handler) {
     if (auto why = context_.ended()) return answer(std::move(handler), why);
     if (gossip_.synced()) return answer(std::move(handler), {});
     // All other holders may have closed the space. Then only the first caller waits for them.
-    if (context_.setup.has_own_members && !gossip_.contact().links()) {
-        if (!first_wait_for_sync_) first_wait_for_sync_ = context_.now();
-        deadline = std::max(deadline - (context_.now() - *first_wait_for_sync_), nanoseconds(0));
-    }
+    if (context_.setup.has_own_members && !gossip_.contact().links()) deadline = left_of_first_wait(deadline);
     add_with_deadline(synced_, deadline, node_errc::timed_out, std::move(handler));
+}
+
+space_waits::nanoseconds space_waits::left_of_first_wait(nanoseconds length) {
+    if (!first_wait_for_sync_) first_wait_for_sync_ = context_.now();
+    return std::max(length - (context_.now() - *first_wait_for_sync_), nanoseconds(0));
+}
+
+void space_waits::for_first_sync(nanoseconds deadline, done_handler handler) {
+    thread_check::scope inside(context_.threads());
+    if (context_.ended() || gossip_.synced()) return answer(std::move(handler), context_.ended());
+    add_with_deadline(synced_, left_of_first_wait(deadline), node_errc::timed_out, std::move(handler));
 }
 
 void space_waits::for_room(done_handler handler) {

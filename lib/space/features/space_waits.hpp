@@ -40,6 +40,9 @@ public:
     void for_saving(dot change, done_handler handler);
     void for_copies(dot change, std::size_t copies, nanoseconds deadline, done_handler handler);
     void for_sync(nanoseconds deadline, done_handler handler);
+    /// The same, but the deadline counts from the first wait, or from begin_first_wait().
+    void for_first_sync(nanoseconds deadline, done_handler handler);
+    void begin_first_wait() { left_of_first_wait({}); }
     void for_room(done_handler handler);
     /// Waits until the space has read from the file what it needs to begin.
     void for_start(done_handler handler);
@@ -87,6 +90,7 @@ private:
     std::optional<nanoseconds> first_wait_for_sync_;
     bool is_room_asked_ = false;
 
+    nanoseconds left_of_first_wait(nanoseconds length);
     /// The number of disks that hold the change.
     std::size_t copies_of(dot change) const;
     void check_entries();

@@ -11,6 +11,9 @@
 //   4. A half of the old members may share nobody with most of the new ones. So a greeting stores the list of the
 //      members, and an entry of a run that is not confirmed needs most of each stored list too.
 //
+// With options::trust_clean_stop, half is enough from the start, until point 3 applies. That is safe only if the file
+// is no old copy.
+//
 // Bounds  A run greets only if it has 2, 4 or 6 other members. With an odd number, half is most. With more, one
 //         witness less is not worth an entry from each node at each change of the members.
 // Model   tests/lib/witness_rule_test.cpp, which also shows that each of the four points is needed.
@@ -46,6 +49,8 @@ public:
     }
     /// A greeting has had enough witnesses. All other lists that it has seen may be erased now.
     void confirm(own_past const& then, node_list list) { confirmed_.emplace(greeting{then.seen, std::move(list)}); }
+    /// No other run of this node has entries beyond these.
+    void trust(decltype(own_past::seen) seen) { trusted_ = std::move(seen); }
 
     /// `members` are the other members now. `has_left(node)` is true if a node of a list can never witness again.
     template <class F>
@@ -60,7 +65,9 @@ public:
             return all == 0 || 2 * some > all || (is_half_enough && 2 * some == all);
         };
         if (is_confirmed(then)) return has(confirmed_->list, true) && has(members, members == confirmed_->list);
-        return has(members, false) && std::ranges::all_of(then.lists, [&](auto& list) { return has(list, false); });
+        bool const is_trusted = trusted_ == then.seen;
+        return has(members, is_trusted) &&
+               std::ranges::all_of(then.lists, [&](auto& list) { return has(list, is_trusted); });
     }
 
 private:
@@ -69,6 +76,7 @@ private:
         node_list list;
     };
     std::optional<greeting> confirmed_;
+    std::optional<decltype(own_past::seen)> trusted_;
 
     bool is_confirmed(own_past const& past) const { return confirmed_ && confirmed_->seen == past.seen; }
 };

@@ -40,11 +40,20 @@ struct guest_entry { // object key: the node id in hex
 };
 DUNLIN_OBJECT_AS("dunlin.guest", guest_entry, here)
 
-/// Only for a member with options::disk. The node writes this object itself, before it says that it is a member.
+/// Marks a node that knows no cluster yet (lib/node/membership/founding.hpp).
+struct newcomer_entry { // object key: the node id in hex
+    flag waits;
+    map<std::string, latest<std::string>> answers; // join address -> hex id of the node there, or empty
+};
+DUNLIN_OBJECT_AS("dunlin.newcomer", newcomer_entry, waits, answers)
+
+/// Only for a member with options::disk or options::zone. The node writes this object itself, before it says that it is
+/// a member.
 struct disk_entry { // object key: the node id in hex
     latest<std::string> name;
+    latest<std::string> zone;
 };
-DUNLIN_OBJECT_AS("dunlin.disk", disk_entry, name)
+DUNLIN_OBJECT_AS("dunlin.disk", disk_entry, name, zone)
 
 /// Says that a node holds a space (lib/node/membership/space_directory.hpp).
 struct holder_entry {           // object key: the node id, and a hash of the space's name, both in hex

@@ -1,0 +1,77 @@
+#include "voter_choice.hpp"
+#include <algorithm>
+#include <tuple>
+#include <vector>
+
+namespace dunlin::deciding {
+
+namespace {
+bool share_place(std::map<node_id, std::string> const& places, node_id const& a, node_id const& b) {
+    auto const one = places.find(a), other = places.find(b);
+    return a == b || (one != places.end() && other != places.end() && one->second == other->second);
+}
+} // namespace
+
+bool electorate::share_disk(node_id const& a, node_id const& b) const { return share_place(disks, a, b); }
+
+voter_choice::answer voter_choice::last(node_id const& n) const {
+    auto const it = answers_.find(n);
+    return it == answers_.end() ? answer() : it->second;
+}
+
+bool voter_choice::is_silent(node_id const& n, instant time, instant now) const {
+    return roster_.displaced.contains(n) || now >= std::max(last(n).at, since_) + time;
+}
+
+bool voter_choice::is_paused(node_id const& n, instant now) const {
+    return last(n).plan != intent::stays || is_silent(n, fresh_for, now);
+}
+
+bool voter_choice::is_out(node_id const& n) const {
+    return last(n).plan == intent::leaves || (n != own_ && !roster_.candidates.contains(n));
+}
+
+std::ptrdiff_t voter_choice::in_zone_of(node_id const& n, node_set const& among) const {
+    return std::ranges::count_if(among, [&](node_id const& other) { return share_place(roster_.zones, n, other); });
+}
+
+node_set voter_choice::wanted(node_set const& present, instant now) const {
+    if (!roster_.is_known) return present;
+    std::vector<node_id> pool;
+    for (auto const& [n, said] : answers_)
+        if (is_fresh(n, now) && said.plan == intent::stays && !is_out(n) && !present.contains(n)) pool.push_back(n);
+    node_set seated;
+    for (auto const& n : present) {
+        auto const heir =
+            std::ranges::find_if(pool, [&](node_id const& other) { return roster_.share_disk(n, other); });
+        if (heir != pool.end() && is_paused(n, now))
+            seated.insert(*heir);
+        else if (!is_out(n))
+            seated.insert(n);
+    }
+    pool.insert(pool.end(), seated.begin(), seated.end());
+
+    node_set chosen;
+    auto const drawbacks = [&](node_id const& n) {
+        return std::tuple(is_silent(n, silence, now), in_zone_of(n, chosen), !seated.contains(n), !is_fresh(n, now),
+                          n != own_);
+    };
+    while (!pool.empty() && chosen.size() < roster_.voters) {
+        auto const best = std::ranges::min(pool, {}, drawbacks);
+        chosen.insert(best);
+        std::erase_if(pool, [&](node_id const& n) { return roster_.share_disk(n, best); });
+    }
+    auto const answering = std::ranges::count_if(chosen, [&](node_id const& n) { return is_fresh(n, now); });
+    return 2 * answering > std::ssize(chosen) ? chosen : present;
+}
+
+bool voter_choice::may_need(node_id const& n, node_set const& present, instant now) const {
+    auto const may_replace = [&](node_id const& voter) {
+        return is_out(voter) || is_silent(voter, silence / 2, now) ||
+               (roster_.share_disk(n, voter) && is_paused(voter, now)) ||
+               in_zone_of(n, present) + 1 < in_zone_of(voter, present);
+    };
+    return present.size() < roster_.voters || std::ranges::any_of(present, may_replace);
+}
+
+} // namespace dunlin::deciding

@@ -1,0 +1,65 @@
+// Voter choice: which members the decider wants as voters. It has no I/O. Safety does not depend on it.
+//
+//   - A disk has one vote, and the votes are spread evenly over the zones.
+//   - Only a node that has just answered gets a vote, and most of the new voters must have just answered.
+//   - A voter that is silent for a minute is replaced, but never dropped. One that leaves is dropped in any case.
+//   - Within one disk, the vote moves as soon as its voter pauses or does not answer.
+#pragma once
+#include "proposal.hpp"
+#include <chrono>
+#include <map>
+
+namespace dunlin::deciding {
+
+using instant = std::chrono::nanoseconds;
+
+/// What the roster says.
+struct electorate {
+    /// False while this node may not know all members, or its cluster is not founded. It then chooses no voters.
+    bool is_known = false;
+    node_set members;    // all nodes with a file
+    node_set candidates; // the members that can vote, because they listen and have a release that knows decisions
+    std::size_t voters = 3;
+    std::map<node_id, std::string> disks{}, zones{}; // of the nodes that name one
+    node_set displaced{};                            // members that are away, and whose address another member has
+
+    bool share_disk(node_id const& a, node_id const& b) const;
+};
+
+/// What a node is about to do. It `pauses` if it stops, or cannot save.
+enum class intent : std::uint8_t { stays, pauses, leaves };
+
+class voter_choice {
+public:
+    static constexpr std::chrono::seconds fresh_for{2}, silence{60};
+
+    voter_choice(electorate const& roster, node_id const& own) : roster_(roster), own_(own) {}
+
+    /// The node has answered as ready. This node's own answers come here too.
+    void heard(node_id const& n, intent plan, instant now) { answers_[n] = {now, plan}; }
+    /// This node asks the voters from now on, so their silence counts.
+    void begin(instant now) { since_ = now; }
+
+    node_set wanted(node_set const& present, instant now) const;
+    /// True if the candidate may be wanted soon. The decider must then find out whether it answers.
+    bool may_need(node_id const& n, node_set const& present, instant now) const;
+
+private:
+    struct answer {
+        instant at = instant::min();
+        intent plan = intent::stays;
+    };
+    electorate const& roster_;
+    node_id const own_;
+    std::map<node_id, answer> answers_;
+    instant since_{};
+
+    answer last(node_id const& n) const;
+    bool is_fresh(node_id const& n, instant now) const { return now < last(n).at + fresh_for; }
+    bool is_silent(node_id const& n, instant time, instant now) const;
+    bool is_paused(node_id const& n, instant now) const;
+    bool is_out(node_id const& n) const;
+    std::ptrdiff_t in_zone_of(node_id const& n, node_set const& among) const;
+};
+
+} // namespace dunlin::deciding

@@ -1,0 +1,106 @@
+#include "founding.hpp"
+#include "../../../net/explain.hpp"
+#include "../../../net/system/address.hpp"
+
+namespace dunlin {
+
+namespace {
+std::string address_list(std::set<std::string> const& addresses) {
+    constexpr std::size_t listed_max = 5;
+    std::string text;
+    std::size_t count = 0;
+    for (auto const& address : addresses) {
+        if (count++ == listed_max) return text + " and others";
+        text += (text.empty() ? "" : ", ") + printable(address);
+    }
+    return text;
+}
+
+seed_answers answers_in(newcomer_entry const& e) {
+    seed_answers all;
+    for (auto const& [address, id] : e.answers) {
+        auto& answer = all[std::string(address)];
+        if (node_id n; read_hex(id.value(), n)) answer = n;
+    }
+    return all;
+}
+} // namespace
+
+awaitable<void> founding::read(records& found) {
+    if (is_founded_ && is_declared_ && !saved_) co_return;
+    auto now = co_await read_by_node<newcomer_entry>(node_.tasks, roster_space_, &answers_in);
+    now.all.merge(found.all);
+    found = {now.error ? now.error : found.error, std::move(now.all)};
+}
+
+void founding::take(records found, std::set<node_id> const& declared, std::map<node_id, std::string> const& disks) {
+    if (found.error) return; // a missing entry proves nothing then
+    auto const own = found.all.find(file_.id());
+    saved_ = own == found.all.end() ? std::nullopt : std::optional(own->second);
+    has_read_ = true;
+    is_declared_ = declared.contains(file_.id());
+    std::erase_if(found.all, [&](auto const& one) { return !declared.contains(one.first); });
+    is_founded_ = is_founded_ || found.all.size() < declared.size() || (is_restored_ && !saved_);
+    facts_.newcomers = std::move(found.all);
+    facts_.disks = disks;
+}
+
+/// An answer holds although its node is away now.
+seed_answers founding::own_answers() const {
+    auto const& founders = node_.settings.founders();
+    seed_answers all;
+    if (founders.empty())
+        for (auto const& seed : node_.settings.join()) all.merge(mesh_.answers_at(seed));
+    for (auto const& founder : founders) // each is one node, however many addresses it has
+        for (auto const& [address, n] : mesh_.answers_at(founder)) all[founder] = std::max(all[founder], n);
+    for (auto& [address, n] : all)
+        if (!n && saved_ && saved_->contains(address)) n = saved_->at(address);
+    return all;
+}
+
+founding_verdict founding::verdict() const {
+    auto now = facts_;
+    now.newcomers[file_.id()] = own_answers();
+    now.has_founders = !node_.settings.founders().empty();
+    now.has_host_name = !now.has_founders && std::ranges::any_of(node_.settings.join(), [](auto const& seed) {
+        return is_name(seed) && !is_loopback(seed);
+    });
+    now.has_waited = node_.now() - node_.started_at >= std::chrono::minutes(1);
+    return judge_founding(now);
+}
+
+std::string founding::obstacle() const {
+    if (is_founded_) return {};
+    auto const missing = verdict().missing;
+    if (missing.empty())
+        return "this node has join addresses, and has not reached another member. If it is the only one, start it "
+               "without them";
+    return "this node has not found its cluster, and these addresses have not answered: " + address_list(missing) +
+           ". Start those nodes, or correct the addresses. For a new cluster, most of them are enough after a minute";
+}
+
+void founding::write(after_change const& next) {
+    auto const key = hex_of(file_.id());
+    auto const now = is_newcomer() && is_declared_ ? verdict() : founding_verdict();
+    if (now.founds && !now.missing.empty() && node_.settings.founders().empty())
+        node_.alarm(
+            {alarm_kind::membership,
+             "a new cluster was founded without an answer from " + address_list(now.missing) +
+                 "; if a cluster runs there, what is decided here will be overruled. DUNLIN_FOUNDERS prevents this"});
+    is_founded_ = is_founded_ || now.founds;
+    if (is_founded_ && saved_)
+        return change_object<newcomer_entry>(
+            roster_space_, key, [](auto const& e) { e.erase(); }, next);
+    auto const answers = is_awaited() ? std::optional(own_answers()) : saved_;
+    if (answers && answers != saved_) {
+        auto const fill_in = [all = *answers](ref<newcomer_entry> const& e) {
+            e->waits = true;
+            e->answers.clear();
+            for (auto const& [address, n] : all) e->answers[address] = n ? hex_of(*n) : std::string();
+        };
+        return change_object<newcomer_entry>(roster_space_, key, fill_in, next);
+    }
+    if (next && (is_founded_ || has_read_)) next({});
+}
+
+} // namespace dunlin

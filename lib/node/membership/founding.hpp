@@ -1,0 +1,49 @@
+// Founding: finds out whether this node belongs to a cluster, and founds one if the rule allows it (founding_rule.hpp).
+// Voters and shards wait for that.
+//
+// A newcomer writes a newcomer_entry before it declares itself a member or a guest. So the cluster is founded as soon
+// as the roster has a declared node without one. That covers a node without `join`, and one of an older release. To
+// found the cluster, a node erases its entry. The others then erase theirs.
+//
+// Two nodes may do that at once. If both have counted the answer of one member, the roster on its disk names both. The
+// first voters need all members, so they are chosen once (lib/decide/consensus.hpp).
+#pragma once
+#include "../../space/own_objects.hpp"
+#include "departures.hpp"
+#include "founding_rule.hpp"
+
+namespace dunlin {
+
+class founding : link_part {
+public:
+    using records = node_records<seed_answers>;
+
+    explicit founding(link_part const& base) : link_part(base) {}
+
+    bool is_founded() const { return is_founded_; }
+    /// True if the roster was read, and shows no cluster.
+    bool is_awaited() const { return has_read_ && !is_founded_; }
+    /// True if this node has said in the roster that it knows no cluster, and still knows none.
+    bool is_newcomer() const { return !is_founded_ && saved_; }
+    /// For errors. Empty if the cluster is founded.
+    std::string obstacle() const;
+
+    // ---- for the roster
+    /// Adds the entries to `found`. Call it before and after reading the roster, because they come and go meanwhile.
+    awaitable<void> read(records& found);
+    void take(records found, std::set<node_id> const& declared, std::map<node_id, std::string> const& disks);
+    /// Writes or erases the entry of this node, if that is due. Then calls `next`, which may be empty.
+    void write(after_change const& next);
+
+private:
+    founding_facts facts_{file_.id()};
+    std::optional<seed_answers> saved_; // the entry of this node
+    bool is_founded_ = file_.is_alone();
+    bool const is_restored_ = file_.cluster().value_or(0) != 0;
+    bool has_read_ = false, is_declared_ = false;
+
+    seed_answers own_answers() const;
+    founding_verdict verdict() const;
+};
+
+} // namespace dunlin

@@ -1,0 +1,54 @@
+#include "peer_health.hpp"
+
+namespace dunlin {
+
+namespace {
+constexpr std::uint64_t saves_flag = 1, caught_up_flag = 2, decides_flag = 4; // part of the protocol
+} // namespace
+
+void peer_health::start(std::function<health_stats()> own, std::function<bool()> vouches) {
+    own_ = std::move(own);
+    vouches_ = std::move(vouches);
+    look();
+}
+
+void peer_health::look() {
+    if (node_.state.has_ended()) return;
+    auto const own = own_();
+    mesh_.tell_health((own.can_save ? saves_flag : 0) | (own.has_caught_up ? caught_up_flag : 0) |
+                      (own.gets_decisions && vouches_() ? decides_flag : 0));
+    unsaved_looks_ = !own.can_save && has_peer_with(saves_flag) ? unsaved_looks_ + 1 : 0;
+    undecided_looks_ = !own.gets_decisions && has_peer_with(decides_flag) ? undecided_looks_ + 1 : 0;
+    next_look_->expires_after(std::chrono::seconds(1), [this] { look(); });
+}
+
+bool peer_health::is_elsewhere(node_id const& n) const { return roster_.view().disks_of(std::set{file_.id(), n}) == 2; }
+
+bool peer_health::reaches_cluster() const {
+    return roster_.founding().is_founded() &&
+           std::ranges::any_of(roster_.linked(), [this](auto const& one) { return is_elsewhere(one.first); });
+}
+
+bool peer_health::has_peer_with(std::uint64_t flag) const {
+    return std::ranges::any_of(mesh_.health_of_peers(), [&](auto const& one) {
+        bool const has_other_disk = roster_.members().contains(one.first) && is_elsewhere(one.first);
+        return (one.second & flag) && (flag != saves_flag || has_other_disk);
+    });
+}
+
+readiness peer_health::standing() const {
+    constexpr std::int64_t patience = 3; // so long may a peer with the same trouble take to tell it
+    if (unsaved_looks_ >= patience) return readiness::cannot_save;
+    if (own_ && !own_().has_caught_up && has_peer_with(caught_up_flag)) return readiness::catching_up;
+    return undecided_looks_ >= patience ? readiness::no_decisions : readiness::ready;
+}
+
+std::set<node_id> peer_health::unable_to_save() const {
+    std::set<node_id> all;
+    if (!file_.can_save()) all.insert(file_.id());
+    for (auto const& [n, flags] : mesh_.health_of_peers())
+        if (!(flags & saves_flag)) all.insert(n);
+    return all;
+}
+
+} // namespace dunlin

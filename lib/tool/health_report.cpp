@@ -1,0 +1,83 @@
+// Health report: the answer to `dunlin health`. It lists what is wrong with the node and its cluster, and what to do.
+#include "../../crdt/json/json_text.hpp"
+#include "../../net/explain.hpp"
+#include "../metrics.hpp"
+#include "../node/node_status.hpp"
+#include "commands.hpp"
+
+namespace dunlin::tooling {
+
+namespace {
+constexpr char const* disk_advice = "make room on that disk, or replace it; the alarms of the node say more";
+
+struct problem_list {
+    boost::json::array all;
+
+    void add(char const* scope, std::string const& problem, std::string const& advice) {
+        all.push_back(
+            boost::json::object{{"scope", scope}, {"problem", json_name(problem)}, {"advice", json_name(advice)}});
+    }
+};
+
+void add_own_problems(problem_list& out, node_stats const& s) {
+    if (s.readiness != readiness::ready) {
+        std::string const why = ready_answer(s.readiness).text;
+        out.add("node", "it is not ready", why.substr(0, why.find('\n')));
+    }
+    if (!s.health.can_save) out.add("node", "it cannot save: its disk is full, hangs or has failed", disk_advice);
+    if (!s.health.has_caught_up)
+        out.add("node", "it has not caught up with its cluster", "wait, or check its links with `dunlin members`");
+}
+
+void add_peer_problems(problem_list& out, node_stats const& s, membership const& members) {
+    auto const unable = members.links()->health.unable_to_save();
+    for (auto const& p : s.peers) {
+        if (!members.is_member(p.node)) continue;
+        auto const name = "member " + members.name_of(p.node);
+        if (!p.linked || p.suspected)
+            out.add("cluster", name + " does not answer",
+                    "start it, or check the network; if it is gone for good, `dunlin remove` it");
+        if (unable.contains(p.node)) out.add("cluster", name + " cannot save", disk_advice);
+        if (p.differing_objects) out.add("cluster", name + " has objects that differ", "run `dunlin verify`");
+    }
+}
+
+void add_decision_problems(problem_list& out, decision_stats const& d, bool are_answered) {
+    if (!are_answered)
+        out.add("cluster", "this node gets no decisions, and runs no jobs",
+                d.trouble.empty() ? "no decider answers; wait for the election, and check the disks of the voters"
+                                  : d.trouble);
+    else if (!d.trouble.empty())
+        out.add("cluster", "decisions go on, but may not survive another failure", d.trouble);
+}
+
+void add_shard_problems(problem_list& out, sharded_stats const& one, std::size_t nodes) {
+    auto const below = [&](std::size_t copies) {
+        return std::ranges::count_if(one.shards, [&](shard_stats const& s) { return s.answering < copies; });
+    };
+    auto const of_space = " shards of '" + printable(one.name) + "' have ";
+    constexpr char const* advice = "start their holders, or wait until they have moved; `dunlin shards` shows them";
+    auto const unreachable = below(1), scarce = below(std::min(one.copies, nodes)) - unreachable;
+    if (unreachable) out.add("cluster", std::to_string(unreachable) + of_space + "no holder that answers", advice);
+    if (scarce) out.add("cluster", std::to_string(scarce) + of_space + "too few copies", advice);
+}
+} // namespace
+
+awaitable<std::string> health(request const& r) {
+    auto& node = r.node();
+    auto const s = stats_of(node);
+    problem_list found;
+    add_own_problems(found, s);
+    add_peer_problems(found, s, node.members);
+    if (!s.health.is_founded) {
+        found.add("cluster", "it is not founded", node.members.links()->roster.founding().obstacle());
+    } else {
+        if (s.decisions) add_decision_problems(found, *s.decisions, s.health.gets_decisions);
+        auto const members = std::max<std::size_t>(node.members.links()->roster.members().size(), 1);
+        for (auto const& one : s.sharded) add_shard_problems(found, one, members);
+    }
+    co_return json_text(
+        boost::json::object{{"ready", s.readiness == readiness::ready}, {"problems", std::move(found.all)}});
+}
+
+} // namespace dunlin::tooling
