@@ -83,7 +83,7 @@ public:
         return *this;
     }
     /// After a clean stop with this option, the node spends its own rights in bounded counters while it reaches a plain
-    /// majority. An old copy of its file can then overspend. Default: after each start, it needs most other members once.
+    /// majority. An old copy of its file can then overspend. Default: each run needs most other members once.
     options& trust_clean_stop(bool trusts) {
         trust_clean_stop_ = trusts;
         return *this;
@@ -137,8 +137,8 @@ public:
 
     /// Reads the variables DUNLIN_DATA, _LISTEN, _ANNOUNCE, _JOIN, _FOUNDERS, _KEY_FILE, _NAME, _ZONE, _DISK; _MEMORY,
     /// _NODE_MEMORY and _LOG_BUDGET (bytes); _SYNC_DEADLINE, _SAVE_DELAY and _STOP_GRACE (milliseconds);
-    /// _REMOVE_AFTER and _PRESENCE_TIMEOUT (seconds); _DETECT_FAILURES, _TRUST_CLEAN_STOP and _RELEASE_AFTER_CRASH (0 or 1);
-    /// and _VOTERS. Throws bad_option with the variable's name.
+    /// _REMOVE_AFTER and _PRESENCE_TIMEOUT (seconds); _DETECT_FAILURES, _TRUST_CLEAN_STOP and _RELEASE_AFTER_CRASH
+    /// (0 or 1); and _VOTERS. Throws bad_option with the variable's name.
     static options from_env();
 
     ///@{

@@ -85,7 +85,7 @@ public:
     error_code refusal() const;
     /// The error for a request whose deadline has passed.
     error_code why_undecided() const;
-    /// How often an operator has forced new voters, or this run has yielded. Nothing while there is no group, or there are two.
+    /// Grows when new voters are forced, or the group yields. Nothing while there is no group, or there are two.
     std::optional<std::uint64_t> epoch() const;
 
 private:

@@ -8,8 +8,8 @@
 // any later time, and would bring an erased record back. So such a record is *contested*: it is emptied, but never
 // erased.
 //
-// After a junior group has yielded (rank.hpp), its claims and sequences count where the senior group has none. Its other
-// records do not count.
+// After a junior group has yielded (rank.hpp), its claims and sequences count where the senior group has none. Its
+// other records do not count.
 // Threads  Used only on the executor of the node.
 #pragma once
 #include "../../crdt/latest.hpp"

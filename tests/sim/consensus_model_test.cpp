@@ -24,12 +24,14 @@ struct copy {
     proposal latest;
     std::array<std::uint32_t, nodes_max> runs{};
     std::pair<std::uint64_t, std::uint64_t> counter; // the index of its proposal, and its value
+    std::uint64_t rank = 0;
 
     void join(copy const& o) {
         greatest = std::max(greatest, o.greatest);
         if (std::pair(o.latest.term, o.latest.index) > std::pair(latest.term, latest.index)) latest = o.latest;
         for (std::size_t i = 0; i < nodes_max; ++i) runs[i] = std::max(runs[i], o.runs[i]);
         counter = std::max(counter, o.counter);
+        rank = std::max(rank, o.rank);
     }
 };
 
@@ -48,6 +50,7 @@ struct member final : shared_values {
     model& world;
     std::size_t const number;
     copy memory, disk, backup;
+    bool is_disk_sound = false;
     electorate roster;
     writer_id run;
     std::optional<consensus> votes;
@@ -70,7 +73,12 @@ struct member final : shared_values {
     bool knows_later_run(writer_id const& than) const override { return memory.runs[than.node[0]] > than.run; }
     void announce_run() override { memory.runs[number] = run.run; }
     void write(term const& t) override { memory.greatest = t; }
-    void write(proposal const& p) override { memory.latest = p; }
+    std::uint64_t rank() const override { return memory.rank; }
+    std::uint64_t new_rank() override;
+    void write(proposal const& p) override {
+        if (!memory.rank && !p.is_inherited) memory.rank = rank_given_by(memory.latest);
+        memory.latest = p;
+    }
     void begin_round() override;
     void ask();
     bool is_ready() const { return votes->is() >= role::following; }
@@ -88,6 +96,7 @@ struct model {
     std::map<std::uint64_t, std::uint64_t> applied; // by count
     std::set<std::uint64_t> numbers, foundings;
     std::set<node_set> voter_sets;
+    bool trusts_files = false;
     std::string broken;
 
     model(std::size_t nodes, std::size_t voters, std::uint64_t seed) : chance(seed) {
@@ -111,7 +120,7 @@ struct model {
         x.run = {id_of(i), ++runs, 0};
         x.ticket = 0;
         x.pending.reset();
-        x.votes.emplace(x, x.roster, x.run, chance());
+        x.votes.emplace(x, x.roster, x.run, trusts_files && x.is_disk_sound && x.disk.rank);
     }
     void connect(unsigned nodes) {
         for (std::size_t i = 0; i < at.size(); ++i) reaches[i] = (nodes >> i & 1) ? nodes : 0;
@@ -129,6 +138,7 @@ struct model {
     void step(std::size_t i) {
         auto& x = *at[i];
         x.votes->step(now);
+        x.is_disk_sound = x.is_disk_sound || x.is_ready();
         if (forgetful == i && x.is_ready()) forgetful.reset();
         if (!x.votes->is_idle()) return;
         if (auto const p = std::exchange(x.pending, std::nullopt); p && p->of_term == x.memory.greatest) tell(*p);
@@ -149,6 +159,7 @@ struct model {
         auto& x = *at[i];
         step(i);
         if (!x.votes->is_idle()) return;
+        if (x.votes->is_in_transition()) return x.votes->propose({}, false, now);
         auto const present = x.memory.counter.second;
         auto const value = is_new ? (present / one + 1) * one + chance.below(one) : present;
         x.votes->propose(is_new ? std::to_string(value) : "", true, now);
@@ -207,11 +218,13 @@ struct model {
     }
     void restore(std::size_t i, copy const& file) {
         at[i]->disk = file;
+        at[i]->is_disk_sound = false;
         forgetful = i;
         start(i);
     }
 };
 
+std::uint64_t member::new_rank() { return lowest_rank + world.chance.below(lowest_rank); }
 void member::begin_round() {
     ticket = ++world.tickets;
     ask();
@@ -241,6 +254,8 @@ void change_roster(model& m, theme t, std::size_t i) {
     // One voter has no other disk to recover from.
     roster.voters = t == theme::old_files ? 2 + m.chance.below(4) : 1 + m.chance.below(5);
     if (t == theme::old_files) return;
+    m.at[m.any()]->votes->own_state_is(intent(m.chance.below(3)), m.chance.happens(0.8));
+    (m.chance.happens(0.5) ? roster.disks : roster.zones)[id_of(m.any())] = std::to_string(m.chance.below(2));
     m.chance.happens(0.5) ? void(roster.candidates.erase(id_of(other))) : m.learn(i, other);
 }
 
@@ -265,6 +280,14 @@ void act(model& m, theme t, std::uint64_t action) {
             if (m.chance.happens(0.7)) m.decide(k, m.chance.happens(0.7));
 }
 
+void found_as_release_0_3(model& m) {
+    for (auto const& x : m.at) {
+        x->disk.greatest.number = 1;
+        x->disk.latest = {x->disk.greatest, 1, false, 1, 0, x->roster.members, {}, {}};
+        m.start(x->number);
+    }
+}
+
 struct totals {
     std::uint64_t decisions = 0, terms = 0, voter_sets = 0;
 };
@@ -275,6 +298,8 @@ std::string walk(std::uint64_t seed, totals& seen) {
     auto const t = theme(menu.below(3));
     auto const nodes = t == theme::old_files ? 2 + menu.below(nodes_max - 1) : 1 + menu.below(nodes_max);
     model m(nodes, menu.happens(0.7) ? 3 : 5, seed);
+    m.trusts_files = menu.happens(0.5);
+    if (t == theme::other_voters && menu.happens(0.3)) found_as_release_0_3(m);
     if (t == theme::growing_cluster) // each node has joined node 0, which has not heard of the others yet
         for (std::size_t i = 0; i < nodes; ++i)
             m.at[i]->roster.members = m.at[i]->roster.candidates = {id_of(0), id_of(i)};
@@ -286,10 +311,11 @@ std::string walk(std::uint64_t seed, totals& seen) {
         for (auto left = m.chance.happens(drains) ? 100 : m.chance.below(4); left > 0 && m.deliver(); --left) {}
     }
     for (std::size_t i = 0; i < nodes * nodes; ++i) m.learn(i / nodes, i % nodes);
+    for (auto const& x : m.at) x->votes->own_state_is(intent::stays, true);
     m.connect(~0U);
     auto const before = m.decisions;
     for (int second = 0; second < 30 && m.decisions < before + 3; ++second) m.run_for(1s);
-    seen = {seen.decisions + before, seen.terms + m.at[0]->memory.greatest.number,
+    seen = {seen.decisions + before, seen.terms + m.at[0]->memory.greatest.number - m.at[0]->memory.rank,
             seen.voter_sets + m.voter_sets.size()};
     return m.broken.empty() && m.decisions < before + 3 ? "it never decides again" + m.describe() : m.broken;
 }

@@ -3,6 +3,8 @@
 #include "cluster_fixture.hpp"
 #include <boost/asio/as_tuple.hpp>
 #include <dunlin/dunlin.hpp>
+#include <dunlin/lib/decide/decisions_body.hpp>
+#include <dunlin/lib/node/node_body.hpp>
 
 namespace decided {
 
@@ -65,6 +67,13 @@ struct voting_cluster : cluster {
     }
     static std::string name(std::size_t i) { return "n" + std::to_string(i); }
 };
+
+/// As `dunlin decisions trust ADDRESS off`.
+inline void distrust_files(cluster& c) {
+    value_of(
+        call<bool>(c, 0, [](dunlin::node& n, auto done) { n.body()->decisions.body()->trust_files(false, done); }));
+    c.advance(1s);
+}
 
 inline void make_lone(std::size_t, dunlin::options& o) { o.listen(""); }
 

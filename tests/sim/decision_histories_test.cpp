@@ -45,7 +45,7 @@ class decision_history {
     std::vector<bool> was_paused_;
     std::map<std::size_t, dunlin::sim::image> backups_;
     std::optional<std::size_t> forgetful_; // has an old or empty file, and is not ready yet
-    bool is_ending_ = false;
+    bool is_ending_ = false, trusts_files_ = false;
     cluster c_; // last, because its coroutines use the members above
 
     nanoseconds some_time(nanoseconds most) { return nanoseconds(chance_.below(std::uint64_t(most.count()))); }
@@ -130,13 +130,14 @@ class decision_history {
             c_.spawn(i, [this, act](dunlin::node& n) { return repeat(n, act); });
     }
     bool has_recovered(std::size_t i) { return c_.running(i) && figures(c_, i).is_ready; }
-    /// A file from the time of a single voter has no other disk to recover from.
+    /// A file from the time of a single voter has no other disk to recover from. Voters that trust their files
+    /// may lose them, but promise nothing for an old copy.
     void use_backup(std::size_t i) {
         if (forgetful_ && has_recovered(*forgetful_)) forgetful_.reset();
         if (c_.running(i)) {
             if (figures(c_, i).voters.size() > 1) backups_[i] = c_.disk(i).contents();
         } else if (backups_.contains(i) && forgetful_.value_or(i) == i) {
-            c_.disk(i).load(chance_.happens(0.2) ? dunlin::sim::image() : backups_[i]);
+            c_.disk(i).load(chance_.happens(0.2) || trusts_files_ ? dunlin::sim::image() : backups_[i]);
             c_.advance(2s); // the clock gives the number of the next run
             forgetful_ = i;
             ++counts_.old_files;
@@ -240,6 +241,8 @@ public:
             start(i);
             c_.advance(some_time(2s));
         }
+        trusts_files_ = chance_.happens(0.5);
+        if (!trusts_files_) distrust_files(c_);
         std::vector<std::uint64_t> faults{0};
         for (std::uint64_t fault = 0; fault < 9; ++fault)
             faults.insert(faults.end(), chance_.below(fault == 8 ? 2 : 3), fault);

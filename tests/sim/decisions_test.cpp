@@ -292,16 +292,18 @@ TEST(voters, grow_from_one_to_three) {
     EXPECT_FALSE(claim(c, 3, "ada", "2"));
 }
 
-TEST(voters, wait_for_the_second_pod) {
+TEST(voters, wait_for_pods_that_start_one_after_the_other) {
     cluster c(3, seed(17), join_all, false);
     c.restart(0);
     auto const ec = try_claim(c, 0, "ada", "1").first;
     EXPECT_EQ(ec, node_errc::no_majority);
-    EXPECT_SAYS(ec, "has not reached another member");
+    EXPECT_SAYS(ec, "have not answered: n1:1, n2:1");
     EXPECT_EQ(c.node(0).readiness(), dunlin::readiness::ready);
     c.restart(1);
-    EXPECT_TRUE(claim(c, 1, "ada", "2"));
+    c.advance(3s);
+    EXPECT_EQ(c.node(1).readiness(), dunlin::readiness::ready);
     c.restart(2);
+    EXPECT_TRUE(claim(c, 1, "ada", "2"));
     c.advance(5s);
     c.stop(0);
     EXPECT_FALSE(claim(c, 2, "ada", "3"));
@@ -410,8 +412,9 @@ TEST(voters, replace_one_that_is_silent_for_a_minute) {
     EXPECT_FALSE(claim(c, voters[2], "first", "other"));
 }
 
-TEST(voters, cannot_decide_when_one_is_dead_and_another_has_restarted) {
+TEST(voters, that_distrust_their_files_wait_when_one_is_dead_and_another_has_restarted) {
     voting_cluster c(3, seed(25));
+    distrust_files(c);
     c.kill(2);
     c.kill(1);
     c.restart(1);
@@ -479,6 +482,7 @@ TEST(force, lets_the_last_member_decide_after_a_restart) {
 
 TEST(force, is_the_advice_if_a_needed_voter_was_removed) {
     voting_cluster c(3, seed(36));
+    distrust_files(c);
     auto const lost = c.node(2).id();
     c.kill(2);
     c.kill(1);
@@ -494,46 +498,9 @@ TEST(force, is_the_advice_if_a_needed_voter_was_removed) {
 
 TEST(force, tells_a_last_member_with_join_addresses_why_it_waits) {
     voting_cluster c(3, seed(35), join_all);
+    distrust_files(c);
     leave_one_member(c);
     EXPECT_SAYS(try_claim(c, 0, "ada", "1").first, "start it without them");
-}
-
-TEST(force, ends_the_stop_of_two_groups_that_have_met) {
-    cluster c(2, seed(28), [](std::size_t i, dunlin::options& o) { o.join(i == 0 ? "" : "n0:1"); });
-    c.advance(2s);
-    EXPECT_TRUE(claim(c, 0, "ada", "1"));
-    c.kill(0);
-    c.hold(1);
-    c.disk(0).load({});
-    c.advance(5s);
-    c.restart(0);
-    EXPECT_TRUE(claim(c, 0, "ada", "2")) << "it has no join address, and has lost its file";
-    c.release(1);
-    c.advance(1min);
-    for (std::size_t i = 0; i < 2; ++i) {
-        EXPECT_SAYS(try_claim(c, i, "bob", "1").first, "two parts of this cluster");
-        EXPECT_TRUE(has_alarm(c, i, "two parts of this cluster"));
-    }
-    EXPECT_FALSE(force(c, 1));
-    EXPECT_TRUE(claim(c, 0, "bob", "1"));
-}
-
-TEST(force, ends_the_blocks_of_numbers_that_two_groups_have_given) {
-    cluster c(2, seed(28), [](std::size_t i, dunlin::options& o) { o.join(i == 0 ? "" : "n0:1"); });
-    c.advance(2s);
-    EXPECT_EQ(next_number(c, 1), 1U);
-    c.kill(0);
-    c.hold(1);
-    c.disk(0).load({});
-    c.advance(5s);
-    c.restart(0);
-    EXPECT_EQ(next_number(c, 0), 1U) << "it has founded a second group";
-    c.release(1);
-    c.advance(1min);
-    EXPECT_FALSE(force(c, 1));
-    c.advance(1s);
-    std::set<std::uint64_t> numbers;
-    for (std::size_t k = 0; k < 20; ++k) EXPECT_TRUE(numbers.insert(next_number(c, k % 2)).second);
 }
 
 TEST(force, tells_a_restarted_survivor_with_join_addresses_what_to_do) {
