@@ -73,6 +73,8 @@ spec:
             - {name: DUNLIN_LISTEN, value: "0.0.0.0:7700"}
             - {name: DUNLIN_ANNOUNCE, value: "$(DUNLIN_NAME).dunlin-peers:7700"}
             - {name: DUNLIN_JOIN, value: "dunlin-peers:7700"}
+            - name: DUNLIN_FOUNDERS # only most of these can found the cluster
+              value: "dunlin-0.dunlin-peers:7700,dunlin-1.dunlin-peers:7700,dunlin-2.dunlin-peers:7700"
             - {name: DUNLIN_KEY_FILE, value: /keys/cluster.key}
             - {name: SQLITE_TMPDIR, value: /data} # a purge needs room for a copy of the data file
           volumeMounts:

@@ -143,6 +143,15 @@ TEST(metrics, are_those_of_the_page_about_monitoring) {
     EXPECT_EQ(matches(read("docs/monitoring.md"), "\n\\| `(dunlin_\\w+)`"), shown);
 }
 
+TEST(metrics, of_the_alerts_exist_and_are_in_rules_that_promtool_accepts) {
+    auto const rules = read("deploy/alerts.yaml");
+    auto const used = matches(rules, R"(\b(dunlin_\w+))");
+    EXPECT_TRUE(used.contains("dunlin_can_save"));
+    EXPECT_TRUE(std::ranges::includes(matches(text_of_a_node(), "# TYPE (\\w+) "), used));
+    NEEDS_PROMTOOL();
+    EXPECT_EQ(promtool("check rules", rules), "");
+}
+
 TEST(metrics, of_the_dashboard_are_those_of_a_node) {
     auto& text = text_of_a_node();
     auto all = queries();

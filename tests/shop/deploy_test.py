@@ -29,7 +29,7 @@ def start_server(arguments, settings, probes):
             return text.replace(":7700", f":{node.port}").replace(":8080", f":{node.web_port}")
 
         environment = {name: local(value) for name, value in settings.items()}
-        environment["DUNLIN_JOIN"] = f"127.0.0.1:{node.port}"
+        environment["DUNLIN_JOIN"] = environment["DUNLIN_FOUNDERS"] = f"127.0.0.1:{node.port}"
         subprocess.run([DUNLIN, "key", "new", environment["DUNLIN_KEY_FILE"]], check=True)
         shutil.copy(DEPLOY / "types.json", node.folder)
         (node.folder / "tokens").write_text("0123456789abcdef0123456789abcdef\n")
@@ -69,6 +69,8 @@ def check_kubernetes():
     (container,) = pods["template"]["spec"]["containers"]
     settings = {v["name"]: v.get("value", "node-0").replace("$(DUNLIN_NAME)", "node-0") for v in container["env"]}
     expect(settings["DUNLIN_JOIN"] == f"{pods['serviceName']}:{peers['ports'][0]['port']}", "nodes join nobody")
+    first_pods = [settings["DUNLIN_ANNOUNCE"].replace("node-0", f"dunlin-{k}") for k in range(pods["replicas"])]
+    expect(settings["DUNLIN_FOUNDERS"].split(",") == first_pods, "the founders are not the first pods")
     probes = [container[f"{kind}Probe"]["httpGet"]["path"] for kind in ("startup", "liveness", "readiness")]
     start_server(container["command"][1:], settings, probes)
 

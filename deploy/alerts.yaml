@@ -1,0 +1,85 @@
+# Alert rules for Prometheus. Add this file to `rule_files`. docs/monitoring.md explains the metrics.
+groups:
+  - name: dunlin
+    rules:
+      - alert: DunlinNotReady
+        expr: dunlin_ready == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is out of service"
+          description: "Run `dunlin health` at this node."
+      - alert: DunlinCannotSave
+        expr: dunlin_can_save == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot save"
+          description: "Make room on its disk, or replace the disk."
+      - alert: DunlinNotFounded
+        expr: dunlin_founded == 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has not found its cluster"
+          description: "`dunlin health` names the addresses that do not answer."
+      - alert: DunlinNotCaughtUp
+        expr: dunlin_caught_up == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not caught up since its start"
+          description: "Check its links with `dunlin members`."
+      - alert: DunlinNoDecisions
+        expr: dunlin_gets_decisions == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} gets no decisions, and runs no jobs"
+          description: "Start the voters that `dunlin health` names."
+      - alert: DunlinVoterMissing
+        expr: dunlin_decision_trouble == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} misses a voter"
+          description: "Start it, or add a member that can replace it."
+      - alert: DunlinPeerLags
+        expr: dunlin_peer_lag_seconds > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has changes that do not reach {{ $labels.peer_name }}"
+          description: "Start that peer, or check its disk and the network."
+      - alert: DunlinNodesDiffer
+        expr: dunlin_peer_differing_objects > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} differs from {{ $labels.peer_name }}"
+          description: "Run `dunlin verify`."
+      - alert: DunlinShardsUnreachable
+        expr: dunlin_shards{state="unreachable"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach some shards of {{ $labels.sharded }}"
+          description: "Start the holders that `dunlin shards` names."
+      - alert: DunlinTooFewCopies
+        expr: dunlin_shards{state="too_few_copies"} > 0
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} sees too few copies of {{ $labels.sharded }}"
+          description: "Start the missing holders, or add nodes."
+      - alert: DunlinJobsSetAside
+        expr: dunlin_jobs{state="set_aside"} > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has set aside jobs of {{ $labels.queue }}"
+          description: "`dunlin jobs` shows their errors."
+      - alert: DunlinAlarm
+        expr: increase(dunlin_alarms_total[5m]) > 0
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.instance }} has raised an alarm of the kind {{ $labels.kind }}"
+          description: "`dunlin status` shows it."
