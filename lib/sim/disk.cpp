@@ -160,7 +160,12 @@ struct disk_vfs {
     }
     // xFileControl must return SQLITE_NOTFOUND for operations that it does not handle. With SQLITE_OK, SQLite would
     // ignore every PRAGMA.
-    static int control(sqlite3_file* f, int what, void*) {
+    static int control(sqlite3_file* f, int what, void* answer) {
+        if (what == fcntl_free_bytes) {
+            disk const& d = *at(f).of;
+            *static_cast<std::uint64_t*>(answer) = d.room_bytes_ - std::min(d.room_bytes_, d.used_bytes());
+            return SQLITE_OK;
+        }
         if (what != fcntl_drop_cached_wal) return SQLITE_NOTFOUND;
         return guarded([&] {
             handle wal = at(f);

@@ -151,7 +151,7 @@ void space_body::stop() {
 
 /// Deltas for cold objects wait in memory until they are written to rows, so entries must not come faster than that.
 bool space_body::full() const {
-    return !context_.state.allows(activity::entries) || log_.is_full() || objects_.is_full() ||
+    return !context_.state.allows(activity::entries) || log_.is_full_for_peers() || objects_.is_full() ||
            features_.indexes.hold_back();
 }
 

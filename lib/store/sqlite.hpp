@@ -6,4 +6,6 @@
 namespace dunlin {
 /// The operation of xFileControl by which a simulated disk does the work of drop_cached_wal() (wal_check.hpp).
 constexpr int fcntl_drop_cached_wal = 0x64756E6C;
+/// The one by which it tells its free room, as a std::uint64_t.
+constexpr int fcntl_free_bytes = fcntl_drop_cached_wal + 1;
 } // namespace dunlin

@@ -90,10 +90,11 @@ void store::snapshot(std::function<void(error_code, snapshot_handle)> done) {
 }
 
 void store::read_snapshot(snapshot_handle of, std::uint64_t offset, std::function<void(error_code, std::string)> done) {
-    core_->submit([of = *of, offset, done = std::move(done)](store_file* file, error_code error) -> core::completion {
-        std::string bytes(std::min<std::uint64_t>(snapshot_piece_bytes, of.bytes - std::min(offset, of.bytes)), '\0');
-        if (file && file->version() != of.version) error = store_errc::busy;
-        if (!error && !file->read_bytes(offset, bytes)) error = store_errc::damaged_file;
+    core_->submit([of = std::move(of), offset, done = std::move(done)](store_file* file,
+                                                                       error_code error) -> core::completion {
+        std::string bytes(std::min<std::uint64_t>(snapshot_piece_bytes, of->bytes - std::min(offset, of->bytes)), '\0');
+        if (file && file->version() != of->version) error = store_errc::busy;
+        if (!error && !file->read_bytes(*of, offset, bytes)) error = store_errc::damaged_file;
         return [done, error, bytes = std::move(bytes)]() mutable { done(error, std::move(bytes)); };
     });
 }
@@ -104,6 +105,28 @@ void store::scrub(std::uint64_t row, std::function<void(error_code)> done) {
             if (file) error = core->scrub(row);
             return [done, error] { done(error); };
         });
+}
+
+void store::room_lacking_for_scrub(std::function<void(std::string)> done) {
+    core_->submit([done = std::move(done)](store_file* file, error_code) -> core::completion {
+        return [done, lack = file ? file->room_lacking_for_scrub() : std::string()] { done(lack); };
+    });
+}
+
+/// The writes of an erase take room in the queue too, which must not count against it.
+void store::note_erased(std::size_t objects, std::size_t bytes) {
+    constexpr std::size_t queued_for_an_erase = 512;
+    core_->erased_bytes += bytes + objects * queued_for_an_erase;
+}
+
+bool store::is_short_of_room() const { return core_->is_near_reserve || wants_checkpoint(); }
+bool store::wants_checkpoint() const { return core_->wants_checkpoint; }
+bool store::full() const { return queued_bytes() >= std::min<std::uint64_t>(queue_bytes_max_, core_->queue_room); }
+bool store::half_full() const {
+    return queued_bytes() >= std::min<std::uint64_t>(queue_bytes_max_, core_->queue_room) / 2;
+}
+bool store::full_for_peers() const {
+    return queued_bytes() >= std::min<std::uint64_t>(queue_bytes_max_, 2 * core_->queue_room);
 }
 
 std::uint32_t store::intern(name_kind kind, bytes_view bytes) { return core_->intern(kind, bytes); }

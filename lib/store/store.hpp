@@ -19,14 +19,16 @@
 //   - Every write is answered exactly once, when its outcome is final. A full disk is not final: on_state reports
 //     disk_full, and the queue waits. Every second the store tries to make room, and commits again. To make room, it
 //     checkpoints, cuts the log up to the checkpoint row, and checkpoints again. Loads go on meanwhile.
+//     The state is `open` again when all that has waited is saved. disk_reserve.hpp says when a disk counts as full.
 //   - The error unknown_outcome is final. All queued writes are answered with it, the file is closed, and on_state
 //     reports broken. Until open() is called again, every request fails with reopen_needed. After open(), the owner
 //     compares the file with its memory, and repeats the writes that the file lacks.
 //   - The numbers assigned to names stay valid after such a failure: open() first writes the names that the file lacks.
 // States   The store goes from `closed` to `open`. From `open` it can go to `disk_full` or `broken`, and back. It can
 //          go to `stopped` from every state.
-// Bounds   full() is true once queue_bytes_max bytes are queued. The caller must then accept no new changes until it is
-//          false. The store itself never refuses a write because it is full: that would leave a gap among the writes.
+// Bounds   full() is true once queue_bytes_max bytes are queued, or fewer if the disk has little room. The caller must
+//          then accept no new changes until it is false. The store itself never refuses a write because it is full:
+//          that would leave a gap among the writes.
 // Threads  Call open(), stop() and the destructor on the executor, and all other functions on any thread. Answers come
 //          on the executor, in order. The storage thread calls clock.steady_now() and wall_now().
 // Ending   If the store is destroyed without stop(), the queued requests are lost and get no answer. After fork(), the
@@ -97,10 +99,23 @@ public:
     /// Holds the database file as it is after all writes that were answered. Fails with busy if it is held already.
     void snapshot(std::function<void(error_code, snapshot_handle)> done);
     /// Reads the next bytes of it. Fails with busy if the store had to give it up, because the WAL has reached
-    /// held_frames_max or the disk is full.
+    /// held_frames_max or has filled the disk.
     void read_snapshot(snapshot_handle of, std::uint64_t offset, std::function<void(error_code, std::string)> done);
     /// See store_file::scrub(). Nothing is read or written meanwhile. Fails with busy while a snapshot exists.
     void scrub(std::uint64_t row, std::function<void(error_code)> done);
+
+    /// See store_file::room_lacking_for_scrub().
+    void room_lacking_for_scrub(std::function<void(std::string)> done);
+
+    // ---- a disk with little room
+    /// True if the disk is full or nearly so, or if wants_checkpoint().
+    bool is_short_of_room() const;
+    /// True if the log takes too much of the room, and cannot be cut before the checkpoint row rises.
+    bool wants_checkpoint() const;
+    /// The writes that are queued erase so many objects, of about this size together.
+    void note_erased(std::size_t objects, std::size_t bytes);
+    /// True if an erase may be queued even though the store is full().
+    bool favours_erases() const { return is_short_of_room() && queued_bytes() < 2 * queue_bytes_max_; }
 
     std::uint32_t intern(name_kind kind, bytes_view bytes) override;
     std::string name(name_kind kind, std::uint32_t number) const override;
@@ -115,8 +130,10 @@ public:
     /// For how long the present commit, checkpoint or read has been running. It is zero when the store is idle, and
     /// during work that takes long on a sound disk too, such as open() and scrub(). Call it on the executor.
     std::chrono::nanoseconds stalled_for() const;
-    bool full() const { return queued_bytes() >= queue_bytes_max_; }
-    bool half_full() const { return queued_bytes() >= queue_bytes_max_ / 2; }
+    bool full() const;
+    bool half_full() const;
+    /// With little room, entries of peers are taken for longer than own changes, because they may be erases.
+    bool full_for_peers() const;
     std::size_t queued_bytes() const;
     /// The first row that is left in the log, as of the last commit.
     std::uint64_t first_row() const;

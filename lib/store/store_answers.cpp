@@ -43,6 +43,7 @@ void store::core::answer_all_writes(error_code error) {
 
 void store::core::set_state(store_state state, error_code reason) {
     state_ = state;
+    is_stuck_ = state == store_state::disk_full;
     if (on_state) deliver([this, state, reason] { on_state(state, reason); }, 0);
 }
 

@@ -102,16 +102,14 @@ store::core::nanoseconds store::core::run_writes() {
         stopping = bool(stopping_);
         more = !reads_.empty();
     }
-    bool due = file_.wal_frames() >= (is_held() ? held_frames_max : wal_frames_max) && now >= checkpoint_at_ &&
-               state_ == store_state::open;
-    if (due) {
+    if (!is_stuck_ && now >= checkpoint_at_ && is_wal_due()) {
         checkpoint();
         return nanoseconds(0);
     }
     if (!waiting_.empty()) {
-        if (state_ == store_state::disk_full && !stopping) {
+        if (is_stuck_ && !stopping) {
             if (now < retry_at_) return more ? nanoseconds(0) : retry_at_ - now;
-            make_room();
+            prepare_retry();
             if (!file_.is_open()) return nanoseconds(0);
         }
         // Go on filling the row filter between commits too. Otherwise a node that is never idle would not complete it.
@@ -130,9 +128,14 @@ store::core::nanoseconds store::core::run_writes() {
     if (more) return nanoseconds(0);
     if (read_in_background()) return nanoseconds(0);
     if (delay.count()) return delay;
-    if (!file_.wal_frames()) return rest(now);
+    if (!file_.wal_frames() && !file_.has_more_to_cut()) return rest(now);
     if (is_held()) return idle_before_checkpoint;
     if (now < last_commit_ + idle_before_checkpoint) return last_commit_ + idle_before_checkpoint - now;
+    if (file_.has_more_to_cut() && keep_place()) {
+        cut_log();
+        return nanoseconds(0);
+    }
+    if (!file_.is_open()) return nanoseconds(0);
     checkpoint(true);
     // Restart the idle time, so that a failed checkpoint is not tried again at once.
     last_commit_ = now;
@@ -142,9 +145,19 @@ store::core::nanoseconds store::core::run_writes() {
 /// Commits one transaction from the head of the queue. Answers its writes only if the file is still at its path, where
 /// the next start will look for it. Returns false if the disk is full.
 bool store::core::commit_some() {
-    if (!unanswered_ && !commit_from_queue()) return false;
+    bool fits = unanswered_ || commit_from_queue();
+    if (!fits && !is_stuck_ &&
+        file_.reserve().applies()) { // the disk is not full while the log or the WAL can give way
+        make_room();
+        fits = !file_.is_open() || commit_from_queue();
+    }
+    if (!fits) {
+        get_stuck(store_errc::disk_full);
+        return false;
+    }
     if (!file_.is_open() || !keep_place()) return !file_.is_open();
-    if (state_ == store_state::disk_full) set_state(store_state::open, {});
+    is_stuck_ = false;
+    if (state_ == store_state::disk_full && unanswered_ == waiting_.size()) set_state(store_state::open, {});
     after_commit(committed_, std::exchange(unanswered_, 0));
     return true;
 }
@@ -160,8 +173,7 @@ bool store::core::keep_place() {
         give_up(error);
         return false;
     }
-    retry_at_ = clock_.steady_now() + full_retry;
-    if (state_ != store_state::disk_full) set_state(store_state::disk_full, error);
+    get_stuck(error);
     return false;
 }
 
@@ -188,13 +200,17 @@ bool store::core::is_long_enough(nanoseconds transaction) const {
 
 bool store::core::commit_from_queue() {
     results_.clear();
-    std::size_t bytes = 0, entries = 0;
+    measure();
+    std::size_t bytes = 0, entries = 0, rows = 0;
     auto const begun = clock_.steady_now();
     file_.begin(clock_.wall_now().count());
     for (auto& one : waiting_) {
         bytes += one.bytes;
         entries += entries_of(one.write);
         if (!results_.empty() && (bytes > batch_bytes_max || entries > batch_entries_max)) break;
+        // Even a small row puts whole pages of the table and its indexes into the WAL.
+        rows += !std::holds_alternative<log_write>(one.write);
+        if (!results_.empty() && bytes + rows * 3 * store_file::page_bytes > file_.reserve().wal_bytes_max() / 2) break;
         if (results_.size() % 16 == 15 && is_long_enough(clock_.steady_now() - begun)) break;
         results_.push_back(file_.add(one.write));
     }
@@ -206,11 +222,7 @@ bool store::core::commit_from_queue() {
         give_up(result.error);
         return true;
     }
-    if (result.outcome == commit_outcome::disk_full) {
-        retry_at_ = last_commit_ + full_retry;
-        if (state_ != store_state::disk_full) set_state(store_state::disk_full, store_errc::disk_full);
-        return false;
-    }
+    if (result.outcome == commit_outcome::disk_full) return false;
     committed_ = result;
     unanswered_ = results_.size();
     return true;
@@ -218,7 +230,6 @@ bool store::core::commit_from_queue() {
 
 void store::core::after_commit(commit_result const& result, std::size_t count) {
     first_row_ = result.first_row;
-    note_sizes();
     std::vector<std::pair<std::function<void(write_result const&)>, write_result>> answers;
     answers.reserve(count);
     std::size_t bytes = 0;
@@ -230,6 +241,8 @@ void store::core::after_commit(commit_result const& result, std::size_t count) {
     }
     waiting_.erase(waiting_.begin(), end);
     queued_bytes_ -= bytes;
+    if (!queued_bytes_ || !is_near_reserve) erased_bytes = 0;
+    note_sizes();
     if (answers.empty()) return;
     auto n = answers.size();
     deliver(
@@ -240,6 +253,7 @@ void store::core::after_commit(commit_result const& result, std::size_t count) {
 }
 
 void store::core::note_sizes() {
+    measure();
     checkpoint_row_ = file_.checkpoint_row();
     file_bytes_ = file_.bytes();
     log_bytes_ = file_.log_bytes();
@@ -252,9 +266,10 @@ bool store::core::is_held() const {
 
 store::snapshot_handle store::core::hold_file(error_code& error) {
     if (is_held()) return error = store_errc::busy, nullptr;
-    auto const whole = keep_place() ? file_.snapshot() : std::nullopt;
+    auto whole = keep_place() ? file_.snapshot() : std::nullopt;
     if (!whole) return error = file_.broken() ? file_.broken_reason() : store_errc::disk_full, nullptr;
-    auto made = std::make_shared<store_snapshot const>(*whole);
+    whole->is_of_full_disk = state_ == store_state::disk_full;
+    auto made = std::make_shared<store_snapshot const>(std::move(*whole));
     snapshot_ = made;
     return made;
 }
@@ -268,19 +283,72 @@ boost::system::error_code store::core::scrub(std::uint64_t row) {
     return error;
 }
 
+bool store::core::is_wal_due() {
+    if (is_held()) return file_.wal_frames() >= held_frames_max;
+    auto const fitting = file_.reserve().wal_bytes_max() / store_file::page_bytes;
+    return file_.wal_frames() >= int(std::clamp<std::uint64_t>(fitting, 2, wal_frames_max));
+}
+
+/// A disk with plenty of room is asked only once a second.
+void store::core::measure() {
+    auto const& reserve = file_.reserve();
+    auto const now = clock_.steady_now();
+    if (!reserve.applies() && now < measure_at_) return;
+    measure_at_ = now + std::chrono::seconds(1);
+    file_.measure(queued_bytes_);
+    queue_room = reserve.queue_bytes_max();
+    is_near_reserve = reserve.is_near();
+    wants_checkpoint =
+        file_.log_bytes() > reserve.log_bytes_max(file_.log_bytes()) && file_.first_row() > file_.checkpoint_row();
+}
+
+void store::core::get_stuck(error_code why) {
+    retry_at_ = clock_.steady_now() + full_retry;
+    is_stuck_ = true;
+    if (state_ != store_state::disk_full) set_state(store_state::disk_full, why);
+}
+
+/// The disk counts as full until all that is queued now is saved.
+void store::core::prepare_retry() {
+    make_room();
+    if (!file_.is_open()) return;
+    auto const erased = erased_bytes.exchange(0);
+    file_.reserve().lend(erased, queued_bytes_);
+    std::lock_guard const lock(mutex_);
+    std::ranges::move(arrived_, std::back_inserter(waiting_));
+    arrived_.clear();
+    delayed_bytes_ = 0;
+    delayed_until_.reset();
+}
+
+/// Each commit cuts some rows, also one without writes.
+void store::core::cut_log() {
+    file_.begin(clock_.wall_now().count());
+    if (file_.commit().outcome == commit_outcome::unknown) return give_up(file_.broken_reason());
+    first_row_ = file_.first_row();
+    note_sizes();
+}
+
 /// Tries to free room on a full disk. A checkpoint lets SQLite overwrite the WAL, and cutting the log frees pages.
 void store::core::make_room() {
+    if (auto const held = snapshot_.lock(); held && held->is_of_full_disk && is_held()) return;
     checkpoint();
-    if (!file_.is_open()) return;
-    if (file_.cut_to_checkpoint(store_file::cut_rows_max).outcome == commit_outcome::unknown)
-        return give_up(file_.broken_reason());
-    checkpoint();
+    for (bool has_more = true; has_more && file_.is_open();) {
+        auto const first = file_.first_row();
+        if (file_.cut_to_checkpoint(store_file::cut_rows_max).outcome == commit_outcome::unknown)
+            return give_up(file_.broken_reason());
+        first_row_ = file_.first_row();
+        checkpoint();
+        has_more = file_.reserve().is_near() && file_.first_row() > first;
+    }
 }
 
 void store::core::checkpoint(bool resting) {
     // If another file has replaced ours at the path, nothing may be written. So check the path first.
     bool ours = keep_place();
     if (ours && file_.wal_frames() > 16 * wal_frames_max) file_.takes_long = true; // a backup has held the file
+    measure();
+    if (ours && file_.reserve().wants_wal_truncated()) ours = file_.empty_wal();
     if (ours && (resting ? file_.check_in() : file_.checkpoint())) return note_sizes();
     checkpoint_at_ = clock_.steady_now() + full_retry;
     if (file_.is_open() && file_.broken()) give_up(file_.broken_reason());

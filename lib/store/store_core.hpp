@@ -66,6 +66,10 @@ public:
     store_runner* runner = nullptr;
     std::function<void(store_state, error_code)> on_state;
     std::atomic<bool> alive = true; // false after the store was destroyed: no more callbacks are called
+    /// What the last measurement of the disk has found.
+    std::atomic<std::uint64_t> queue_room = disk_reserve::no_limit;
+    std::atomic<bool> is_near_reserve = false, wants_checkpoint = false;
+    std::atomic<std::uint64_t> erased_bytes = 0; // by the writes that are queued
 
 private:
     struct opening {
@@ -87,6 +91,11 @@ private:
     nanoseconds rest(nanoseconds now);
     void after_commit(commit_result const& result, std::size_t count);
     bool is_held() const;
+    bool is_wal_due();
+    void measure();
+    void get_stuck(error_code why);
+    void prepare_retry();
+    void cut_log();
     void make_room();
     void checkpoint(bool resting = false);
     bool read_in_background();
@@ -139,8 +148,9 @@ private:
     bool writes_next_ = false;   // the last step ran reads, so the next step runs writes
     /// Set if a write hit a full disk during stop(). All later writes then fail too, because they may depend on it.
     bool gives_up_ = false;
+    bool is_stuck_ = false; // the state is disk_full, and no commit has worked since the last that failed
     std::optional<nanoseconds> delayed_until_;
-    nanoseconds last_commit_{}, commit_took_{}, retry_at_{}, checkpoint_at_{}, look_at_{}, read_until_{};
+    nanoseconds last_commit_{}, commit_took_{}, retry_at_{}, checkpoint_at_{}, look_at_{}, read_until_{}, measure_at_{};
 };
 
 } // namespace dunlin

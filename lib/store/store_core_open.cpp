@@ -86,6 +86,7 @@ bool store::core::run_control() {
         named_ = true;
         scanning_ = false;
     }
+    measure_at_ = {};
     note_sizes();
     learnt_ = -1;
     if (!error) set_state(store_state::open, {});

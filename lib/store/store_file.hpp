@@ -39,6 +39,7 @@
 // Errors   All errors are values of store_errc.
 // Source   The design uses group commit (DeWitt et al. 1984), and fuzzy checkpoints with log sequence numbers (ARIES).
 #pragma once
+#include "disk_reserve.hpp"
 #include "store_error.hpp"
 #include "store_rows.hpp"
 #include <atomic>
@@ -92,6 +93,8 @@ public:
     commit_result commit();
     /// Frees room in a full file: cuts the log up to the checkpoint row, but at most `rows_max` rows.
     commit_result cut_to_checkpoint(std::size_t rows_max);
+    /// True if the last commit would have cut more rows of the log than one commit may.
+    bool has_more_to_cut() const { return has_more_to_cut_; }
     /// Writes all of `writes` in one transaction: calls begin(), add() for each write, and commit().
     commit_result write_batch(std::int64_t now_ms, std::span<store_write const> writes,
                               std::vector<write_result>* results = nullptr);
@@ -135,13 +138,20 @@ public:
     // ---- the file as a whole (store_file_whole.cpp)
     /// Changes whenever the database file may have changed. Commits do not change it, because they go to the WAL.
     std::uint64_t version() const { return version_; }
-    /// Moves all commits into the database file. Returns nothing if the disk is full, or the file is broken().
+    /// Moves all commits into the database file, if there is room. Returns nothing if the file cannot be read.
     std::optional<store_snapshot> snapshot();
-    /// Returns false if these bytes of the database file cannot be read.
-    bool read_bytes(std::uint64_t offset, std::string& into) const;
+    /// Returns false if these bytes of the snapshot cannot be read.
+    bool read_bytes(store_snapshot const& of, std::uint64_t offset, std::string& into) const;
     /// Cuts the log up to `row`, which must not be above the checkpoint row. Then writes the whole file anew, so that
     /// no deleted byte is left in it or in its WAL.
     boost::system::error_code scrub(std::uint64_t row);
+
+    // ---- the room on the disk (store_file_room.cpp)
+    /// Tells reserve() how full the disk is. A commit that it does not allow has the outcome disk_full.
+    void measure(std::uint64_t queued_bytes);
+    disk_reserve& reserve() { return reserve_; }
+    /// A sentence that says how much room scrub() would need, and where. It is empty if there is enough.
+    std::string room_lacking_for_scrub();
 
     // ---- the path of the file (store_place.cpp)
     /// Checks that the path still leads to this file. Call it before a commit is reported as saved. If the file was
@@ -229,6 +239,10 @@ private:
     void make_sure_of_none(object_name const& object);
     void find_unsound(std::int64_t window, std::vector<object_copy>& damaged);
     bool append_deltas(object_row& row, part_directory& directory, bytes_view deltas, std::string& tail);
+    std::uint64_t free_bytes() const;
+    std::optional<disk_usage> usage_with(std::uint64_t free);
+    void spare_reserve();
+    std::uint64_t room_of_log() const;
     std::uint64_t log_bytes_kept();
     void cut(std::uint64_t budget_bytes, std::int64_t oldest_ms, std::size_t rows_max);
 
@@ -275,6 +289,8 @@ private:
     std::unique_ptr<store_connection> connection_;
     store_options options_;
     position now_, before_;
+    disk_reserve reserve_;
+    bool has_more_to_cut_ = false;
     std::map<std::int64_t, std::vector<mark>> quarantined_; // key: the row's id without its slot bits
     std::map<std::uint32_t, std::uint64_t> heads_at_;       // for each space: the last log row in its stored heads
     bool quarantine_changed_ = false;

@@ -48,6 +48,7 @@ bool store_file::has_key_index(list_query const& query) {
     }
     auto const create = "CREATE INDEX " + key_index_of(query.type) +
                         " ON object(h >> 43, key) WHERE type = " + std::to_string(query.type);
+    takes_long = true;
     begin(now_ms_);
     if (!failed_) checked(connection_->run(create.c_str()));
     return commit().outcome == commit_outcome::ok;

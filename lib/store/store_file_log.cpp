@@ -61,15 +61,20 @@ write_result store_file::apply(log_write const& w) {
     return result;
 }
 
+std::uint64_t store_file::room_of_log() const {
+    return room_for_rows(std::max<std::uint64_t>(1, now_.next_row - now_.first_row), now_.log_bytes);
+}
+
 /// Returns the size in bytes to which the log is cut. If a peer lacks entries of more than twice the size of all
 /// objects, it gets the objects instead. So no peer needs a longer log.
 std::uint64_t store_file::log_bytes_kept() {
-    std::uint64_t const budget = options_.log_budget_bytes, least = options_.thresholds.log_bytes_least;
+    std::uint64_t const budget = std::min(options_.log_budget_bytes, reserve_.log_bytes_max(before_.log_bytes));
+    std::uint64_t const least = options_.thresholds.log_bytes_least;
     if (now_.log_bytes <= std::min(least, budget)) return budget;
     use all(connection_->all_pages), unused(connection_->free_pages);
     if (step(all) != SQLITE_ROW || step(unused) != SQLITE_ROW) return budget;
     auto used = std::uint64_t(all.integer(0) - unused.integer(0)) * page_bytes;
-    auto of_log = room_for_rows(std::max<std::uint64_t>(1, now_.next_row - now_.first_row), now_.log_bytes);
+    auto of_log = room_of_log();
     return std::min(budget, std::max<std::uint64_t>(least, 2 * (used - std::min(used, of_log))));
 }
 
@@ -77,6 +82,7 @@ std::uint64_t store_file::log_bytes_kept() {
 /// row.
 void store_file::cut(std::uint64_t budget_bytes, std::int64_t oldest_ms, std::size_t rows_max) {
     auto is_old = [&](std::uint64_t row, std::int64_t at_ms) { return at_ms < oldest_ms || row < first_row_wanted_; };
+    has_more_to_cut_ = false;
     if (now_.first_row > now_.checkpoint_row) return;
     if (now_.log_bytes <= budget_bytes && !is_old(now_.first_row, now_.first_at_ms)) return;
     std::uint64_t bytes = now_.log_bytes, last = 0, next = now_.next_row;
@@ -90,6 +96,7 @@ void store_file::cut(std::uint64_t budget_bytes, std::int64_t oldest_ms, std::si
             bool may_go = id <= now_.checkpoint_row;
             bool goes = may_go && n < rows_max && (bytes > budget_bytes || is_old(id, q.integer(1)));
             if (!goes) {
+                has_more_to_cut_ = may_go && bytes > budget_bytes;
                 next = id;
                 next_at_ms = q.integer(1);
                 break;

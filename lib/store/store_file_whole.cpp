@@ -1,34 +1,48 @@
 // Store file whole: reads the database file as bytes for a backup, and writes it anew for a purge.
+#include "../../crdt/type/table.hpp"
 #include "store_connection.hpp"
 #include "store_file.hpp"
+#include "wal_check.hpp"
 #include <boost/assert.hpp>
 
 namespace dunlin {
 
 namespace {
 /// SQLite's own handle. Opening and closing the file a second time would drop its locks.
-sqlite3_file* database_file(sqlite3* db) {
+sqlite3_file* database_file(sqlite3* db, int which = SQLITE_FCNTL_FILE_POINTER) {
     sqlite3_file* file = nullptr;
-    sqlite3_file_control(db, "main", SQLITE_FCNTL_FILE_POINTER, &file);
+    sqlite3_file_control(db, "main", which, &file);
     return file;
 }
 } // namespace
 
 std::optional<store_snapshot> store_file::snapshot() {
-    if (!check_in() || wal_frames()) return std::nullopt;
+    bool const is_copied = checkpoint() && !wal_frames();
+    if (is_copied) check_in(); // if its commit finds no room, the database file is complete all the same
+    if (broken_) return std::nullopt;
     auto* const file = database_file(connection_->db);
     sqlite3_int64 size = 0;
     if (int const rc = file->pMethods->xFileSize(file, &size)) return break_with(rc), std::nullopt;
-    return store_snapshot{std::uint64_t(size), version_};
+    store_snapshot made{std::uint64_t(size), version_};
+    if (!is_copied && !add_wal(connection_->db, std::uint64_t(sure_frames_), made)) return std::nullopt;
+    return made;
 }
 
 /// Some VFS read at most one page at a time.
-bool store_file::read_bytes(std::uint64_t offset, std::string& into) const {
-    auto* const file = database_file(connection_->db);
-    for (std::size_t at = 0; at < into.size(); at += page_bytes) {
-        auto const size = int(std::min(page_bytes, into.size() - at));
-        if (file->pMethods->xRead(file, into.data() + at, size, sqlite3_int64(offset) + sqlite3_int64(at)))
-            return false;
+bool store_file::read_bytes(store_snapshot const& of, std::uint64_t offset, std::string& into) const {
+    std::string page(page_bytes, '\0');
+    for (std::size_t at = 0; at < into.size();) {
+        auto const skipped = (offset + at) % page_bytes, start = offset + at - skipped;
+        auto const newer = of.in_wal.find(start);
+        bool const is_in_wal = newer != of.in_wal.end();
+        auto* const file =
+            database_file(connection_->db, is_in_wal ? SQLITE_FCNTL_JOURNAL_POINTER : SQLITE_FCNTL_FILE_POINTER);
+        // SQLite does not write a new page that was freed in the same transaction. It reads as zeros.
+        int const rc = file->pMethods->xRead(file, page.data(), int(page_bytes),
+                                             sqlite3_int64(is_in_wal ? newer->second.offset : start));
+        if (rc && (rc != SQLITE_IOERR_SHORT_READ || of.in_wal.empty())) return false;
+        if (is_in_wal && hash_bytes(page) != newer->second.hash) return false;
+        at += page.copy(into.data() + at, into.size() - at, skipped);
     }
     return true;
 }
@@ -42,6 +56,7 @@ boost::system::error_code store_file::scrub(std::uint64_t row) {
     cut(options_.log_budget_bytes, INT64_MIN, std::size_t(row + 1));
     if (!failed_) checked(connection_->run("UPDATE quarantine SET bytes = x''"));
     if (auto const done = commit(); done.error) return done.error;
+    if (reserve_.applies() && !empty_wal()) return broken_ ? broken_ : make_error_code(store_errc::disk_full);
 
     // VACUUM builds a temporary database of the same size, which may not fit into memory.
     connection_->log_frames = 0;

@@ -46,6 +46,7 @@ commit_result store_file::commit() {
     end_row();
     std::int64_t oldest_ms = options_.log_budget_age_ms ? now_ms_ - options_.log_budget_age_ms : INT64_MIN;
     if (scanned_) cut(log_bytes_kept(), oldest_ms, cut_rows_max);
+    spare_reserve();
     // If the commit writes something, the WAL hook sets log_frames again. Otherwise it stays 0.
     connection_->log_frames = 0;
     step(use(connection_->commit));
@@ -59,6 +60,7 @@ commit_result store_file::commit() {
     // would have been committed separately. The outcome is disk_full only if the disk was full and the rollback has
     // worked. Otherwise it is unknown.
     now_ = before_;
+    has_more_to_cut_ = false;
     rare_path<"file: a commit fails">();
     if (!sqlite3_get_autocommit(connection_->db)) use(connection_->rollback).step();
     bool clean = (failed_ & 0xFF) == SQLITE_FULL && sqlite3_get_autocommit(connection_->db);
@@ -274,7 +276,7 @@ write_result store_file::apply(delta_write const& w) {
     row.parts = parts;
     put_object(row, exists, row_ends_ms_ && w.ends_ms ? std::min(row_ends_ms_, w.ends_ms) : row_ends_ms_ + w.ends_ms);
     auto base = row.state.size() + directory.base_bytes(), deltas = row.tail.size() + directory.delta_bytes();
-    result.wants_fold = deltas > std::max<std::uint64_t>(base / 2, options_.thresholds.deltas_in_row_bytes);
+    result.wants_fold = exists && deltas > std::max<std::uint64_t>(base / 2, options_.thresholds.deltas_in_row_bytes);
     result.row = row.upto;
     return result;
 }

@@ -68,17 +68,6 @@ void store_file::note_place() {
     note_content();
 }
 
-std::uint64_t store_file::bytes() const {
-    std::uint64_t sum = 0;
-    for (int which : {SQLITE_FCNTL_FILE_POINTER, SQLITE_FCNTL_JOURNAL_POINTER}) {
-        sqlite3_file* file = nullptr;
-        sqlite3_int64 size = 0;
-        if (connection_) sqlite3_file_control(connection_->db, "main", which, &file);
-        if (file && file->pMethods && file->pMethods->xFileSize(file, &size) == SQLITE_OK) sum += std::uint64_t(size);
-    }
-    return sum;
-}
-
 /// Returns a hash of the first page. Reads through SQLite's file handle, because opening and closing the file a second
 /// time would drop its locks.
 std::uint64_t store_file::first_page() const {
@@ -125,6 +114,7 @@ boost::system::error_code store_file::keep_place(bool& wrote_anew) {
 
 /// Copies the database, including the contents of its WAL. The copy gets its real name only when it is complete.
 boost::system::error_code store_file::copy_to_name() {
+    takes_long = true;
     auto fresh = name_ + ".new";
     std::error_code ignored; // if the folder cannot be created, open() below fails and reports the error
     std::filesystem::create_directories(std::filesystem::path(name_).parent_path(), ignored);

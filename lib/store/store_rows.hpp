@@ -145,7 +145,7 @@ struct write_result {
     std::uint64_t row = 0;
     /// For a log_write, the position in the log row at which its bytes begin.
     std::uint32_t offset = 0;
-    /// Set for a delta_write if the stored deltas exceed 4 KiB and half the size of the state. The caller should then
+    /// Set for a delta_write to an existing row if its deltas exceed 4 KiB and half the size of the state. The caller should then
     /// write the whole state.
     bool wants_fold = false;
     /// Set for a clear_write if the space may have more rows.
@@ -214,10 +214,18 @@ struct due_item {
     std::string key;
 };
 
+/// Where the WAL has the content of a page.
+struct wal_page {
+    std::uint64_t offset = 0, hash = 0;
+};
+
 /// The database file at one moment. While this object exists, the store leaves that file alone, and the WAL grows.
 struct store_snapshot {
     std::uint64_t bytes = 0;
     std::uint64_t version = 0; // see store_file::version()
+    /// The pages that a full disk has kept out of the database file, by their offset in it.
+    std::map<std::uint64_t, wal_page> in_wal{};
+    bool is_of_full_disk = false; // then the store does not give it up to make room
 };
 
 struct log_row {

@@ -1,5 +1,6 @@
 #include "wal_check.hpp"
 #include "../../crdt/bytes/codec.hpp"
+#include "../../crdt/type/table.hpp"
 #include <boost/endian/conversion.hpp>
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <cerrno>
@@ -76,7 +77,12 @@ public:
         add(sum, content_of(frame_));
         return is(sum, &frame_[16]);
     }
-    bool ends_commit() const { return big_endian(&frame_[4]) != 0; }
+    /// The size of the database, if the frame ends a commit.
+    std::uint32_t pages_after() const { return big_endian(&frame_[4]); }
+    bool ends_commit() const { return pages_after() != 0; }
+    std::uint64_t offset_of_content(std::uint64_t n) const {
+        return header_bytes + n * frame_.size() + frame_header_bytes;
+    }
     std::uint32_t page() const { return big_endian(&frame_[0]); }
     bytes_view content() const { return content_of(frame_); }
     static bytes_view content_of(std::string const& frame) { return bytes_view(frame).substr(frame_header_bytes); }
@@ -149,6 +155,19 @@ bool mixes_pages(sqlite3* database) {
         if (log.load(earlier, before) && wal::content_of(before) != copied) return true;
     }
     return false;
+}
+
+bool add_wal(sqlite3* database, std::uint64_t frames, store_snapshot& to) {
+    wal log(file_of(database, SQLITE_FCNTL_JOURNAL_POINTER));
+    if (!frames) frames = sound_frames(log);
+    if (!frames || !log.begin()) return false;
+    for (std::uint64_t n = 0; n < frames; ++n) {
+        if (!log.read(n) || !log.is_whole()) return false;
+        std::uint64_t const size = log.content().size();
+        to.in_wal[(log.page() - 1) * size] = {log.offset_of_content(n), hash_bytes(log.content())};
+        to.bytes = log.pages_after() * size;
+    }
+    return log.ends_commit();
 }
 
 int check_replay(sqlite3* database) {

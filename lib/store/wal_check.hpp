@@ -10,6 +10,7 @@
 // Format  SQLite describes the WAL at https://www.sqlite.org/fileformat2.html#walformat
 #pragma once
 #include "sqlite.hpp"
+#include "store_rows.hpp"
 
 namespace dunlin {
 
@@ -31,5 +32,9 @@ bool mixes_pages(sqlite3* database);
 /// SQLite takes a frame that was read wrongly for the end of the WAL, and its next commit overwrites the later ones. So
 /// the WAL is read a second time. Only a checkpoint tells how many frames SQLite has, so this function makes one.
 int check_replay(sqlite3* database);
+
+/// Adds the commits in the first `frames` frames of the WAL to a snapshot of the database file; 0 stands for all sound
+/// commits. Returns false if they cannot be read.
+bool add_wal(sqlite3* database, std::uint64_t frames, store_snapshot& to);
 
 } // namespace dunlin

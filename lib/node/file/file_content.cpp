@@ -26,6 +26,7 @@ void file_content::on_meta(std::uint32_t key, bytes_view value) {
     if (key > meta_never_synced && !value.empty()) never_synced.push_back(key - meta_never_synced);
     if (key > meta_closed_space && key < meta_never_synced && !value.empty())
         closed_at_[key - meta_closed_space] = decoder(value).u();
+    if (key > meta_rows_cleaned && key - meta_rows_cleaned <= name_number_max) cleaned_.insert(key - meta_rows_cleaned);
     is_removed = is_removed || key == meta_removed;
     is_outdated = is_outdated || key == meta_outdated;
 }
@@ -35,6 +36,7 @@ void file_content::on_space(std::uint32_t space, std::uint64_t at, bytes_view jo
     s.joined = joined;
     s.heads = heads;
     s.as_of = at;
+    s.may_have_erased_rows = !cleaned_.contains(space);
 }
 
 void file_content::on_log_heads(std::uint64_t row, std::vector<entry_span> const& spans, std::size_t) {

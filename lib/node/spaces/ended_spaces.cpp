@@ -78,17 +78,18 @@ void ended_spaces::clear_dropped() {
     is_clearing_ = true;
     auto const number = uncleared_.front().number;
     first_syncs_.forget(number);
-    file_.store()->write(
-        clear_write{number, {meta_file_runs + number, meta_closed_space + number, meta_never_synced + number}},
-        node_.guarded([this](write_result const& r) {
-            is_clearing_ = false;
-            if (r.error) return; // resume() goes on when the file is open again
-            if (!r.has_more) {
-                cleared_.push_back(uncleared_.front());
-                uncleared_.pop_front();
-            }
-            clear_dropped();
-        }));
+    file_.store()->write(clear_write{number,
+                                     {meta_file_runs + number, meta_closed_space + number, meta_never_synced + number,
+                                      meta_rows_cleaned + number}},
+                         node_.guarded([this](write_result const& r) {
+                             is_clearing_ = false;
+                             if (r.error) return; // resume() goes on when the file is open again
+                             if (!r.has_more) {
+                                 cleared_.push_back(uncleared_.front());
+                                 uncleared_.pop_front();
+                             }
+                             clear_dropped();
+                         }));
 }
 
 stored_space ended_spaces::take(std::string const& name) {

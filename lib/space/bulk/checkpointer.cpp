@@ -12,13 +12,27 @@ bool checkpointer::is_due() const {
     auto wanted = std::min(setup.log_above_checkpoint(),
                            std::max<std::size_t>(setup.thresholds.log_bytes_least, 4 * objects_.cache().bytes()));
     return stage_ == stage::unfinished || log_.written_bytes() - log_bytes_before_ > wanted ||
-           objects_.saver().has_many_new();
+           objects_.saver().has_many_new() || has_erased_much() ||
+           (log_.written_bytes() > log_bytes_before_ && file_->wants_checkpoint());
+}
+
+/// A checkpoint writes at most the objects in memory, so its cost is spread over the erased bytes.
+bool checkpointer::has_erased_much() const {
+    return erased_bytes_ > std::max(context_.setup.thresholds.log_bytes_least, objects_.cache().bytes() / 2);
+}
+
+void checkpointer::note_erased(std::size_t bytes) {
+    erased_bytes_ += bytes;
+    if (!has_erased_much()) return;
+    begin();
+    begin_in_all_spaces();
 }
 
 void checkpointer::begin() {
     if (stage_ == stage::running || !is_possible()) return;
     stage_ = stage::running;
     log_bytes_before_ = log_.written_bytes();
+    erased_bytes_ = 0;
     objects_.saver().checkpoint_begins();
     context_.post([this, until = log_.position()] { step(until); });
 }
@@ -29,6 +43,12 @@ void checkpointer::log_is_long() {
     if (log_.entries().last_row() > log_.checkpoint_row()) begin();
 }
 
+object* checkpointer::next_to_save(std::uint64_t until, bool oldest_first) {
+    auto& unsaved = objects_.saver().unsaved();
+    auto* const o = oldest_first ? unsaved.oldest() : unsaved.next(until);
+    return o && o->saving.since() < until ? o : nullptr;
+}
+
 /// Writes some objects that were changed before the log position `until`.
 void checkpointer::step(std::uint64_t until) {
     if (!is_possible()) return void(stage_ = stage::idle);
@@ -37,10 +57,15 @@ void checkpointer::step(std::uint64_t until) {
     auto& saver = objects_.saver();
     auto const chunk = context_.setup.thresholds.checkpoint_step_objects;
     std::size_t n = 0;
-    for (object* o = nullptr; n < chunk && (o = saver.unsaved().next(until)); ++n) saver.save(*o);
+    bool const is_short = file_->is_short_of_room();
+    for (object* o = nullptr; n < chunk && (o = next_to_save(until, is_short));) {
+        saver.save(*o);
+        n = is_short && file_->half_full() ? chunk : n + 1;
+    }
     while (n < chunk && objects_.deltas().save_older(until)) ++n;
     rare_path<"checkpoint: it takes several steps">(n == chunk);
-    bool const has_more = objects_.deltas().load_replayed() || n == chunk;
+    bool const awaits_loads = objects_.cache().loads() && objects_.deltas().oldest().value_or(until) < until;
+    bool const has_more = objects_.deltas().load_replayed() || n == chunk || awaits_loads;
     // A checkpoint may fill only half of the store's queue. The other half is reserved for changes of users.
     if (has_more && !file_->half_full()) {
         auto go_on = [this, until] { step(until); };

@@ -8,7 +8,8 @@
 // A checkpoint is due when the log has grown by four times the size of the objects in memory (within fixed limits). So
 // checkpoints write at most about a quarter as much as the log. A checkpoint is also due when many objects were changed
 // for the first time since they came into memory. Otherwise eviction would soon have to write them one by one, in
-// random order.
+// random order. Two more reasons are that much was erased, which the log still holds, and that the disk is short of
+// room. Then the oldest changes are written first, so that each step lets a part of the log go.
 // Threads  Used only on the executor of the space.
 //
 // Folder lib/space/bulk/: work on many objects, done between turns. Read next: object_lister.hpp.
@@ -26,6 +27,8 @@ public:
     /// False if the state forbids it, or the schema is unknown. No object can be loaded then.
     bool is_possible() const;
     bool is_due() const;
+    /// Objects of this size were erased.
+    void note_erased(std::size_t bytes);
     /// Writes all objects that have changed until now. Does nothing if a checkpoint is running, or is not possible.
     void begin();
     /// The checkpoint row of the file rises only as far as that of each space. This asks all of them to begin.
@@ -49,7 +52,10 @@ private:
     space_turns& turns_;
     stage stage_ = stage::idle;
     std::size_t log_bytes_before_ = 0; // space_log::written_bytes() when the last checkpoint began
+    std::size_t erased_bytes_ = 0;     // since then
 
+    bool has_erased_much() const;
+    object* next_to_save(std::uint64_t until, bool oldest_first);
     void step(std::uint64_t until);
     void raise_checkpoint_row();
 };

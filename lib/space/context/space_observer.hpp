@@ -41,6 +41,9 @@ public:
     /// An object that is not in memory has changed, by a peer's entry or by an ephemeral value. To see it, load it.
     /// This event does not come for an unknown object. state_joined() reports that one when a peer has sent it.
     virtual void cold_object_changed(object_type&, std::string_view /*key*/, object_change const&) {}
+    /// The running turn erases the object, or a load has found an erase among its deltas. `bytes` is its size before.
+    /// This comes only in a space with a file.
+    virtual void object_erased(object&, std::size_t /*bytes*/) {}
     /// Any objects of the type may have changed, and the space cannot name them. `erased`: some may be erased.
     virtual void type_changed(object_type&, bool /*erased*/) {}
     /// A peer's state was joined. `changed` has the objects that it has changed in the file, for the types that are

@@ -5,7 +5,7 @@ namespace dunlin {
 space_features::space_features(space_parts const& parts)
     : waits(parts), closer(parts), leases(parts), indexes(parts), sweeper(parts, leases, indexes),
       silence(parts, leases, sweeper), ephemerals(parts), witnesses(parts), rights(parts, witnesses),
-      pockets(parts, rights), tombstones(parts, closer), comparisons(parts), watches(parts, sweeper) {
+      pockets(parts, rights), tombstones(parts, closer), cleaner(parts), comparisons(parts), watches(parts, sweeper) {
     parts.context.observe_with(*this);
 }
 
@@ -22,6 +22,7 @@ template <class F> void space_features::each(F f) {
     f(rights);
     f(pockets);
     f(tombstones);
+    f(cleaner);
     f(comparisons);
     f(watches);
     for (auto& weak : attached_)
@@ -38,6 +39,9 @@ void space_features::object_changed(object& o, object_change const& change) {
 }
 void space_features::cold_object_changed(object_type& type, std::string_view key, object_change const& change) {
     each([&](auto& f) { f.cold_object_changed(type, key, change); });
+}
+void space_features::object_erased(object& o, std::size_t bytes) {
+    each([&](auto& f) { f.object_erased(o, bytes); });
 }
 void space_features::type_changed(object_type& type, bool erased) {
     each([&](auto& f) { f.type_changed(type, erased); });

@@ -19,6 +19,7 @@
 #include "ephemeral_exchange.hpp"
 #include "expiry_sweeper.hpp"
 #include "indexes.hpp"
+#include "row_cleaner.hpp"
 #include "run_closer.hpp"
 #include "silent_runs.hpp"
 #include "space_waits.hpp"
@@ -42,6 +43,7 @@ public:
     dunlin::rights rights;          // moves the rights of bounded counters
     ended_pockets pockets;          // releases the rights that closed runs have left
     tombstone_collector tombstones; // frees what resets leave in counters
+    row_cleaner cleaner;            // takes erased objects out of the file
     comparison_runner comparisons;  // checks that peers have the same objects
     watch_notifier watches;         // tells the program of changes
 
@@ -51,6 +53,7 @@ public:
 
     void object_changed(object& o, object_change const& change) override;
     void cold_object_changed(object_type& type, std::string_view key, object_change const& change) override;
+    void object_erased(object& o, std::size_t bytes) override;
     void type_changed(object_type& type, bool erased) override;
     void state_joined(std::map<std::string, changes_by_key> const& changed) override;
     void rows_replaced() override;

@@ -54,6 +54,11 @@ public:
     bool is_full() const {
         return file_.exists() && (file_->full() || entries_.unsaved_bytes() > context_.setup.log_bytes);
     }
+    /// The same for entries of peers, and for erases. They have more room in the queue when the disk is full.
+    bool is_full_for_peers() const {
+        return file_.exists() && (file_->full_for_peers() || entries_.unsaved_bytes() > context_.setup.log_bytes);
+    }
+    bool is_full_for_erases() const { return is_full() && !file_->favours_erases(); }
     /// True if half as much waits. The space then slows down.
     bool is_half_full() const {
         return file_.exists() && (file_->half_full() || entries_.unsaved_bytes() > context_.setup.log_bytes / 2);

@@ -1,16 +1,28 @@
 #include "delta_saver.hpp"
 #include "../../../net/system/rare_path.hpp"
 #include "../core/object/deadlines.hpp"
+#include "../core/object/erasures.hpp"
 
 namespace dunlin {
+
+bool delta_saver::must_load(pending_deltas::place const& where) const {
+    if (cold_.replayed.contains(where.type, where.key) || context_.setup.store->is_short_of_room()) return true;
+    auto const& type = codec_.type_of(where.type);
+    bool erases = false;
+    pending_deltas::read(cold_.received.look(where.type, where.key), [&](pending_deltas::record const& r) {
+        erases = may_erase_object(type, types_.registry.kinds(), r.delta);
+        return !erases;
+    });
+    return erases;
+}
 
 /// Appends the deltas of one object to its row. False if that is not possible now.
 bool delta_saver::save(pending_deltas::place const& where) {
     auto name = name_of(where);
     require(context_.state.allows(activity::evict), "deltas were appended to a row that cannot be trusted");
     if (rows_.must_wait(name) || cache_.is_loading(name)) return false;
-    if (cold_.replayed.contains(where.type, where.key)) {
-        begin_load_(name);
+    if (must_load(where)) {
+        if (cache_.loads() < loads_max) begin_load_(name);
         return false;
     }
     rare_path<"save: pending deltas are appended to a row">();
@@ -21,16 +33,20 @@ bool delta_saver::save(pending_deltas::place const& where) {
 }
 
 /// Saves the deltas of the next object, in the order of the rows in the file, which is the cheapest order to write
-/// (unsaved_objects.hpp). After the last object, it begins again with the first.
+/// (unsaved_objects.hpp). After the last object, it begins again with the first. A load that begins counts too.
 bool delta_saver::save_next() {
     std::optional<std::pair<std::uint64_t, pending_deltas::place>> next;
     auto take = [&](std::uint64_t hash, pending_deltas::place const& where) {
+        if (cache_.loads() && cache_.is_loading(name_of(where))) return true;
         next.emplace(hash, where);
         return false;
     };
     cold_.received.each_after(last_hash_, take);
     if (!next) cold_.received.each_after(-1, take);
-    if (!next || !save(next->second)) return false;
+    if (!next) return false;
+    auto const& where = next->second;
+    bool const is_replayed = cold_.replayed.contains(where.type, where.key); // load_replayed() paces these
+    if (!save(where) && (is_replayed || !cache_.is_loading(name_of(where)))) return false;
     last_hash_ = std::int64_t(next->first);
     return true;
 }

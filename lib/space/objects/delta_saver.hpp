@@ -5,8 +5,12 @@
 //
 // A delta that was replayed from the log at the start cannot be appended, because the row may include it already. Only
 // loading the object shows that. So the object is loaded, and object_saver.hpp writes it later.
+//
+// An object is also loaded if a delta erases it, because its row would keep the content. And all objects are loaded
+// when the disk is short of room, because an append that is stuck would hold up listings and the erase of that object.
 // Threads  Used only on the executor of the space.
 #pragma once
+#include "../context/space_types.hpp"
 #include "../core/object/cold_objects.hpp"
 #include "object_cache.hpp"
 #include "object_rows.hpp"
@@ -15,10 +19,12 @@ namespace dunlin {
 
 class delta_saver {
 public:
+    static constexpr std::size_t loads_max = 256; // it begins no load while so many are running
+
     /// `begin_load` loads an object, unless it is being loaded already.
-    delta_saver(space_context const& context, object_codec const& codec, object_rows& rows, object_cache const& cache,
+    delta_saver(space_context const& context, space_types const& types, object_rows& rows, object_cache const& cache,
                 cold_objects& cold, std::function<void(type_and_key const&)> begin_load)
-        : context_(context), codec_(codec), rows_(rows), cache_(cache), cold_(cold),
+        : context_(context), types_(types), codec_(types.codec), rows_(rows), cache_(cache), cold_(cold),
           begin_load_(std::move(begin_load)) {}
 
     /// Keeps the deltas in memory below this size.
@@ -42,6 +48,7 @@ public:
 
 private:
     space_context const& context_;
+    space_types const& types_;
     object_codec const& codec_;
     object_rows& rows_;
     object_cache const& cache_;
@@ -51,6 +58,7 @@ private:
 
     void save_some(std::size_t bytes_max);
     bool save_next();
+    bool must_load(pending_deltas::place const& where) const;
     bool save(pending_deltas::place const& where);
     type_and_key name_of(pending_deltas::place const& where) const { return {&codec_.type_of(where.type), where.key}; }
 };

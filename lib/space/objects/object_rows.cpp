@@ -32,6 +32,7 @@ void object_rows::write_cold(type_and_key const& name, store_write write, std::i
         write_is_answered();
         if (r.error) cold_write_failed(name, r);
         cold_row_is_written(name);
+        if (r.wants_fold) calls_.fold(name);
     });
 }
 

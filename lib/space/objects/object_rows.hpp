@@ -25,6 +25,7 @@ public:
     struct calls {
         std::function<void(type_and_key const&)> load; // the load of this object (row_writes::load_after)
         std::function<void()> may_append;              // the writing of pending deltas (row_writes::must_wait)
+        std::function<void(type_and_key const&)> fold; // the row of this cold object has too many deltas
     };
 
     object_rows(space_context& context, space_file& file, gossip_runner& gossip, calls c)

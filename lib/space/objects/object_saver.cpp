@@ -2,6 +2,7 @@
 #include "../../../net/system/rare_path.hpp"
 #include "../context/space_texts.hpp"
 #include "../core/object/deadlines.hpp"
+#include "../core/object/erasures.hpp"
 #include "../core/object/packing.hpp"
 
 namespace dunlin {
@@ -18,7 +19,8 @@ void object_saver::changed(object& o, std::uint64_t position) {
 
 void object_saver::changed(object& o, std::uint64_t position, entry const& e, entry_body const& body,
                            bytes_view delta) {
-    if (!is_large(o) || !may_save(o) || o.saving.is(save_state::stage::lacks_state)) return changed(o, position);
+    if (!is_large(o) || !may_save(o) || o.saving.is(save_state::stage::lacks_state) || is_marked_as_erase(delta))
+        return changed(o, position);
     bool const was_dirty = o.saving.is_dirty();
     o.saving.add_delta(position, codec_.record_of(e, body, delta, 0), o.counted_bytes / 2);
     if (!was_dirty) enlist(o);
@@ -59,6 +61,7 @@ object_saver::row_write object_saver::write_of(object& o, std::unique_ptr<std::s
     if (o.fields().vacant(o.value())) return replacing(o, {});
     // A watch finds a cold object by the deadline in its row, and appended deltas can only lower that deadline.
     if (o.type->may_end && o.type->watches) deltas.reset();
+    if (deltas && !o.live()) deltas.reset(); // the row would keep the erased content
     if (rare_path<"save: deltas are appended to a large object">(bool(deltas))) {
         auto ends_ms = first_deadline_ms(o);
         return {delta_write{codec_.name_of(o), std::move(*deltas), 0, ends_ms}, ends_ms};

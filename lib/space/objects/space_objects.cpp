@@ -17,9 +17,10 @@ space_objects::space_objects(space_context& context, space_file& file, space_typ
                                                             [this] {
                                                                 make_room();
                                                                 pull_refused();
-                                                            }}),
+                                                            },
+                                                        .fold = [this](auto& name) { fold_row(name); }}),
       saver_(context, file, log, types.codec, rows_, cache_, cold_, trimmer_),
-      deltas_(context, types.codec, rows_, cache_, cold_, [this](type_and_key const& name) {
+      deltas_(context, types, rows_, cache_, cold_, [this](type_and_key const& name) {
           if (cache_.load(name)) load(*name.type, name.key);
       }) {
     reserve(struct_of<schema_object>(), space_schema::key, [this](object& o) { types_.schema.take(o); });
@@ -137,6 +138,7 @@ void space_objects::loaded(object_type& type, object_name const& name, error_cod
         return end_load(type, key, node_errc::object_unknown, nullptr);
     auto o = row.is == row_presence::damaged ? nullptr : &cache_.make(type, key, name.hash);
     std::optional<std::uint64_t> since;
+    auto const pending_before = cold_.received.bytes() + cold_.replayed.bytes();
     if (!o || !cold_.complete(*o, row, since)) {
         if (o) cache_.forget(*o);
         set_unknown(type, key);
@@ -146,6 +148,11 @@ void space_objects::loaded(object_type& type, object_name const& name, error_cod
     if (since) saver_.changed(*o, *since);
     // The deadline in a row with deltas may be too early. A watch needs the right one when the object is cold again.
     if (type.may_end && type.watches && !row.deltas.empty()) saver_.changed_without_entry(*o);
+    if ((since || !row.deltas.empty()) && !o->live()) {
+        auto const pending = pending_before - cold_.received.bytes() - cold_.replayed.bytes();
+        saver_.changed_without_entry(*o);
+        context_.observer().object_erased(*o, row.state.size() + row.deltas.size() + pending);
+    }
     context_.observer().object_loaded(*o);
     end_load(type, key, {}, o);
 }
@@ -165,6 +172,14 @@ void space_objects::end_load(object_type& type, std::string const& key, error_co
     }
     if (o) make_room();
     rows_.moved();
+}
+
+/// Deltas keep what later ones have overwritten or removed. If this is left out, the next append asks again.
+void space_objects::fold_row(type_and_key const& name) {
+    if (cache_.loads() >= delta_saver::loads_max || !context_.state.is(run_stage::serving)) return;
+    visit(*name.type, name.key, [this](object* o, bool) {
+        if (o) saver_.changed_without_entry(*o);
+    });
 }
 
 // ---- reserved objects

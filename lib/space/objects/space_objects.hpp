@@ -118,6 +118,7 @@ private:
     void load(object_type& type, std::string const& key);
     void loaded(object_type& type, object_name const& name, error_code ec, object_state&& row);
     void end_load(object_type& type, std::string const& key, error_code ec, object* o);
+    void fold_row(type_and_key const& name);
     void report_memory();
     bool evict_some(std::size_t bytes_max);
 };

@@ -37,13 +37,14 @@ void space_turns::own() {
 
 void space_turns::touched(object& o) {
     thread_check::scope inside(context_.threads());
+    bool const is_full = std::exchange(is_erase_, false) ? log_.is_full_for_erases() : log_.is_full();
     require(!turn_.is_applying(), "a struct was changed while an entry was being applied");
     if (turn_.empty() && context_.setup.keep && context_.is_forked()) refuse_change(node_errc::forked, o);
     if (!context_.state.allows(activity::change))
         refuse_change(context_.state.is(run_stage::shut_out) ? context_.ended() : context_.stop_reason.code(), o);
     require_own_atomic();
     // The schema is changed when a turn ends, which must not fail. That change is small.
-    if (log_.is_full() && &o != types_.schema.get()) refuse_change(node_errc::overloaded, o);
+    if (is_full && &o != types_.schema.get()) refuse_change(node_errc::overloaded, o);
     take_in_turn(o);
 }
 
@@ -71,8 +72,12 @@ void space_turns::erase(object& o) {
     thread_check::scope inside(context_.threads());
     if (!o.fields().may_erase(o.value())) refuse_change(node_errc::rights_elsewhere, o);
     if (o.fields().holds_sequence(o.value())) o.host.changes_sequence();
+    auto const bytes = types_.codec.has_file() && o.live() ? o.bytes() : 0;
+    is_erase_ = !o.head().dirty;
     o.fields().erase(o.value());
+    is_erase_ = false;
     o.past_kept = true;
+    if (bytes) context_.observer().object_erased(o, bytes);
 }
 
 // ---- the end of a turn

@@ -79,6 +79,7 @@ private:
     std::vector<ephemeral_update> ephemerals_; // the values that the object being flushed has set
     std::size_t tombstones_ = 0;
     bool holds_entry_ = false; // inside of seal_and_hold()
+    bool is_erase_ = false;    // erase() causes the next call of touched()
 
     void require_own_atomic() const;
     void end_turn();

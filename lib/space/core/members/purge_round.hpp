@@ -8,6 +8,8 @@
 //
 // The members purge their files one after the other, in the order of their ids, because each pauses its disk meanwhile.
 // A member that joins when another one has already purged its file takes no part. It gets only purged states.
+//
+// To cancel a round, a member records the next one as `purged` at once. So nobody else takes part in it.
 // Threads  It does no I/O and needs no executor.
 #pragma once
 #include "../../../../crdt/latest.hpp"
