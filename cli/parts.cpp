@@ -78,6 +78,7 @@ struct offered_part {
     std::map<std::string, std::set<std::string>> unreached; // node ids, by space
     std::vector<std::string> unheld;
     bool has_caught_up = false; // a node of 0.3 does not try to
+    bool is_disk_full = false;
 };
 
 /// For a node of 0.3, whose status tells only whether it has caught up since its start.
@@ -102,6 +103,7 @@ offered_part ask_for_part(connection& node) {
     part.head.made = std::chrono::milliseconds(made.at("time").to_number<std::int64_t>());
     if (auto const* const sharded = made.if_contains("sharded"))
         for (auto const& [name, shards] : sharded->as_object()) part.head.sharded[name] = shards_in(shards, "whole");
+    part.is_disk_full = made.contains("full") && made.at("full") == true;
     part.has_caught_up = made.contains("unreached");
     if (!part.has_caught_up) {
         require_caught_up_once(node);
@@ -135,6 +137,8 @@ class cluster_reader {
 
     void note_gaps(connection const& node, offered_part const& part) {
         bool const is_first = &node == &first_;
+        if (part.is_disk_full)
+            warnings_.push_back("the disk of " + node.address() + " is full, so the copy has only what it could save");
         if (!part.has_caught_up)
             warnings_.push_back(node.address() + " runs dunlin 0.3, so its copy may lack changes of other members");
         for (auto const& [space, ids] : part.unreached)

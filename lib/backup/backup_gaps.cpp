@@ -28,7 +28,8 @@ std::vector<std::string> backup_gaps::warnings() const {
     std::vector<std::string> all;
     if (!stale_.empty())
         all.push_back("the copy may lack changes of the members " + first_few_names(nodes_) + " in the spaces " +
-                      first_few_names(stale_) + ": they are out of reach, or one side has closed the space");
+                      first_few_names(stale_) +
+                      ": they are out of reach, one side has closed the space, or the disk is full");
     if (!unheld_.empty())
         all.push_back("the copy lacks the spaces " + first_few_names(unheld_) +
                       ", which only other members hold; ask these too");

@@ -24,7 +24,8 @@ backup_contents whole_shards(shard_lister const& list, node_id const& self, back
 
 std::string snapshot_problem(boost::system::error_code ec) {
     if (ec == store_errc::busy)
-        return "the node gave the backup up, because its disk is full or it wrote 1 GiB meanwhile; try again, perhaps "
+        return "the node gave the backup up, because its disk became full or it wrote 1 GiB meanwhile; try again, "
+               "perhaps "
                "at another member";
     return "the data file cannot be copied; ask another member. The cause is " + ec.message();
 }
@@ -36,7 +37,20 @@ void require_fit_for_backup(node_parts node) {
     if (!node.file.store()) refuse_backup("this node has no data file; ask a member");
     if (!state.is(node_health::sound) || !state.is(repair_stage::none))
         refuse_backup("this node was removed, is being repaired or must be restarted; ask another member");
-    if (node.file.store()->state() == store_state::disk_full) refuse_backup(snapshot_problem(store_errc::disk_full));
+}
+
+bool cannot_save(node_parts node) { return node.file.store()->state() == store_state::disk_full; }
+
+/// Returns false if the disk is full.
+awaitable<bool> save_for_backup(node_parts node) {
+    auto const result = std::make_shared<std::optional<boost::system::error_code>>();
+    node.file.when_written([result](boost::system::error_code ec) { *result = ec; });
+    while (!*result) {
+        if (cannot_save(node)) co_return false;
+        co_await node.context.tasks.sleep(std::chrono::milliseconds(5));
+    }
+    if (**result) refuse_backup(snapshot_problem(**result));
+    co_return true;
 }
 
 /// Compares the spaces with those of the other holders, and notes in the result what the backup may lack.
@@ -83,13 +97,14 @@ private:
         result_.unreached.clear();
         for (auto const& [name, r] : all) {
             auto missing = other_holders(name);
-            for (auto const& n : r.peers.level) missing.erase(n);
+            for (auto const& n : r.peers.level)
+                if (!result_.is_disk_full) missing.erase(n);
             if (!missing.empty()) result_.unreached[name] = missing;
             if (lag.empty()) lag = lag_of(name, r);
             if (!r.is_synced && has_never_caught_up(name)) never_filled = name;
             expects_more = expects_more || !missing.empty() || !r.peers.silent.empty() || !never_filled.empty();
         }
-        bool const waits = (expects_more && looks_ <= looks_of_patience) || !lag.empty();
+        bool const waits = (expects_more && !result_.is_disk_full && looks_ <= looks_of_patience) || !lag.empty();
         if (links && waits && node_.context.now() - begun_ < backup_catch_up_max) {
             ++looks_;
             return false;
@@ -107,6 +122,7 @@ private:
         auto const named = "the space '" + printable(space) + "'";
         if (!r.has_all_objects)
             return "this node is fetching objects of " + named + " from its peers; wait, or ask another member";
+        if (result_.is_disk_full) return {};
         if (!r.peers.ahead.empty())
             return "this node is behind node " + hex_of(*r.peers.ahead.begin()).substr(0, 8) + " in " + named +
                    "; wait, or ask another member";
@@ -171,12 +187,12 @@ awaitable<backup_source> take_snapshot(node_parts node, shard_lister shards, std
         require_fit_for_backup(node);
         if (is_wanted && !is_wanted()) refuse_backup("the tool has left");
         whole_before = whole_shards(shards, node.file.id());
-        bool const has_caught_up = co_await survey.look();
-        if (has_caught_up) break;
+        made.is_disk_full = cannot_save(node);
+        bool is_ready = co_await survey.look();
+        if (is_ready && !made.is_disk_full) is_ready = co_await save_for_backup(node);
+        if (is_ready) break;
         co_await node.context.tasks.sleep(backup_look_pause);
     }
-    auto const unsaved = co_await node.file.written();
-    if (unsaved) refuse_backup(snapshot_problem(unsaved));
     require_fit_for_backup(node);
     auto const held =
         co_await node.context.tasks.call<error_and<store::snapshot_handle>>(&store::snapshot, node.file.store().get());

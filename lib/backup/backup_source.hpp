@@ -3,6 +3,8 @@
 //
 // A holder that sends nothing for 5 s counts as out of reach, and causes a warning. It is an error if a holder answers
 // and the node has not caught up with it after 40 s, or if the node has never caught up with its cluster.
+//
+// A node whose disk is full cannot catch up. Its snapshot has what it has saved, and all holders count as out of reach.
 #pragma once
 #include "../node/membership/node_parts.hpp"
 #include "backup_file.hpp"
@@ -16,6 +18,7 @@ struct backup_source {
     backup_head head{};
     std::map<std::string, std::set<node_id>> unreached{}; // by space: the holders whose changes it may lack
     std::vector<std::string> unheld{};                    // spaces, and shards, that only other nodes have
+    bool is_disk_full = false;
 };
 
 /// It gives up when `is_wanted` returns false. These two throw backup_failed.

@@ -85,6 +85,7 @@ std::vector<std::string> backup_warnings(backup_source const& from, space_set co
     for (auto const& space : from.unheld)
         if (!spaces.is_shard(space)) gaps.add_unheld(space);
     auto all = gaps.warnings();
+    if (from.is_disk_full) all.emplace_back("the disk of this node is full, so the copy has only what it could save");
     if (lacks_shards(from.head.sharded))
         all.emplace_back("the copy lacks shards, so it can restore only a member; `dunlin backup` gathers all");
     return all;

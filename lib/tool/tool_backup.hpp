@@ -2,7 +2,7 @@
 //
 //   ["backup"]                   answers {"id":"17","bytes":81920,"time":1766361600000,
 //                                         "sharded":{"devices":{"count":256,"whole":[3,17]}},
-//                                         "unreached":{"main":["3f09..."]},"unheld":["devices#0"]}
+//                                         "unreached":{"main":["3f09..."]},"unheld":["devices#0"],"full":false}
 //   ["backup", id, offset]       answers with the next bytes, at most 512 KiB
 //
 // The snapshot ends with its last bytes, when the tool's link has ended, or when the tool is silent for a minute.
