@@ -142,7 +142,16 @@ int schema(call const& c) {
 
 int remove_member(call const& c) { return print(c.connect().ask({"remove", c.words[1]}), c.words[0]); }
 
+static int cancel_purge(call const& c) {
+    if (c.has("--follow")) throw std::runtime_error("give either --cancel or --follow");
+    auto const answer = c.connect().json({"purge", "cancel"});
+    std::cerr << (answer.at("cancelled") == true ? "The purge is cancelled. Erased data may still be in the files.\n"
+                                                 : "No purge is running.\n");
+    return c.wants_json ? print_json(answer) : 0;
+}
+
 int purge(call const& c) {
+    if (c.has("--cancel")) return cancel_purge(c);
     using steady = std::chrono::steady_clock;
     auto const begun = steady::now();
     auto const patience = std::chrono::seconds(c.number("--timeout", 600, 0, 1'000'000'000));
@@ -152,10 +161,13 @@ int purge(call const& c) {
         if (std::exchange(shown, report.at("waits_for")) != report.at("waits_for"))
             for (auto const& one : shown.as_array()) std::cerr << "waiting: " << shown_text(plain_text(one)) << "\n";
         if (steady::now() - begun < patience) continue;
-        std::cerr << "The purge has not ended. It goes on, and `dunlin purge --follow` waits for it.\n";
+        std::cerr
+            << "The purge has not ended. It goes on: `dunlin purge --follow` waits for it, and --cancel ends it.\n";
         return c.wants_json ? (print_json(report), 1) : 1;
     }
     if (report.at("round") == 0) throw std::runtime_error("this cluster was never purged; leave out --follow");
+    if (report.as_object().contains("cancelled") && report.at("cancelled") == true)
+        throw std::runtime_error("the purge was cancelled, so erased data may still be in the files");
     auto const& remains = report.at("remains").as_array();
     for (auto const& one : remains) std::cerr << "remains: " << shown_text(plain_text(one)) << "\n";
     std::cerr << (remains.empty() ? "All members have purged their files. Backups and exports still have the data.\n"

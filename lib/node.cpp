@@ -32,6 +32,8 @@ call_start<Value> procedure_call(space const& main, std::weak_ptr<node_body> wea
 
 awaitable<std::vector<std::string>> purge_in_time(node_body& node, std::chrono::nanoseconds deadline) {
     auto const report = co_await node.purge.run(true, deadline);
+    if (report.is_cancelled)
+        throw boost::system::system_error(reworded(node_errc::purge_failed, "the purge was cancelled"));
     if (report.waits_for.empty()) co_return report.remains;
     std::string why = "the purge goes on";
     for (auto const& one : report.waits_for) why += "; " + one;
@@ -88,6 +90,10 @@ call_start<nothing> node::backing_up(std::string path) const {
 call_start<std::vector<std::string>> node::purging(std::chrono::nanoseconds deadline) const {
     return procedure_call<std::vector<std::string>>(main_, body(),
                                                     [deadline](node_body& b) { return purge_in_time(b, deadline); });
+}
+
+call_start<bool> node::cancelling_purge() const {
+    return procedure_call<bool>(main_, body(), [](node_body& b) { return b.purge.cancel(); });
 }
 
 call_start<std::int64_t> node::releasing() const {

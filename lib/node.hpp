@@ -107,6 +107,10 @@ public:
         return wait_for<void(boost::system::error_code, std::vector<std::string>)>(std::forward<Token>(token),
                                                                                    purging(deadline));
     }
+    /// Ends the running purge on all members. Completes with false if none is running.
+    template <class Token = default_token> auto cancel_purge(Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code, bool)>(std::forward<Token>(token), cancelling_purge());
+    }
 
     // ---- what needs one winner. decisions.hpp says how these calls fail. A name has 1 to 250 bytes of UTF-8
 
@@ -211,6 +215,7 @@ private:
     call_start<std::int64_t> releasing() const;
     call_start<nothing> backing_up(std::string path) const;
     call_start<std::vector<std::string>> purging(std::chrono::nanoseconds deadline) const;
+    call_start<bool> cancelling_purge() const;
     call_start<bool> claiming(std::string_view kind, std::string_view name, std::string_view holder,
                               std::chrono::nanoseconds deadline) const;
     call_start<nothing> unclaiming(std::string_view kind, std::string_view name, std::string_view holder,

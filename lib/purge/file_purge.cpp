@@ -43,7 +43,7 @@ std::vector<std::string> lasting_traces(space_body& s) {
 awaitable<void> await_spaces(node_parts node, std::function<bool(space_body&)> is_done) {
     for (;;) {
         bool const are_done = co_await node.spaces.all_are(is_done);
-        if (node.file.store()->state() != store_state::open) throw purge_obstacle{"its disk is full or has failed"};
+        require_saving(node);
         if (are_done) co_return;
         co_await node.context.tasks.sleep(purge_pause);
     }
@@ -113,13 +113,21 @@ awaitable<void> rewrite_space(node_parts node, std::string name, std::vector<std
                               "yet; see 'Erase for good' in the manual");
 }
 
+awaitable<void> check_room(node_parts node) {
+    auto const lack =
+        co_await node.context.tasks.call<std::string>(&store::room_lacking_for_scrub, node.file.store().get());
+    if (!lack.empty()) throw purge_obstacle{.why = lack, .lacks_room = true};
+}
+
 awaitable<void> scrub_file(node_parts node, std::uint64_t row) {
     auto const ec =
         co_await node.context.tasks.call<boost::system::error_code>(&store::scrub, node.file.store().get(), row);
     if (ec == store_errc::busy) throw purge_obstacle{"a backup or an export of it runs"};
+    // The check cannot see this limit, for example a quota. Each attempt fills the disk, so the next one waits long.
     if (ec == store_errc::disk_full || ec == store_errc::unwritable)
         throw purge_obstacle{"it needs room for one more copy of its data file, both beside it and in a temporary "
-                             "folder (SQLITE_TMPDIR, or /var/tmp)"};
+                             "folder (SQLITE_TMPDIR, or /var/tmp)",
+                             std::chrono::hours(1), true};
     if (ec) throw purge_obstacle{ec.message()};
 }
 
@@ -137,20 +145,31 @@ void note_other_files(std::filesystem::path const& data, std::vector<std::string
 }
 } // namespace
 
-awaitable<std::vector<std::string>> purge_file(node_parts node, int retries) {
+void require_saving(node_parts node) {
+    auto const state = node.file.store()->state();
+    if (state == store_state::disk_full) throw purge_obstacle{"its disk is full", std::chrono::seconds(1), true};
+    if (state != store_state::open) throw purge_obstacle{"its file has failed", std::chrono::seconds(1)};
+}
+
+awaitable<std::vector<std::string>> purge_file(node_parts node, int retries,
+                                               std::function<awaitable<void>()> check_wanted) {
     std::vector<std::string> remains;
     auto const is_settled = [](space_body& s) {
         return s.stopped() || (s.intake().is_idle() && s.checkpoints().is_possible());
     };
     while (node.spaces.ended().is_clearing()) co_await node.context.tasks.sleep(purge_pause);
     co_await await_spaces(node, is_settled);
+    co_await check_room(node);
     co_await collect_tombstones(node, retries, remains);
     auto const row = co_await checkpoint_all(node);
     auto const traces = co_await node.spaces.each(lasting_traces);
     for (auto const& [name, sentences] : traces) {
         std::ranges::copy(sentences, std::back_inserter(remains));
+        if (check_wanted) co_await check_wanted();
         co_await rewrite_space(node, name, remains);
     }
+    co_await check_room(node);
+    if (check_wanted) co_await check_wanted();
     co_await scrub_file(node, row);
     if (auto const& closed = node.spaces.ended().closed(); !closed.empty())
         remains.push_back("closed spaces were left out, such as '" + printable(closed.begin()->first) +

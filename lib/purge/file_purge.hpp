@@ -1,6 +1,7 @@
 // File purge: removes from the file of this node all that its spaces have erased or overwritten so far. The steps are:
 //
 //   settle       waits until no state is being received, and the rows of dropped spaces are deleted
+//   check        makes sure that there is room for the last step. It does so again just before that step
 //   collect      frees the tombstones of counters, because they keep the keys of erased objects and elements. Those
 //                of an ended run need a closing, so it requests one and tries again
 //   checkpoint   writes all objects, so that the log up to now is not needed any more
@@ -17,9 +18,17 @@ namespace dunlin {
 struct purge_obstacle {
     std::string why;
     std::chrono::milliseconds pause = std::chrono::seconds(10);
+    bool lacks_room = false;
 };
 
-/// Returns one sentence for each thing that it cannot reach. `retries` limits the step `collect`.
-awaitable<std::vector<std::string>> purge_file(node_parts node, int retries = 7);
+/// Throws a purge_obstacle if the node cannot save now.
+void require_saving(node_parts node);
+
+constexpr int usual_collection_retries = 7;
+
+/// Returns one sentence for each thing that it cannot reach. `retries` limits the step `collect`. `check_wanted` is
+/// awaited between the steps, and may throw.
+awaitable<std::vector<std::string>> purge_file(node_parts node, int retries = usual_collection_retries,
+                                               std::function<awaitable<void>()> check_wanted = {});
 
 } // namespace dunlin

@@ -9,6 +9,10 @@
 namespace dunlin {
 
 namespace {
+/// The `remains` of the member that cancels. Release 0.3 shows it as a thing that remains.
+constexpr char const* cancellation_note = "it has cancelled the purge, so erased data may remain on all members\n";
+constexpr char const* purge_room_cause = "a purge lacks room";
+
 /// The name of a space may be personal data.
 std::string tag_of_space(std::string const& name) { return to_hex(view_of(hash128(name))); }
 
@@ -100,6 +104,22 @@ awaitable<purge_report> node_purge::run(bool begins, std::chrono::nanoseconds pa
     }
 }
 
+awaitable<bool> node_purge::cancel() {
+    if (!node_.context.has_file()) fail_purge("this node has no data file; ask a member");
+    auto const state = co_await run(false, std::chrono::nanoseconds(0));
+    if (state.waits_for.empty()) co_return false;
+    auto const end = [step = purge_round::stages * (state.round + 1) + purge_round::purged](purge_entry& e) {
+        e.remains = cancellation_note;
+        e.problem = "";
+        e.step.raise(step);
+    };
+    auto const failed = co_await write(end);
+    if (failed) throw boost::system::system_error(failed);
+    constexpr std::chrono::seconds patience{3}; // the disk may be full
+    co_await node_.file.written(patience);
+    co_return true;
+}
+
 std::string node_purge::why_impossible(cluster_view const& members) const {
     if (!node_.context.has_file()) return "this node has no data file; ask a member";
     std::string all;
@@ -111,10 +131,15 @@ std::string node_purge::why_impossible(cluster_view const& members) const {
 purge_report node_purge::report(purge_round const& round, records const& all, cluster_view const& members) const {
     purge_report made;
     made.round = round.number();
+    made.is_cancelled = std::ranges::any_of(all, [&](auto const& one) {
+        return one.second.step == round.step_of(purge_round::purged) && one.second.remains == cancellation_note;
+    });
     bool is_open = false;
     for (auto const& [n, stage] : round.members()) {
         auto const it = all.find(n);
-        auto const problem = it == all.end() ? "" : printable(it->second.problem);
+        auto problem = it == all.end() ? "" : printable(it->second.problem);
+        if (n == node_.file.id() && node_.file.store() && node_.file.store()->state() == store_state::disk_full)
+            problem = "its disk is full"; // it may be unable to record that
         std::istringstream lines(stage == purge_round::purged ? it->second.remains : "");
         for (std::string line; std::getline(lines, line);) made.remains.push_back(name_of(n) + ": " + line);
         is_open = is_open || stage != purge_round::purged;
@@ -151,18 +176,40 @@ awaitable<void> node_purge::work() {
                 co_await take_step(round.step_of(purge_round::stage(round.members().at(node_.file.id()) + 1)), *all);
                 continue;
             } catch (purge_obstacle const& found) { obstacle = found; }
+            if (obstacle.lacks_room)
+                node_.context.alarm({"The purge waits for this node, because " + obstacle.why +
+                                         ". Make room, or run `dunlin purge --cancel`.",
+                                     severity::warning, purge_room_cause});
             auto const tell = [why = obstacle.why](purge_entry& e) {
                 if (e.problem.value() != why) e.problem = why;
             };
             co_await write(tell);
         }
-        co_await node_.context.tasks.sleep(obstacle.pause);
+        auto const number = all ? round_of(*all).number() : 0;
+        co_await pause(obstacle.pause, number);
     }
+    node_.context.alarm(end_of_alarm(alarm_kind::file, purge_room_cause));
     is_working_ = false;
+}
+
+/// Ends early if the round is cancelled or replaced.
+awaitable<void> node_purge::pause(std::chrono::nanoseconds time, std::uint64_t round) {
+    auto const slice = std::min<std::chrono::nanoseconds>(time, std::chrono::seconds(1));
+    for (; time.count() > 0; time -= slice) {
+        co_await node_.context.tasks.sleep(slice);
+        auto const all = co_await read();
+        if (all && round_of(*all).number() != round) break;
+    }
+}
+
+awaitable<void> node_purge::require_round(std::uint64_t round) {
+    auto const all = co_await read();
+    if (all && round_of(*all).number() != round) throw purge_obstacle{{}, std::chrono::milliseconds(0)};
 }
 
 awaitable<void> node_purge::take_step(std::uint64_t step, records all) {
     auto const stage = step % purge_round::stages;
+    require_saving(node_);
     if (stage != purge_round::reported) {
         std::erase_if(all, [&](auto const& one) { return !node_.members.view().members.contains(one.first); });
         auto const has_all = [all](space_body& s) {
@@ -184,7 +231,8 @@ awaitable<void> node_purge::take_step(std::uint64_t step, records all) {
     }
     std::function<void(purge_entry&)> fill_in;
     if (stage == purge_round::purged) {
-        auto const remains = co_await purge_file(node_);
+        auto const check_wanted = [this, step] { return require_round(step / purge_round::stages); };
+        auto const remains = co_await purge_file(node_, usual_collection_retries, check_wanted);
         fill_in = [text = remains_text(remains)](purge_entry& e) { e.remains = text; };
     } else {
         auto const latest = co_await node_.spaces.each(latest_entries_of);
@@ -197,6 +245,7 @@ awaitable<void> node_purge::take_step(std::uint64_t step, records all) {
         };
     }
     auto const finish = [step, fill_in](purge_entry& e) {
+        if (e.step.value() > step) return; // this node has cancelled the round, or has begun another
         fill_in(e);
         if (!e.problem.value().empty()) e.problem = "";
         e.step.raise(step);

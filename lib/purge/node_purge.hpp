@@ -14,6 +14,7 @@ struct purge_report {
     std::uint64_t round = 0;            // 0: there never was a purge
     std::vector<std::string> waits_for; // one sentence for each member that holds the purge up; empty: it has ended
     std::vector<std::string> remains;
+    bool is_cancelled = false;
 };
 
 class node_purge {
@@ -22,6 +23,8 @@ public:
 
     /// Begins a new round, if `begins`. Returns when the latest round has ended, or else after `patience`.
     awaitable<purge_report> run(bool begins, std::chrono::nanoseconds patience);
+    /// Ends the latest round on all members. Returns false if it had ended already.
+    awaitable<bool> cancel();
     /// Called when the roster or the members may have changed.
     void wake();
 
@@ -43,6 +46,8 @@ private:
     awaitable<std::optional<records>> read();
     awaitable<boost::system::error_code> write(std::function<void(purge_entry&)> change);
     awaitable<void> work();
+    awaitable<void> pause(std::chrono::nanoseconds time, std::uint64_t round);
+    awaitable<void> require_round(std::uint64_t round);
     awaitable<void> take_step(std::uint64_t step, records all);
 };
 

@@ -60,8 +60,13 @@ awaitable<std::string> begin_backup(request const& r) {
 awaitable<std::string> read_backup(request const& r) { return r.server().backup().read(r.words[1], r.words[2]); }
 
 awaitable<std::string> purge(request const& r) {
+    if (r.words[1] == "cancel") {
+        bool const was_running = co_await r.node().purge.cancel();
+        co_return json_text(boost::json::object{{"cancelled", was_running}});
+    }
     auto const report = co_await r.node().purge.run(r.asks_to_begin(), std::chrono::seconds(1));
     co_return json_text(boost::json::object{{"round", report.round},
+                                            {"cancelled", report.is_cancelled},
                                             {"waits_for", sentences_json(report.waits_for)},
                                             {"remains", sentences_json(report.remains)}});
 }
