@@ -145,8 +145,8 @@ struct write_result {
     std::uint64_t row = 0;
     /// For a log_write, the position in the log row at which its bytes begin.
     std::uint32_t offset = 0;
-    /// Set for a delta_write to an existing row if its deltas exceed 4 KiB and half the size of the state. The caller should then
-    /// write the whole state.
+    /// Set for a delta_write to an existing row if its deltas exceed 4 KiB and half the size of the state. The
+    /// caller should then write the whole state.
     bool wants_fold = false;
     /// Set for a clear_write if the space may have more rows.
     bool has_more = false;

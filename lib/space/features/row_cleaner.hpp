@@ -1,7 +1,7 @@
 // Row cleaner: takes the content of erased objects out of the file. It writes their rows in batches, and at once if the
 // disk is short of room. It reports the erased bytes, so that the log is cut and a full disk lends its reserve.
 //
-// A peer's erase of a cold object is only a pending delta, so the cleaner loads that object. Releases up to 0.3 appended
+// A peer's erase of a cold object is only a pending delta, so the cleaner loads that object. Older releases appended
 // such deltas to the row. The cleaner therefore searches all rows of a file that they wrote. It repeats the search each
 // day, for the erases that a delta does not show (erasures.hpp).
 // Size     It keeps the names of objects that are in memory or have pending deltas, and those of one page of rows.
