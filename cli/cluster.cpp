@@ -140,7 +140,15 @@ int schema(call const& c) {
     return 0;
 }
 
-int remove_member(call const& c) { return print(c.connect().ask({"remove", c.words[1]}), c.words[0]); }
+/// An older release knows no force, and needs none.
+int remove_member(call const& c) {
+    auto node = c.connect();
+    if (c.has("--force")) {
+        auto const answer = node.ask({"remove", c.words[1], "force"});
+        if (!answer.failed || answer.text != dunlin::unknown_question) return print(answer, c.words[0]);
+    }
+    return print(node.ask({"remove", c.words[1]}), c.words[0]);
+}
 
 static int cancel_purge(call const& c) {
     if (c.has("--follow")) throw std::runtime_error("give either --cancel or --follow");

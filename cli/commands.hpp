@@ -50,6 +50,8 @@ int members(call const& c);
 int schema(call const& c);
 int remove_member(call const& c);
 int purge(call const& c);
+// leave.cpp
+int leave(call const& c);
 // decisions.cpp
 int decisions(call const& c);
 int force_decisions(call const& c);

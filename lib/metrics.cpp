@@ -191,6 +191,8 @@ probe_answer ready_answer(readiness r) {
         return {false, "the node waits until it hears from the cluster, at most for sync_deadline\n"};
     case readiness::file_failed:
         return {false, "the data file has failed; the alarms of the node say why\n"};
+    case readiness::left:
+        return {false, "the node has left its cluster; stop it\n"};
     case readiness::removed:
         return {false, "the node was removed from its cluster; restart it as a new node\n"};
     case readiness::needs_restart:

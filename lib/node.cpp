@@ -40,8 +40,15 @@ awaitable<std::vector<std::string>> purge_in_time(node_body& node, std::chrono::
     throw boost::system::system_error(reworded(node_errc::purge_failed, why));
 }
 
-awaitable<void> remove_or_throw(node_body& node, std::string member) {
-    auto const removed = co_await node.members.remove(member);
+/// It does not wait for `main`, which is shut out if an earlier run has begun its removal.
+awaitable<void> start_and_leave(node_body& node, std::chrono::nanoseconds deadline) {
+    auto const failed = co_await node.context.tasks.call<boost::system::error_code>(&node_body::start, &node);
+    if (failed) throw boost::system::system_error(failed);
+    co_await node.leave.run(deadline);
+}
+
+awaitable<void> remove_or_throw(node_body& node, std::string member, bool is_forced) {
+    auto const removed = co_await node.members.remove(member, is_forced);
     if (!removed.problem.empty()) throw boost::system::system_error(reworded(node_errc::bad_member, removed.problem));
 }
 } // namespace
@@ -76,10 +83,17 @@ call_start<nothing> node::stopping() const {
     };
 }
 
-call_start<nothing> node::removing(std::string member) const {
-    return [b = body(), member = std::move(member)](auto who) {
+call_start<nothing> node::removing(std::string member, bool is_forced) const {
+    return [b = body(), member = std::move(member), is_forced](auto who) {
         thread_check::scope const inside(*b->context.threads);
-        b->context.tasks.spawn(remove_or_throw(*b, member), handler_of(std::move(who)));
+        b->context.tasks.spawn(remove_or_throw(*b, member, is_forced), handler_of(std::move(who)));
+    };
+}
+
+call_start<nothing> node::leaving(std::chrono::nanoseconds deadline) const {
+    return [b = body(), deadline](auto who) {
+        thread_check::scope const inside(*b->context.threads);
+        b->context.tasks.spawn(start_and_leave(*b, deadline), handler_of(std::move(who)));
     };
 }
 

@@ -72,12 +72,25 @@ public:
     dunlin::space space(std::string const& name, any_io_executor executor) const;
     ///@}
 
+    /// Takes this node out of its cluster for good. It hands its vote, queues, shards, spaces, rights and last changes
+    /// to other members, and then removes itself. Call stop() afterwards. status() and the log show the progress.
+    /// If it fails with timed_out or last_copy, call it again later. A second call replaces the deadline of the first.
+    template <class Token = default_token>
+    auto leave(time_span<std::chrono::nanoseconds> deadline = std::chrono::hours(1), Token&& token = Token()) {
+        return wait_for<void(boost::system::error_code)>(std::forward<Token>(token), leaving(deadline));
+    }
+
     ///@{
     /// Removes another node from the cluster for good. That node must not be connected and must never return, for
     /// example because its machine was replaced. `member` is its id, or the beginning of the id in hex, as status()
     /// shows it. Completes when the removal is saved here. Throws bad_member, with the reason.
+    /// It refuses the last holder of a space or a shard. force_remove() does not, and that data is lost.
     template <class Token = default_token> auto remove(std::string member, Token&& token = Token()) {
-        return wait_for<void(boost::system::error_code)>(std::forward<Token>(token), removing(std::move(member)));
+        return wait_for<void(boost::system::error_code)>(std::forward<Token>(token),
+                                                         removing(std::move(member), false));
+    }
+    template <class Token = default_token> auto force_remove(std::string member, Token&& token = Token()) {
+        return wait_for<void(boost::system::error_code)>(std::forward<Token>(token), removing(std::move(member), true));
     }
     template <class Token = default_token> auto remove(node_id const& member, Token&& token = Token()) {
         return remove(id_text(member), std::forward<Token>(token));
@@ -211,7 +224,8 @@ public:
 private:
     call_start<nothing> starting() const;
     call_start<nothing> stopping() const;
-    call_start<nothing> removing(std::string member) const;
+    call_start<nothing> removing(std::string member, bool is_forced) const;
+    call_start<nothing> leaving(std::chrono::nanoseconds deadline) const;
     call_start<std::int64_t> releasing() const;
     call_start<nothing> backing_up(std::string path) const;
     call_start<std::vector<std::string>> purging(std::chrono::nanoseconds deadline) const;

@@ -28,6 +28,7 @@ enum class readiness : std::uint8_t {
     cannot_save,   // its disk is full or hangs, and that of a peer works
     catching_up,   // it lacks what a linked peer has had since before its start
     no_decisions,  // it gets no decisions, and a peer does
+    left,          // leave() has removed it. It needs no restart, which would make it a new member
 };
 
 /// Counts events by the time that they took.

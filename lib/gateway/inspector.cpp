@@ -41,6 +41,7 @@ char const* name_of_state(readiness r) {
         return "awaiting_cluster";
     case readiness::file_failed:
         return "file_failed";
+    case readiness::left:
     case readiness::removed:
         return "removed";
     case readiness::needs_restart:

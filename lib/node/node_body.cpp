@@ -93,6 +93,7 @@ void node_body::finish_start(boost::system::error_code ec) {
             spaces.tell([](space_body& s) { s.waits().begin_first_wait(); });
         }
         if (file.order()) context.tasks.spawn(repair.refill());
+        if (members.links()) context.tasks.spawn(leave.follow_requests());
         members_changed();
     }
     for (auto& handler : std::exchange(starting_, {})) answer(std::move(handler), ec);

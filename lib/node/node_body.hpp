@@ -1,6 +1,6 @@
 // Node body: the implementation of dunlin::node. It owns the parts, and decides the order in which they start and stop.
 //
-//   decisions, shards, backup, purge, repair        each has its own state, and uses the row below (node_parts.hpp)
+//   decisions, shards, backup, purge, repair, leave each has its own state, and uses the row below (node_parts.hpp)
 //   membership ──▶ space set ──▶ data file          each uses those to its right
 //   context                                         settings, state, procedures, alarms
 //
@@ -10,6 +10,7 @@
 #pragma once
 #include "../backup/node_backup.hpp"
 #include "../decide/node_decisions.hpp"
+#include "../leave/leave.hpp"
 #include "../purge/node_purge.hpp"
 #include "../repair/repair.hpp"
 
@@ -33,6 +34,7 @@ public:
     node_backup backup{parts, [this] { return shard_figures(); }};
     node_purge purge{parts};
     node_repair repair{parts};
+    node_leave leave{parts, decisions, sharded_};
     /// A gateway adds its functions here, also before there is a sharded space.
     std::vector<std::weak_ptr<sharding::offers const>> shard_offers;
 

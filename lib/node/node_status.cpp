@@ -116,6 +116,7 @@ std::string status_of(node_body& node) {
     out["keys"] = key_ids_json(key_ids);
     out["closed_spaces"] = node.spaces.ended().closed().size();
     out["detects_failures"] = links && node.spaces.needs_detector();
+    out["leave"] = node.leave.status();
     out["decisions"] = decisions_json(node.decisions.figures());
     if (auto const sharded = node.shard_figures(); !sharded.empty()) out["sharded"] = shard_summary_json(sharded);
     auto& spaces = out["spaces"].emplace_object();

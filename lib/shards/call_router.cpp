@@ -119,7 +119,7 @@ void call_router::peer_suspected(peer p, bool is) {
 void call_router::beat() {
     constexpr std::chrono::milliseconds beat_every{250}, probe_every{10'000};
     if (is_stopped_ || links_.empty()) return;
-    if (node_.readiness() == readiness::removed) { // it hears nothing more, not even that a link has ended
+    if (node_.context.state.is(node_health::removed)) { // it hears nothing more, not even that a link has ended
         for (auto const& [p, l] : links_) give_up_on(p, "this node was removed");
         return;
     }
@@ -268,7 +268,7 @@ void call_router::route(std::uint64_t id) {
     auto& c = calls_.at(id);
     auto const& keeper = *host_.keeper(c.request.sharded);
     if (keeper.refusal()) return finish(id, keeper.refusal(), {});
-    if (node_.readiness() == readiness::removed) return finish(id, node_errc::removed, {});
+    if (node_.context.state.is(node_health::removed)) return finish(id, node_errc::removed, {});
     if (now() >= c.deadline && !node_.members.is_founded())
         c.reason = node_.members.links()->roster.founding().obstacle();
     if (now() >= c.deadline)

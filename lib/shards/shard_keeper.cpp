@@ -54,7 +54,7 @@ std::vector<candidate> shard_keeper::candidates(bool with_self) const {
 }
 
 void shard_keeper::place() {
-    if (auto all = candidates(!*drains_); all != candidates_) {
+    if (auto all = candidates(!is_draining()); all != candidates_) {
         candidates_ = std::move(all);
         for (auto& s : shards_) s.wanted = wanted_holders(candidates_, s.space, options_.copies());
     }
@@ -107,7 +107,7 @@ bool shard_keeper::look(cluster_facts facts, shard_records records) {
         for (auto& s : shards_) answer_visitors(s);
         return false;
     }
-    if (!drains_) drains_ = records_.of_nodes[node_.file.id()].is_draining;
+    if (auto const& own = records_.of_nodes[node_.file.id()]; !drains_) drains_ = own.is_draining && !own.is_leaving;
     place();
     for (auto& s : shards_) {
         s.waits_for.clear();
@@ -195,7 +195,7 @@ void shard_keeper::declare(struct_ops const& type) {
 }
 
 void shard_keeper::step(shard& s) {
-    bool const stays = is_wanted(s) || (!*drains_ && (now() < s.visited_until || !s.visitors.empty()));
+    bool const stays = is_wanted(s) || (!is_draining() && (now() < s.visited_until || !s.visitors.empty()));
     auto const obstacle = stays ? "" : obstacle_to_leaving(s);
     if (s.at == stage::dropping) {
         s.waits_for = "the other holders to confirm their copies";
@@ -212,8 +212,12 @@ void shard_keeper::step(shard& s) {
     }
 }
 
+std::size_t shard_keeper::copies_to_leave(shard const& s) const {
+    return is_leaving_ ? std::max<std::size_t>(s.wanted.size(), 1) : options_.copies();
+}
+
 std::string shard_keeper::obstacle_to_leaving(shard const& s) const {
-    if (s.wanted.size() < options_.copies()) return "more nodes";
+    if (s.wanted.size() < copies_to_leave(s)) return "more nodes";
     for (auto const& n : s.wanted)
         if (!facts_.reached.contains(n) || !has_node(s.holders, n))
             return "node " + hex_of(n).substr(0, 8) + (facts_.reached.contains(n) ? " to take it" : " to answer");
@@ -262,7 +266,7 @@ void shard_keeper::probed(shard& s, probe_result const& found) {
     }
     // The refs of a function end with its call.
     if (!is_wanted(s) && found.has_refs && s.visited_until != instant()) s.visited_until = now() + visit_time;
-    bool const is_visited = !drains_.value_or(false) && (now() < s.visited_until || !s.visitors.empty());
+    bool const is_visited = !is_draining() && (now() < s.visited_until || !s.visitors.empty());
     if (s.at < stage::leaving && !is_wanted(s) && !is_visited && obstacle_to_leaving(s).empty()) s.at = stage::leaving;
     if (s.at != before) host_.wake();
 }
@@ -278,13 +282,14 @@ void shard_keeper::drop(shard& s) {
         s.next_step = failed ? now() + std::chrono::seconds(1) : instant();
         host_.wake();
     });
-    node_.spaces.end(s.body, drop_options().copies_left(options_.copies()).deadline(drop_patience), ended);
+    node_.spaces.end(s.body, drop_options().copies_left(copies_to_leave(s)).deadline(drop_patience), ended);
 }
 
 /// Writes what differs from the records. After a start, a shard keeps its line until it was probed.
 void shard_keeper::publish() {
     auto const& before = records_.of_nodes[node_.file.id()];
-    shard_record own{options_.shards(), node_.context.settings.zone(), *drains_};
+    shard_record own{options_.shards(), node_.context.settings.zone(), is_draining()};
+    own.is_leaving = is_leaving_ && !*drains_;
     std::vector<std::uint32_t> founded;
     for (auto const& s : shards_) {
         if (s.at == stage::whole || (s.at == stage::taking && !s.was_probed && before.shards.contains(s.number)))
@@ -296,6 +301,7 @@ void shard_keeper::publish() {
             if (e.count.value() != own.count) e.count = own.count;
             if (e.zone.value() != own.zone) e.zone = own.zone;
             if (e.draining.value() != own.is_draining) e.draining = own.is_draining;
+            if (e.leaving.value() != own.is_leaving) e.leaving = own.is_leaving;
             for (auto const k : std::vector<std::uint32_t>(e.shards.begin(), e.shards.end()))
                 if (!own.shards.contains(k)) e.shards.erase(k);
             for (auto const k : own.shards)
@@ -331,7 +337,7 @@ void shard_keeper::end_call(std::uint32_t number) {
 void shard_keeper::visit(std::uint32_t number, std::function<void(error_code, space)> done) {
     constexpr std::size_t visitors_max = 100'000;
     if (refusal_) return done(refusal_, {});
-    if (node_.readiness() == readiness::removed) return done(node_errc::removed, {});
+    if (node_.context.state.is(node_health::removed)) return done(node_errc::removed, {});
     auto& s = shards_.at(number);
     if (s.visitors.size() >= visitors_max) return done(node_errc::no_holder, {});
     s.visitors.push_back({now() + visitor_patience, std::move(done)});
@@ -350,7 +356,7 @@ void shard_keeper::answer_visitors(shard& s) {
         return other.at != stage::absent && !is_wanted(other) && now() < other.visited_until;
     };
     auto failed = refusal_;
-    if (!failed && drains_.value_or(false))
+    if (!failed && is_draining())
         failed = reworded(node_errc::no_holder,
                           "this node is being drained, so it opens no objects of shards; call a function");
     if (!failed && !s.wanted.empty() && !is_wanted(s) && !is_visit(s) &&
@@ -381,6 +387,10 @@ shard_keeper::error_code shard_keeper::drain(bool drains) {
     return {};
 }
 
+void shard_keeper::leave(bool leaves) {
+    if (std::exchange(is_leaving_, leaves) != leaves) host_.wake();
+}
+
 std::size_t shard_keeper::refound() {
     std::vector<std::uint32_t> lost;
     for (auto const& s : shards_)
@@ -393,7 +403,7 @@ std::size_t shard_keeper::refound() {
 }
 
 sharded_stats shard_keeper::stats() const {
-    sharded_stats out{name_, options_.copies(), drains_.value_or(false), {}};
+    sharded_stats out{name_, options_.copies(), is_draining(), {}};
     for (auto const& s : shards_) {
         auto& one = out.shards.emplace_back(shard_stats{s.holders, 0, s.at != stage::absent, s.waits_for});
         one.answering =

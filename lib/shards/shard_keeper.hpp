@@ -69,6 +69,8 @@ public:
     void visit(std::uint32_t number, std::function<void(error_code, space)> done);
     /// Fails if too few nodes would remain.
     error_code drain(bool drains);
+    /// Like drain(), but only for this run, and one remaining node is enough.
+    void leave(bool leaves);
     /// Lets the shards of which no member has a whole copy begin again. Returns how many there are.
     std::size_t refound();
 
@@ -104,9 +106,12 @@ private:
     std::vector<candidate> candidates_;
     std::optional<bool> drains_; // empty until the record or the operator has said it
     bool has_looked_ = false;
+    bool is_leaving_ = false;
     owned_error refusal_;
 
     instant now() const;
+    bool is_draining() const { return is_leaving_ || drains_.value_or(false); }
+    std::size_t copies_to_leave(shard const& s) const;
     bool is_wanted(shard const& s) const;
     bool is_founded(shard const& s) const { return records_.common.shards.contains(s.number); }
     bool founds(shard const& s) const;

@@ -119,8 +119,11 @@ void sharded_spaces::watch_records() {
 
 void sharded_spaces::read_records() {
     auto const copy = [](shards_entry const& e) {
-        return shard_record{
-            e.count.value(), std::string(e.zone.value()), e.draining.value(), {e.shards.begin(), e.shards.end()}};
+        return shard_record{e.count.value(),
+                            std::string(e.zone.value()),
+                            e.draining.value(),
+                            {e.shards.begin(), e.shards.end()},
+                            e.leaving.value()};
     };
     is_reading_ = true;
     must_read_ = false;

@@ -9,7 +9,7 @@ using namespace std::chrono_literals;
 void space_ending::begin(order what) {
     auto& context = space_.context();
     thread_check::scope inside(context.threads());
-    if (work_) return what.refused(node_errc::closed);
+    if (work_ || is_in_last_round()) return what.refused(node_errc::closed);
     auto const now = context.now();
     auto const deadline = now + std::clamp<instant>(what.terms.deadline(), {}, 24h);
     work_ = std::make_unique<work>(work{std::move(what), context.make_timer(), now, deadline});
@@ -89,9 +89,13 @@ void space_ending::secure() {
     take_entries(false);
     if (!w.round || !w.round->is_about(space_.known())) w.round.emplace(space_.known(), context.setup.chance->next());
     if (keepers() >= w.what.terms.copies_left()) return end_changes();
-    if (!w.round->can_ask()) return;
+    ask(*w.round);
+}
+
+void space_ending::ask(drop_round const& round) {
+    if (!round.can_ask()) return;
     space_.gossip().run([](auto& m, auto& out) { m.offer_all(out); });
-    for (auto p : space_.gossip().contact().peers()) context.setup.send(p, w.round->question());
+    for (auto p : space_.gossip().contact().peers()) space_.context().setup.send(p, round.question());
 }
 
 /// The copy in the memory of a node without a file cannot replace one on a disk.
@@ -168,6 +172,38 @@ void space_ending::take_entries(bool takes) {
     space_.gossip().run([&](auto& m, auto& out) { m.refuse_entries(!takes, space_.context().now(), out); });
 }
 
+// ---- the handover of a node that leaves
+
+bool space_ending::is_in_last_round() const { return !work_ && space_.context().state.is(run_stage::leaving); }
+
+bool space_ending::is_kept_by(node_id const& heir, bool is_last) {
+    auto& context = space_.context();
+    thread_check::scope const inside(context.threads());
+    if (work_ || !context.state.is(start_stage::done) || context.state.is_rebuilding()) return false;
+    if (!is_in_last_round()) {
+        if (!space_.turns().may_housekeep()) return false;
+        space_.seal();
+        if (is_last) {
+            context.state.enter(run_stage::leaving);
+            handover_.reset(); // this node may have answered the heir since the heir answered
+        }
+    }
+    if (is_last) take_entries(false);
+    if (!handover_ || (is_last && !handover_->is_about(space_.known())))
+        handover_ = std::make_unique<drop_round>(space_.known(), context.setup.chance->next());
+    if (handover_->keepers().contains(heir)) return true;
+    ask(*handover_);
+    return false;
+}
+
+void space_ending::end_handover() {
+    thread_check::scope const inside(space_.context().threads());
+    handover_.reset();
+    if (!is_in_last_round()) return;
+    space_.context().state.enter(run_stage::serving);
+    take_entries(true);
+}
+
 // ---- messages
 
 bool space_ending::receive(peer_number from, space_message const& content) {
@@ -176,8 +212,9 @@ bool space_ending::receive(peer_number from, space_message const& content) {
         return true;
     }
     auto kept = std::get_if<word::kept>(&content);
-    if (!kept || !work_ || !work_->round) return kept;
-    if (auto node = space_.machine().node_at(from)) work_->round->receive(*node, *kept);
+    auto* const round = work_ && work_->round ? &*work_->round : handover_.get();
+    if (!kept || !round) return kept;
+    if (auto node = space_.machine().node_at(from)) round->receive(*node, *kept);
     return true;
 }
 
@@ -185,6 +222,7 @@ void space_ending::answer(peer_number from, word::keep const& question) {
     constexpr auto giving_way = 300ms; // the other node asks again within 100 ms
     auto& context = space_.context();
     auto& state = context.state;
+    if (is_in_last_round()) return;
     if (state.is(run_stage::leaving)) {
         auto const node = space_.machine().node_at(from);
         if (!node || !(*node < context.setup.node)) return;

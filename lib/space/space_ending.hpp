@@ -36,6 +36,11 @@ public:
     explicit space_ending(space_body& space) : space_(space) {}
 
     void begin(order what);
+    /// For a node that leaves. Asks whether the heir has saved all entries of the first call, so call it until it is
+    /// true. Then do the same with `is_last`: the space takes no changes and no entries from then on.
+    bool is_kept_by(node_id const& heir, bool is_last);
+    /// Lets the space go on as before is_kept_by().
+    void end_handover();
     /// Returns true if the message belongs to a drop.
     bool receive(peer_number from, space_message const& content);
     /// Called when the space stops for any reason.
@@ -53,6 +58,7 @@ private:
     };
     space_body& space_;
     std::unique_ptr<work> work_;
+    std::unique_ptr<drop_round> handover_;
 
     void step();
     void step_later();
@@ -60,6 +66,8 @@ private:
     bool has_too_few_holders() const;
     bool is_ready() const;
     void secure();
+    void ask(drop_round const& round);
+    bool is_in_last_round() const;
     std::size_t keepers() const;
     void end_changes();
     void save();

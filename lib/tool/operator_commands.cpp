@@ -9,6 +9,7 @@
 #include "tool_server.hpp"
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
+#include <charconv>
 
 namespace dunlin::tooling {
 
@@ -85,9 +86,22 @@ awaitable<std::string> begin_repair(request const& r) {
 }
 
 awaitable<std::string> remove_member(request const& r) {
-    auto const removed = co_await r.node().members.remove(r.words[1]);
+    bool const is_forced = r.words.size() > 2;
+    if (is_forced && r.words[2] != "force") throw refusal(unknown_question);
+    auto const removed = co_await r.node().members.remove(r.words[1], is_forced);
     if (!removed.problem.empty()) throw refusal(removed.problem);
     co_return json_text(boost::json::object{{"removed", hex_of(removed.node)}});
+}
+
+awaitable<std::string> leave_status(request const& r) { co_return json_text(r.node().leave.status()); }
+
+awaitable<std::string> begin_leave(request const& r) {
+    auto const& text = r.words[1];
+    std::uint32_t seconds = 0;
+    auto const [end, error] = std::from_chars(text.data(), text.data() + text.size(), seconds);
+    if (error != std::errc() || end != text.data() + text.size()) throw refusal(unknown_question);
+    r.node().leave.begin(std::chrono::seconds(seconds));
+    return leave_status(r);
 }
 
 awaitable<std::string> show_decisions(request const& r) {

@@ -26,6 +26,9 @@ constexpr table_row command_table[] = {
     {"repair", 1, begin_repair},  // the id of the source
     {"verify", 1, verify},        // "begin" or "report"
     {"remove", 1, remove_member}, // a prefix of its id
+    {"remove", 2, remove_member}, // the same, and "force"
+    {"leave", 0, leave_status},
+    {"leave", 1, begin_leave}, // the deadline in seconds
     {"decisions", 0, show_decisions},
     {"decisions", 1, force_decisions}, // "force"
     {"trust", 1, trust_files},         // "on" or "off"

@@ -69,7 +69,7 @@ std::string report_text(results_by_space const& results, std::vector<peer_stats>
 
 awaitable<std::string> tooling::verify(request const& r) {
     auto& node = r.node();
-    if (node.parts.readiness() == readiness::removed) throw boost::system::system_error(node_errc::removed);
+    if (node.context.state.is(node_health::removed)) throw boost::system::system_error(node_errc::removed);
     auto const compare = [begins = r.asks_to_begin()](space_body& s) -> std::vector<comparison_result> {
         if (begins && !s.stopped()) s.features().comparisons.hurry();
         return s.features().comparisons.machine().hurried();

@@ -99,7 +99,7 @@ TEST(shard_founding, is_repeated_only_by_the_operator_when_all_holders_were_remo
     c.stop(holder);
     c.advance(5s);
     EXPECT_EQ(refound(), 0u);
-    value_of(call<bool>(c, heir, [&](dunlin::node& n, auto done) { n.remove(id, done); }));
+    value_of(call<bool>(c, heir, [&](dunlin::node& n, auto done) { n.force_remove(id, done); }));
     EXPECT_EQ(c.failure(heir, c.at.at(heir).add("a", 0, 0)).first, node_errc::no_holder);
     EXPECT_EQ(refound(), 1u);
     ASSERT_RESTS(c);

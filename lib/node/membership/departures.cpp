@@ -14,6 +14,15 @@ constexpr auto retry = 1000ms, commit = 50ms, look_interval = 10'000ms;
 auto const erase_if_there = [](auto const& object) {
     if (object.exists()) object.erase();
 };
+
+void erase_from_roster(std::shared_ptr<space_body> const& in, std::string const& key, after_change then = {}) {
+    change_object<silent_entry>(in, key, erase_if_there);
+    change_object<reader_entry>(in, key, erase_if_there);
+    change_object<guest_entry>(in, key, erase_if_there);
+    change_object<disk_entry>(in, key, erase_if_there);
+    change_object<leaving_entry>(in, key, erase_if_there);
+    change_object<roster_entry>(in, key, erase_if_there, std::move(then));
+}
 } // namespace
 
 departures::departures(link_part const& base)
@@ -67,6 +76,13 @@ awaitable<void> departures::follow_records(std::function<void()> then) {
         } else { // at the start, or more records have changed than the watch can list
             found = co_await read_by_node<removed_entry>(node_.tasks, roster_space_, record_of);
         }
+        auto const is_leaving = [this](auto const& one) {
+            return one.second.answers.contains(one.first) && !is_removed(one.first);
+        };
+        if (!then && std::ranges::any_of(found.all, is_leaving)) {
+            roster_space_->log().hurry();
+            co_await file_.written(5s);
+        }
         for (auto& [n, r] : found.all)
             if (r.heir != node_id()) read(n, std::move(r));
         if (then) std::exchange(then, nullptr)();
@@ -86,6 +102,7 @@ awaitable<void> departures::follow_records(std::function<void()> then) {
 void departures::read(node_id const& n, removals::record r) {
     auto heir = r.heir;
     bool fresh = !removals_.contains(n);
+    bool const has_removed_itself = r.answers.contains(n);
     removals_.read(n, std::move(r));
     leaving_.erase(n);
     under_way_.erase(n);
@@ -93,6 +110,7 @@ void departures::read(node_id const& n, removals::record r) {
         open_.erase(n);
     else
         open_.insert(n);
+    if (n == file_.id() && has_removed_itself) return begin_own_removal();
     if (n == file_.id()) return on_own_removal(heir);
     if (fresh) {
         mesh_.turn_away(n);
@@ -135,11 +153,13 @@ awaitable<void> departures::answer(node_id n, removals::step what) {
         co_return;
     }
     // The record may have changed meanwhile, so check that this step is not written yet.
-    auto const write = [self = hex_of(file_.id()), what, tells, text](ref<removed_entry> const& e) {
+    auto const write = [in = roster_space_, key = hex_of(n), self = hex_of(file_.id()), what, tells,
+                        text](ref<removed_entry> const& e) {
         auto const mine = e->answers.find(self);
         if (e->ends.contains(self)) return;
         if (what != removals::step::know && !tells) {
             e->ends[self] = text;
+            if (e->answers.contains(key)) erase_from_roster(in, key); // a node that leaves cannot do that
             e->answers.clear();
         } else if (!mine || !mine->value().starts_with(removals::told)) {
             e->answers[self] = tells ? removals::told + text : std::string(removals::known);
@@ -197,16 +217,29 @@ void departures::remove_silent() {
     // Remove nobody while this node lacks entries of its peers. These entries may show that a silent node is back.
     if (!roster_space_->machine().linked().empty() && !roster_space_->gossip().contact().hears_somebody())
         return wake(retry);
-    for (auto& n : attendance_.gone(now(), most)) {
-        if (!ids_.contains(n) || !leaving_.insert(n).second) continue;
-        auto minutes = std::to_string(
-            std::chrono::duration_cast<std::chrono::minutes>(now() - attendance_.last_heard(n, now())).count());
-        node_.alarm(
-            {alarm_kind::membership,
-             "node " + hex_of(n) + " was silent for " + minutes + " minutes and is removed from the cluster for good",
-             severity::note});
-        node_.tasks.spawn(write_removal(n), [](auto, auto) {}); // the next look tries again
+    for (auto& n : attendance_.gone(now(), most))
+        if (ids_.contains(n) && leaving_.insert(n).second) node_.tasks.spawn(remove_unasked(n));
+}
+
+/// Only linked members count as holders, because another node may be removing the silent ones. If it fails, the next
+/// look tries again.
+awaitable<void> departures::remove_unasked(node_id n) {
+    std::set<node_id> present{file_.id()};
+    for (auto const& l : mesh_.links()) present.insert(l.node);
+    auto const loss = co_await loss_without(n, present);
+    auto const silence = now() - attendance_.last_heard(n, now());
+    if (!loss.empty())
+        node_.alarm({alarm_kind::membership, "node " + hex_of(n) + " is silent, but is not removed: it " + loss});
+    if (!loss.empty() || is_removed(n) || std::ranges::count(mesh_.links(), n, &link_status::node)) {
+        leaving_.erase(n);
+        co_return;
     }
+    auto const minutes = std::to_string(std::chrono::duration_cast<std::chrono::minutes>(silence).count());
+    node_.alarm(
+        {alarm_kind::membership,
+         "node " + hex_of(n) + " was silent for " + minutes + " minutes and is removed from the cluster for good",
+         severity::note});
+    co_await write_removal(n);
 }
 
 /// Makes sure that the timer fires within `after`.
@@ -245,16 +278,45 @@ std::string departures::problem_with(std::string const& member, node_id& found) 
     return {};
 }
 
-awaitable<member_match> departures::remove(std::string member) {
+awaitable<member_match> departures::remove(std::string member, bool is_forced) {
     member_match found;
     found.problem = problem_with(member, found.node);
+    if (found.problem.empty() && !is_forced) {
+        auto const loss = co_await loss_without(found.node, members_);
+        found.problem = loss.empty() ? problem_with(member, found.node) : "member '" + printable(member) + "' " + loss;
+    }
     if (found.problem.empty()) found.problem = co_await write_removal(found.node);
     co_return found;
+}
+
+void departures::remove_self(node_id const& heir) {
+    begin_own_removal();
+    auto const key = hex_of(file_.id());
+    change_object<removed_entry>(roster_space_, key, [in = roster_space_, key, heir](ref<removed_entry> const& e) {
+        if (e.exists()) return;
+        e->heir = hex_of(heir);
+        e->answers[key] = std::string(removals::known);
+        in->seal();
+        in->log().hurry();
+    });
+}
+
+void departures::begin_own_removal() {
+    if (is_removing_self()) return;
+    own_ = own_removal::begun;
+    on_removing_self();
+}
+
+bool departures::confirm_leaving(node_id const& by) {
+    if (has_left() || (ids_.contains(by) && !members_.empty() && !members_.contains(by))) return false;
+    own_ = own_removal::confirmed;
+    return true;
 }
 
 /// Writes the removal record of `n`, and erases `n` from the roster. The heir is a node with a file, if there is one.
 /// Once the record is written, the other nodes can complete the removal without this node.
 awaitable<std::string> departures::write_removal(node_id n) {
+    leaving_.insert(n);
     auto heir = file_.id();
     for (auto& m : members_)
         if (!members_.contains(heir) && m != n && !is_removed(m)) heir = m;
@@ -263,18 +325,14 @@ awaitable<std::string> departures::write_removal(node_id n) {
     auto const write = [&](auto done) {
         auto const record_and_erase = [in = roster_space_, key, heir, done](ref<removed_entry> const& e) {
             if (e->heir.value().empty()) e->heir = hex_of(heir);
-            change_object<silent_entry>(in, key, erase_if_there);
-            change_object<reader_entry>(in, key, erase_if_there);
-            change_object<guest_entry>(in, key, erase_if_there);
-            change_object<disk_entry>(in, key, erase_if_there);
-            change_object<roster_entry>(in, key, erase_if_there, [done](auto) { done(true); });
+            erase_from_roster(in, key, [done](auto) { done(true); });
         };
         change_object<removed_entry>(roster_space_, key, record_and_erase, [done](auto failed) {
             if (failed) done(false);
         });
     };
     bool const is_written = co_await node_.tasks.call<bool>(write);
-    leaving_.erase(n);
+    if (!is_written || is_removed(n)) leaving_.erase(n);
     if (!is_written) co_return "member '" + key + "' cannot be removed now: the disk of this node is behind; try again";
     roster_space_->seal();
     dot const last(roster_space_->self(), roster_space_->known()[roster_space_->self()].number);

@@ -9,6 +9,9 @@
 //   - A record changes. removals.hpp then decides what this node must write next. Each space is told which entries of
 //     the removed node it may still accept (removed_nodes.hpp, departures_spaces.cpp).
 //
+// A node that leaves writes its own record, with an answer of its own. It keeps its links until a member turns it away,
+// and members do that only when they have saved the record.
+//
 // attendance.hpp and removals.hpp contain only the rules, and do no I/O. This class applies the rules to the roster,
 // the links and the spaces of the node.
 // Cost     A change of a record takes time linear in the number of answers in it. The start reads all records once.
@@ -38,6 +41,7 @@ public:
     /// Called when a node was removed. The owner must then read the roster again.
     std::function<void()> on_removed;
     std::function<void(node_id const& by)> on_own_removal;
+    std::function<void()> on_removing_self;
     std::function<void()> on_silence; // called now and then while a node is silent
 
     /// Reads the records of all removed nodes, then calls `then` once, also if they cannot be read.
@@ -58,10 +62,20 @@ public:
     /// Tells a new space about all removed nodes.
     void inform(std::shared_ptr<space_body> const& s);
     /// Removes a member from the cluster. `member` is a prefix of its id in hex. A problem is a whole sentence.
-    awaitable<member_match> remove(std::string member);
+    /// Unless it is forced, it refuses the last holder of a space or a shard.
+    awaitable<member_match> remove(std::string member, bool is_forced);
+    /// Writes the record of this node. That may fail, so call it until has_left().
+    void remove_self(node_id const& heir);
+    /// True from then on, also after a restart.
+    bool is_removing_self() const { return own_ != own_removal::none; }
+    bool has_left() const { return own_ == own_removal::confirmed; }
+    /// Call it when that node turns this one away. Returns true if that completes remove_self().
+    bool confirm_leaving(node_id const& by);
     void show(boost::json::object& status) const;
 
 private:
+    enum class own_removal : std::uint8_t { none, begun, confirmed };
+
     object_type& removed_type_;
     removals removals_;
     std::map<node_id, node_holdings> accepted_; // the entries of each removed node that spaces may accept, decoded once
@@ -70,10 +84,11 @@ private:
     std::set<node_id> ids_, members_;
     std::set<node_id> open_;      // removed nodes whose removal is not complete
     std::set<node_id> under_way_; // open removals whose next step this node is writing
-    std::set<node_id> leaving_;   // nodes that this node is removing, until their removal record is written
+    std::set<node_id> leaving_;   // nodes that this node is removing, until their removal record is read back
     std::unique_ptr<timer> timer_;
     std::chrono::nanoseconds timer_at_ = std::chrono::nanoseconds::max(); // when timer_ fires
     bool stopped_ = false;
+    own_removal own_ = own_removal::none;
 
     std::chrono::milliseconds now() const;
     void look_at_clock();
@@ -86,6 +101,9 @@ private:
     awaitable<void> read_lines();
     void write_lines();
     void remove_silent();
+    awaitable<void> remove_unasked(node_id n);
+    void begin_own_removal();
+    awaitable<std::string> loss_without(node_id n, std::set<node_id> others);
     awaitable<std::string> write_removal(node_id n);
     std::string problem_with(std::string const& member, node_id& found) const;
     void wake(std::chrono::milliseconds after);

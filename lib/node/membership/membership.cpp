@@ -74,6 +74,7 @@ void membership::start_links() {
         links_->roster.peer_is(p, up);
     });
     links_->departures.on_own_removal = [this](node_id const& by) { was_removed(by); };
+    links_->departures.on_removing_self = [this] { shut_out(); };
     net.on_removed(links_->departures.on_own_removal);
     net.start();
     if (!address().empty()) node_.alarms.own_place = address();
@@ -127,12 +128,12 @@ std::optional<std::uint64_t> membership::cluster_id() const {
 
 // ---- removing
 
-awaitable<member_match> membership::remove(std::string member) {
+awaitable<member_match> membership::remove(std::string member, bool is_forced) {
     member_match const refused{{}, "member '" + printable(member) + "' cannot be removed by a node that has no links"};
     if (node_.state.has_ended()) throw boost::system::system_error(node_errc::stopped);
     if (!links_) co_return refused;
     co_await links_->roster.refresh();
-    co_return co_await links_->departures.remove(member);
+    co_return co_await links_->departures.remove(member, is_forced);
 }
 
 /// Marks this node as removed by the node `by`. But if this node has also removed `by`, it only raises an alarm. Two
@@ -141,7 +142,9 @@ awaitable<member_match> membership::remove(std::string member) {
 /// The other nodes reject its later changes, and its heir has its rights to spend. So the file gets a mark, and the
 /// next start moves it to FILE.removed-1 and begins as a new node.
 void membership::was_removed(node_id const& by) {
-    if (node_.state.has_ended() || node_.state.is(node_health::removed)) return;
+    bool const leaves = links_->departures.is_removing_self();
+    if (node_.state.has_ended()) return;
+    if (leaves ? !links_->departures.confirm_leaving(by) : node_.state.is(node_health::removed)) return;
     if (links_->departures.is_removed(by) && !links_->departures.is_removed(file_.id()))
         return node_.alarm(
             {alarm_kind::membership,
@@ -149,12 +152,16 @@ void membership::was_removed(node_id const& by) {
                  " have removed each other from the cluster, and no longer exchange anything; decide which part of "
                  "the cluster goes on, and start the nodes of the other with new data files",
              severity::error});
-    node_.state.worsen(node_health::removed);
     if (file_.store()) file_.store()->write(meta_write{meta_removed, std::string(1, '\1')});
     links_->lines.fall_silent();
-    auto const why = spaces_.removed_error();
-    spaces_.shut_out(why);
-    node_.alarm({alarm_kind::membership, why.message(), severity::error});
+    if (leaves) return node_.alarm({alarm_kind::event, "the node has left its cluster", severity::note});
+    shut_out();
+    node_.alarm({alarm_kind::membership, spaces_.removed_error().message(), severity::error});
+}
+
+void membership::shut_out() {
+    node_.state.worsen(node_health::removed);
+    spaces_.shut_out(spaces_.removed_error());
 }
 
 // ---- stopping

@@ -49,7 +49,7 @@ public:
     std::string name_of(node_id const& n) const;
 
     /// See departures::remove().
-    awaitable<member_match> remove(std::string member);
+    awaitable<member_match> remove(std::string member, bool is_forced);
 
     // ---- life
     /// Opens the port, and begins to dial. If it throws, it may be called again.
@@ -75,6 +75,7 @@ private:
     std::optional<std::uint64_t> cluster_id() const;
     std::string with_addresses(std::string text) const;
     void was_removed(node_id const& by);
+    void shut_out();
 };
 
 } // namespace dunlin

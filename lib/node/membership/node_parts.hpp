@@ -20,6 +20,7 @@ struct node_parts {
         using is = dunlin::readiness;
         auto const& state = context.state;
         if (state.has_ended()) return is::stopped;
+        if (members.links() && members.links()->departures.is_removing_self()) return is::left;
         if (state.is(node_health::removed)) return is::removed;
         if (state.is(node_health::needs_restart) || state.is(node_stage::failed)) return is::needs_restart;
         if (!state.is(node_stage::running)) return is::starting;

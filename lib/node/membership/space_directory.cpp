@@ -189,6 +189,8 @@ void space_directory::write(std::string const& space) {
         auto& entry = *static_cast<holder_entry*>(o->value());
         entry.space = space;
         entry.stay = it->second.stay;
+        if (!space.empty() && !holders(space).empty())
+            entry.since_ms = roster_->context().setup.clock->wall_now().count();
     });
 }
 

@@ -35,6 +35,11 @@ void ended_pockets::look() {
     if (!scan_ && is_due && context_.now() >= retry_) begin();
 }
 
+bool ended_pockets::has_counted() const {
+    if (!context_.setup.store || types_.with_rights().empty()) return true;
+    return has_caught_up_ && !scan_ && !has_open_runs_ && known_.closed().latest_run(context_.setup.node) <= scanned_;
+}
+
 bool ended_pockets::is_any_run_open() const {
     bool any = false;
     context_.table.each_run(context_.setup.node, [&](std::uint32_t slot) {

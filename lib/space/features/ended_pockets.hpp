@@ -44,6 +44,8 @@ public:
     report const& withheld() const { return withheld_; }
     /// What it has found in the pockets of runs that are not closed yet.
     report const& stranded() const { return stranded_; }
+    /// False while these two may still grow.
+    bool has_counted() const;
 
     // ---- events
     void started() override;

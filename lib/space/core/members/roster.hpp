@@ -17,6 +17,7 @@
 #include "../../../../crdt/latest.hpp"
 #include "../../../../crdt/map.hpp"
 #include "../../../../crdt/object.hpp"
+#include "../../../../crdt/set.hpp"
 
 namespace dunlin {
 
@@ -56,11 +57,19 @@ struct disk_entry { // object key: the node id in hex
 DUNLIN_OBJECT_AS("dunlin.disk", disk_entry, name, zone)
 
 /// Says that a node holds a space (lib/node/membership/space_directory.hpp).
-struct holder_entry {           // object key: the node id, and a hash of the space's name, both in hex
-    latest<std::string> space;  // empty in the entry that says that the node has listed all its spaces
-    latest<std::uint64_t> stay; // random, and never 0; new each time that the node takes the space
+struct holder_entry {              // object key: the node id, and a hash of the space's name, both in hex
+    latest<std::string> space;     // empty in the entry that says that the node has listed all its spaces
+    latest<std::uint64_t> stay;    // random, and never 0; new each time that the node takes the space
+    latest<std::int64_t> since_ms; // when it did that, if the space had other holders
 };
-DUNLIN_OBJECT_AS("dunlin.holder", holder_entry, space, stay)
+DUNLIN_OBJECT_AS("dunlin.holder", holder_entry, space, stay, since_ms)
+
+/// Says that a node is leaving (lib/leave/leave.hpp). The node writes this object itself.
+struct leaving_entry {        // object key: the node id in hex
+    latest<std::string> heir; // the id in hex
+    set<std::string> spaces;  // the heir must open them
+};
+DUNLIN_OBJECT_AS("dunlin.leaving", leaving_entry, heir, spaces)
 
 struct removed_entry {                             // object key: the id of the removed node in hex
     latest<std::string> heir;                      // hex id of the node that gets the removed node's rights to spend

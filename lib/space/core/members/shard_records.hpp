@@ -17,14 +17,16 @@ struct shards_entry {
     latest<std::string> zone;
     flag draining;
     set<std::uint32_t> shards; // those for which the node takes calls
+    flag leaving;              // it drains only because this run is leaving, so the next run does not
 };
-DUNLIN_OBJECT_AS("dunlin.shards", shards_entry, count, zone, draining, shards)
+DUNLIN_OBJECT_AS("dunlin.shards", shards_entry, count, zone, draining, shards, leaving)
 
 struct shard_record {
     std::uint32_t count = 0; // 0: there is no record
     std::string zone{};
     bool is_draining = false;
     std::set<std::uint32_t> shards{};
+    bool is_leaving = false;
     bool operator==(shard_record const&) const = default;
 };
 

@@ -1,0 +1,30 @@
+// Leave: the command that takes a running node out of its cluster.
+#include "commands.hpp"
+#include "terminal.hpp"
+#include <boost/json.hpp>
+#include <iostream>
+#include <thread>
+
+namespace cli {
+
+int leave(call const& c) {
+    bool const cancels = c.has("--cancel");
+    auto const seconds = cancels ? 0 : c.number("--timeout", 3600, 1, 1'000'000);
+    auto node = c.connect();
+    auto const begun = node.ask({"leave", std::to_string(seconds)});
+    if (begun.failed && begun.text == dunlin::unknown_question)
+        throw std::runtime_error("the release of this node cannot leave; drain it, stop it, and use `dunlin remove`");
+    if (begun.failed) return print(begun, node.address());
+    auto report = boost::json::parse(begun.text);
+    for (std::string shown; report.at("stage") == "leaving"; report = node.json({"leave"})) {
+        auto const obstacle = plain_text(report.at("waits_for"));
+        if (std::exchange(shown, obstacle) != obstacle) std::cerr << "waiting for " << shown_text(obstacle) << "\n";
+        std::this_thread::sleep_for(std::chrono::milliseconds(100));
+    }
+    if (cancels && report.at("stage") != "failed") throw std::runtime_error("it is too late: the node is removed");
+    if (!cancels && report.at("stage") != "left") throw std::runtime_error(plain_text(report.at("problem")));
+    if (!cancels) std::cerr << "The node has left. Stop it now. If it starts again, it joins as a new member.\n";
+    return print_json(boost::json::object{{"left", !cancels}, {"heir", report.at("heir")}});
+}
+
+} // namespace cli

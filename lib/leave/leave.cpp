@@ -1,0 +1,276 @@
+#include "leave.hpp"
+#include "../../crdt/json/json_text.hpp"
+#include "../../net/explain.hpp"
+#include "../shards/sharded_spaces.hpp"
+#include "../space/own_objects.hpp"
+#include <boost/json/object.hpp>
+
+namespace dunlin {
+
+using namespace std::chrono_literals;
+
+namespace {
+constexpr auto leave_pause = 20ms;
+constexpr auto last_round_patience = 2s; // the program's changes are refused meanwhile
+
+[[noreturn]] void refuse_leave(node_errc code, std::string const& why) {
+    throw boost::system::system_error(reworded(code, "this node has not left: " + why));
+}
+
+bool is_of_program(std::string const& space) { return !space.starts_with("dunlin"); }
+} // namespace
+
+boost::json::object node_leave::status() const {
+    bool const has_left = node_.members.links() && links().departures.has_left();
+    auto const* stage = failure_ ? "failed" : "none";
+    if (node_.members.links() && links().departures.is_removing_self()) stage = has_left ? "left" : "unconfirmed";
+    return {{"stage", is_under_way_ ? "leaving" : stage},
+            {"heir", heir_ ? boost::json::value(hex_of(*heir_)) : nullptr},
+            {"waits_for", json_name(waits_for_)},
+            {"problem", failure_ && !has_left ? json_name(failure_.message()) : ""}};
+}
+
+void node_leave::begin(std::chrono::nanoseconds deadline) {
+    if (node_.context.state.has_ended()) throw boost::system::system_error(node_errc::stopped);
+    if (!node_.members.links()) refuse_leave(node_errc::last_copy, "it has no links, so nobody can take its data");
+    deadline_ = node_.context.now() + std::clamp<std::chrono::nanoseconds>(deadline, 0s, 365 * 24h);
+    if (std::exchange(is_under_way_, true)) return;
+    failure_ = {};
+    node_.context.tasks.spawn(attempt());
+}
+
+awaitable<void> node_leave::run(std::chrono::nanoseconds deadline) {
+    begin(deadline);
+    while (is_under_way_) co_await node_.context.tasks.sleep(leave_pause);
+    if (failure_) throw boost::system::system_error(failure_.code());
+}
+
+awaitable<void> node_leave::attempt() {
+    auto const& removals = links().departures;
+    try {
+        co_await require_keepers();
+        while (!removals.is_removing_self()) {
+            if (node_.context.now() >= deadline_)
+                refuse_leave(node_errc::timed_out, "it goes on as a member" +
+                                                       (waits_for_.empty() ? "" : "; it has waited for " + waits_for_));
+            auto const obstacle = co_await hand_over();
+            if (obstacle.empty()) break;
+            co_await wait_for(obstacle);
+        }
+        co_await remove_self();
+    } catch (boost::system::system_error const& e) { failure_ = e.code(); }
+    is_under_way_ = false;
+    waits_for_.clear();
+    if (removals.is_removing_self()) co_return;
+    heir_.reset();
+    resume_spaces();
+    drain(false);
+    decisions_.cancel_hand_over();
+    erase_request();
+}
+
+awaitable<void> node_leave::wait_for(std::string what) {
+    waits_for_ = std::move(what);
+    if (auto const now = node_.context.now(); now >= next_report_) {
+        next_report_ = now + 5s;
+        node_.context.alarm({alarm_kind::event, "the node is leaving, and waits for " + waits_for_, severity::note});
+    }
+    // Each try visits all spaces.
+    co_await node_.context.tasks.sleep(leave_pause + 100us * std::ssize(node_.spaces.all()));
+}
+
+// ---- conditions
+
+/// Without its keeper, a shard cannot make another copy whole.
+awaitable<void> node_leave::require_keepers() {
+    auto const has_shards = [](sharding::shards_entry const& e) { return !e.shards.empty(); };
+    auto const list = [&](auto done) { read_all<sharding::shards_entry>(node_.spaces.at("dunlin"), has_shards, done); };
+    auto const found = co_await node_.context.tasks.call<error_and<std::map<std::string, bool>>>(list);
+    if (found.first) throw boost::system::system_error(found.first);
+    auto const own = hex_of(node_.file.id()) + "/";
+    for (auto const& [key, has_some] : found.second)
+        if (has_some && key.starts_with(own) && !(shards_ && shards_->keepers().contains(key.substr(own.size()))))
+            refuse_leave(node_errc::last_copy, "it has shards of '" + printable(key.substr(own.size())) +
+                                                   "'; let its program name that sharded space");
+}
+
+void node_leave::require_sound() const {
+    auto const& state = node_.context.state;
+    if (state.is(node_health::removed)) throw boost::system::system_error(node_.spaces.removed_error());
+    if (state.is(node_health::needs_restart)) refuse_leave(node_errc::bad_call, "it must be restarted first");
+    if (!state.is(repair_stage::none)) refuse_leave(node_errc::bad_call, "its repair must end first");
+}
+
+// ---- handing over
+
+/// Does all that is possible now. Returns what it has to wait for, or an empty text when the heir has everything.
+awaitable<std::string> node_leave::hand_over() {
+    require_sound();
+    if (!node_.members.view().is_known || !links().lines.directory().is_current()) co_return "news of its cluster";
+    choose_heir();
+    if (!heir_) co_return "a link to a member that stays";
+    while (!node_.spaces.ended().closed().empty()) {
+        auto const name = node_.spaces.ended().closed().begin()->first;
+        if (node_.spaces.open(name, node_.context.executor)->stopped()) co_return "its file, which has failed";
+    }
+    write_request();
+    decisions_.begin_hand_over();
+    drain(true);
+    auto const is_shard = [this](auto const& one) { return node_.spaces.is_shard(one.first); };
+    if (auto const left = std::ranges::count_if(node_.spaces.all(), is_shard)) {
+        std::string reason;
+        for (auto const& [name, keeper] : shards_->keepers())
+            for (auto const& s : keeper->stats().shards)
+                if (s.is_here && !s.waits_for.empty()) reason = "; one waits for " + s.waits_for;
+        co_return std::to_string(left) + " shards to move" + reason;
+    }
+    if (!decisions_.has_handed_over()) co_return "the other voters to take over its vote and its queues";
+    auto obstacle = co_await hand_over_spaces(false);
+    if (!obstacle.empty()) co_return obstacle;
+    for (auto const until = node_.context.now() + last_round_patience; node_.context.now() < until;) {
+        obstacle = co_await hand_over_spaces(true);
+        require_sound();
+        if (obstacle.empty()) co_return obstacle;
+        co_await wait_for(obstacle);
+    }
+    resume_spaces();
+    co_return obstacle;
+}
+
+/// The best heir shares the disk of this node, and holds most of its spaces already.
+void node_leave::choose_heir() {
+    auto const& self = node_.file.id();
+    auto const& view = node_.members.view();
+    bool const needs_file = node_.context.has_file() || !view.members.empty();
+    auto others = needs_file ? view.members : view.others;
+    others.erase(self);
+    // A linked node may not have said yet that it has a file.
+    if (others.empty() && links().roster.linked().empty())
+        refuse_leave(node_errc::last_copy, "it is the last member, so nobody can take its data; add a member first");
+    std::erase_if(others, [&](node_id const& n) {
+        return requests_.contains(n) || !links().roster.linked().contains(n) || view.older_nodes.contains(n) ||
+               (needs_file && !node_.members.is_member(n));
+    });
+    for (auto const& link : links().mesh.links())
+        if (link.suspected) others.erase(link.node);
+    if (heir_ && others.contains(*heir_)) return;
+    auto const merit = [&](node_id const& n) {
+        auto const is_held = [&](auto const& one) { return links().lines.directory().holders(one.first).contains(n); };
+        return std::pair(view.disks.contains(n) && view.disks.at(n) == node_.context.settings.disk(),
+                         std::ranges::count_if(node_.spaces.all(), is_held));
+    };
+    heir_ = others.empty() ? std::nullopt : std::optional(std::ranges::max(others, {}, merit));
+}
+
+void node_leave::drain(bool drains) {
+    if (shards_)
+        for (auto const& [name, keeper] : shards_->keepers()) keeper->leave(drains);
+}
+
+awaitable<std::string> node_leave::hand_over_spaces(bool is_last) {
+    enum class progress : std::uint8_t { kept, sending, withholds };
+    auto const advance = [heir = *heir_, is_last](space_body& s) {
+        if (!is_of_program(s.name())) return progress::kept;
+        if (s.stopped() || !s.features().pockets.has_counted()) return progress::sending;
+        if (s.features().pockets.withheld().objects) return progress::withholds;
+        return s.ending().is_kept_by(heir, is_last) ? progress::kept : progress::sending;
+    };
+    auto const all = co_await node_.spaces.each(advance);
+    // The program may have opened or closed a space meanwhile.
+    std::vector<std::string> left;
+    for (auto const& [name, held] : node_.spaces.ended().closed()) left.push_back(name);
+    for (auto const& [name, s] : node_.spaces.all()) {
+        auto const is = all.contains(name) ? all.at(name) : progress::sending;
+        if (is == progress::withholds)
+            refuse_leave(node_errc::bad_call,
+                         "it withholds rights in space '" + printable(name) +
+                             "', which its heir could spend; check them, and run `dunlin release`");
+        if (is == progress::sending) left.push_back(name);
+    }
+    if (left.empty()) co_return std::string();
+    auto const more = left.size() > 1 ? " and " + std::to_string(left.size() - 1) + " more" : "";
+    co_return "node " + node_.members.name_of(*heir_) + " to save the space '" + printable(left.front()) + "'" + more;
+}
+
+void node_leave::resume_spaces() {
+    node_.spaces.tell([](space_body& s) { s.ending().end_handover(); });
+}
+
+awaitable<void> node_leave::remove_self() {
+    auto& removals = links().departures;
+    node_.spaces.tell([](space_body& s) { // this ends its presences at once
+        if (!is_of_program(s.name()) || !s.context().state.is(run_stage::leaving)) return;
+        s.end_changes();
+        s.has_sent_all();
+    });
+    // There is no way back, so a deadline that passes just now does not count.
+    for (auto const earliest = node_.context.now() + 5s; !removals.has_left();) {
+        if (heir_) removals.remove_self(*heir_);
+        if (node_.context.now() >= std::max(deadline_, earliest))
+            refuse_leave(node_errc::timed_out, "it has handed everything over, but no member has confirmed its "
+                                               "removal; let it run until it reaches one");
+        co_await wait_for("a member to confirm its removal");
+    }
+    co_await node_.file.written(5s);
+}
+
+// ---- requests
+
+/// A write that fails or is incomplete is continued by the next call.
+void node_leave::write_request() {
+    constexpr std::size_t names_max = 256;
+    auto const& written = requests_[node_.file.id()];
+    std::vector<std::string> more;
+    for (auto const& [name, s] : node_.spaces.all())
+        if (more.size() < names_max && is_of_program(name) && !node_.spaces.is_shard(name) &&
+            !written.spaces.contains(name))
+            more.push_back(name);
+    if (more.empty() && written.heir == heir_) return;
+    auto const write = [more, heir = hex_of(*heir_)](ref<leaving_entry> const& e) {
+        if (e->heir.value() != heir) e->heir = heir;
+        for (auto const& name : more)
+            if (!e->spaces.contains(name)) e->spaces.insert(name);
+    };
+    change_object<leaving_entry>(node_.spaces.at("dunlin"), hex_of(node_.file.id()), write);
+}
+
+void node_leave::erase_request() {
+    change_object<leaving_entry>(node_.spaces.at("dunlin"), hex_of(node_.file.id()), [](auto const& e) {
+        if (e.exists()) e.erase();
+    });
+}
+
+awaitable<void> node_leave::follow_requests() {
+    auto& tasks = node_.context.tasks;
+    auto const roster = node_.spaces.at("dunlin");
+    auto const request_of = [](leaving_entry const& e) {
+        request r{{}, {e.spaces.begin(), e.spaces.end()}};
+        return read_hex(e.heir.value(), r.heir) ? r : request();
+    };
+    object_watch watch(roster, nullptr, &roster->type_of(struct_of<leaving_entry>(), true),
+                       object_watch::when::applied);
+    for (;;) {
+        auto found = co_await read_by_node<leaving_entry>(tasks, roster, request_of);
+        if (roster->stopped() || node_.context.state.is(node_health::removed)) co_return;
+        requests_ = std::move(found.all);
+        for (auto const& [n, r] : requests_) {
+            if (r.heir != node_.file.id() || is_under_way_ || links().departures.is_removed(n)) continue;
+            for (auto const& name : r.spaces)
+                if (!node_.spaces.all().contains(name)) node_.spaces.take_up(name);
+        }
+        if (!is_under_way_ && requests_.contains(node_.file.id())) erase_request();
+        // An opening or an erase may fail, so requests are read again as long as their nodes run.
+        auto const runs = [&](auto const& one) {
+            return one.first == node_.file.id() || links().roster.linked().contains(one.first);
+        };
+        if (found.error || std::ranges::any_of(requests_, runs)) {
+            auto const pause = found.error ? 1000ms : 200ms;
+            co_await tasks.sleep(pause);
+            continue;
+        }
+        auto const next = co_await tasks.call<error_and<std::optional<change_record>>>(&object_watch::next, &watch);
+        if (!next.second) co_return;
+    }
+}
+
+} // namespace dunlin

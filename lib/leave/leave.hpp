@@ -1,0 +1,68 @@
+// Leave: takes this node out of its cluster for good, and loses nothing. One linked member is its heir.
+//
+//   1. The node writes a leaving_entry (roster.hpp). So nobody chooses it as an heir, and its heir opens its spaces.
+//   2. It gives up its queues and its vote, and drains its shards.
+//   3. The heir confirms that it has saved each space. Then the spaces take no more changes, and it confirms them again
+//      (space_ending.hpp). A node in this second round confirms nothing itself, so two cannot rely on each other.
+//   4. The node writes its own removal (departures.hpp), and waits until a member has saved that. The removal gives the
+//      heir its rights to spend.
+//
+// Before step 4, a failure or a restart undoes everything. From then on, each start goes on with step 4.
+//
+// Folder lib/leave/: how a node leaves its cluster. Read next: lib/node/membership/departures.hpp.
+#pragma once
+#include "../decide/node_decisions.hpp"
+
+namespace dunlin {
+
+namespace sharding {
+class sharded_spaces;
+}
+
+class node_leave {
+public:
+    /// `shards` is null until the program names a sharded space.
+    node_leave(node_parts node, node_decisions& decisions, std::shared_ptr<sharding::sharded_spaces> const& shards)
+        : node_(node), decisions_(decisions), shards_(shards) {}
+
+    /// Begins to leave. If that is under way, it only gets the new deadline.
+    void begin(std::chrono::nanoseconds deadline);
+    /// Like begin(), but waits for the end, and throws the failure.
+    awaitable<void> run(std::chrono::nanoseconds deadline);
+    /// The stage and the progress, for the status and for `dunlin leave`.
+    boost::json::object status() const;
+    /// Runs as long as a node with links does. It opens the spaces of which this node is the heir.
+    awaitable<void> follow_requests();
+
+private:
+    struct request {
+        node_id heir{};
+        std::set<std::string> spaces;
+    };
+
+    node_parts const node_;
+    node_decisions& decisions_;
+    std::shared_ptr<sharding::sharded_spaces> const& shards_;
+    std::map<node_id, request> requests_; // of all nodes that are leaving
+    std::optional<node_id> heir_;
+    bool is_under_way_ = false;
+    std::chrono::nanoseconds deadline_{}, next_report_{};
+    std::string waits_for_;
+    owned_error failure_; // of the last attempt
+
+    node_links& links() const { return *node_.members.links(); }
+    awaitable<void> attempt();
+    awaitable<void> wait_for(std::string what);
+    awaitable<void> require_keepers();
+    void require_sound() const;
+    awaitable<std::string> hand_over();
+    void choose_heir();
+    void write_request();
+    void erase_request();
+    void drain(bool drains);
+    awaitable<std::string> hand_over_spaces(bool is_last);
+    void resume_spaces();
+    awaitable<void> remove_self();
+};
+
+} // namespace dunlin
