@@ -23,27 +23,84 @@ boost::system::error_code check_job(std::string const& payload, std::chrono::mil
     return {};
 }
 
-/// A call that opens a job, and passes it to `change`. That returns false if it has changed nothing.
-template <class Change> call_start<receipt> changing_job(space const& main, std::string const& queue,
-                                                         std::string const& id, boost::system::error_code refused,
-                                                         Change change) {
+/// The keys of the jobs that were pushed with this id begin so.
+std::string prefix_of_pushes(std::string const& queue, std::string const& id) { return queue + "/" + id + "#"; }
+
+/// Changes a job, and returns false if it has changed nothing. The second ref is set if it was pushed with an id.
+using job_change = std::function<bool(ref<job_entry> const&, ref<job_id_entry> const&)>;
+
+/// Changes the jobs that were pushed with one id. There are several until the owner has erased the repeats.
+struct change_of_pushes : std::enable_shared_from_this<change_of_pushes> {
+    using error_code = boost::system::error_code;
+    space main;
+    std::string queue, id;
+    job_change change;
+    std::function<void(error_code, receipt)> done;
+    std::vector<std::string> keys;
+    receipt made;
+
+    change_of_pushes(space in, std::string of_queue, std::string with_id, job_change how,
+                     std::function<void(error_code, receipt)> then)
+        : main(std::move(in)), queue(std::move(of_queue)), id(std::move(with_id)), change(std::move(how)),
+          done(std::move(then)) {}
+
+    void list(std::string after = {}) {
+        constexpr std::size_t page_jobs = 64;
+        auto listed = [this, self = shared_from_this()](error_code failed, objects_page const& page) {
+            // A damaged row is in each page, whatever its key.
+            if (failed && failed != node_errc::object_unknown) return done(failed, {});
+            for (auto const& o : page.objects)
+                if (static_cast<job_entry const*>(std::as_const(*o).value())->given->id == id) keys.push_back(o->key);
+            page.end ? change_next() : list(page.last_key);
+        };
+        auto& type = main.body()->type_of(struct_of<job_entry>(), true);
+        main.body()->lister().list(type, key_range{prefix_of_pushes(queue, id), std::move(after)}, page_jobs, listed);
+    }
+    void change_next(error_code failed = {}) {
+        if (failed || keys.empty()) return done(failed, made);
+        auto const next = [self = shared_from_this()](error_code ec) { self->change_next(ec); };
+        auto const with_id = [this, next](ref<job_id_entry> const& entry) {
+            auto const with_job = [this, entry](ref<job_entry> const& job) {
+                if (auto const one = main.atomic([&] { return change(job, entry); })) made = one;
+            };
+            change_object<job_entry>(main.body(), keys.back(), with_job, next);
+            keys.pop_back();
+        };
+        change_object<job_id_entry>(main.body(), job_id_key(queue, id), with_id, [next](error_code ec) {
+            if (ec) next(ec);
+        });
+    }
+};
+
+/// A call that opens a job, and passes it to `change`. If that changes nothing, it gets those pushed with this id.
+call_start<receipt> changing_job(space const& main, std::string const& queue, std::string const& id,
+                                 boost::system::error_code refused, job_change const& change) {
     if (!refused) refused = deciding::check_name("the job", id);
-    return [main, key = queue + "/" + id, refused = owned_error(refused), change](auto who) {
+    return [main, queue, id, refused = owned_error(refused), change](auto who) {
         auto const h = shared_handler_of(std::move(who));
         if (refused) return refuse_call(main.executor(), std::move(*h), refused);
-        auto opened = [main, h, change](boost::system::error_code failed, object* o) {
+        auto const answer = [h](boost::system::error_code ec, receipt const& made) { std::move (*h)(ec, made); };
+        auto opened = [main, queue, id, answer, change](boost::system::error_code failed, object* o) {
             ref<job_entry> const job(main.body(), o);
             receipt made;
             try {
-                if (!failed) made = main.atomic([&] { return change(job); });
+                if (!failed) made = main.atomic([&] { return change(job, {}); });
             } catch (boost::system::system_error const& e) { failed = e.code(); }
-            std::move (*h)(failed, made);
+            if (failed || made) return answer(failed, made);
+            std::make_shared<change_of_pushes>(main, queue, id, change, posted_to(main.executor(), answer))->list();
         };
-        main.when_synced([body = main.body(), key, opened](boost::system::error_code failed) {
+        main.when_synced([body = main.body(), key = queue + "/" + id, opened](boost::system::error_code failed) {
             if (failed) return posted_to(body->executor(), opened)(failed, nullptr);
             body->open(body->type_of(struct_of<job_entry>(), true), key, opened);
         });
     };
+}
+
+ref<job_entry> new_job(std::shared_ptr<space_body> const& main, std::string const& key, std::uint64_t serial,
+                       std::string payload, std::chrono::milliseconds delay) {
+    ref<job_entry> job(main, &main->objects().create(main->type_of(struct_of<job_entry>(), true), key));
+    job->order = job_order{serial, std::move(payload), main->context().now_ms() + delay.count(), 0, delay.count() > 0};
+    return job;
 }
 } // namespace
 
@@ -70,25 +127,41 @@ job_queue::job_queue(dunlin::space main, std::weak_ptr<node_body> node, std::str
     main_.body()->type_of(struct_of<job_entry>(), true);
 }
 
-/// An id begins with the time, so that jobs run about in the order of their pushes. The rest is random.
-std::string job_queue::push(std::string payload, duration delay) const {
+/// Throws if the job cannot be pushed.
+std::uint64_t job_queue::stamp_for_push(std::string const& payload, std::chrono::milliseconds delay) const {
     if (auto const why = check_job(payload, delay)) throw boost::system::system_error(why);
-    auto const& body = main_.body();
-    auto& context = body->context();
+    auto& context = main_.body()->context();
     auto const node = node_.lock();
     if (auto const why = node ? context.ended() : node_errc::stopped) throw boost::system::system_error(why);
     if (!node->context.state.has_started())
         throw_bad_call("a job was pushed before the node has started: co_await node.start() first");
-    auto const now_ms = context.now_ms();
+    return node->decisions.next_job_stamp();
+}
+
+/// An id begins with the time, so that jobs run about in the order of their pushes. The rest is random.
+std::string job_queue::push(std::string payload, duration delay) const {
     encoder unique;
-    unique.u64(node->decisions.next_job_stamp());
-    unique.u64(context.setup.chance->next());
+    unique.u64(stamp_for_push(payload, delay));
+    unique.u64(main_.body()->context().setup.chance->next());
     auto id = to_hex(unique.view());
-    ref<job_entry> const job(body,
-                             &body->objects().create(body->type_of(struct_of<job_entry>(), true), name_ + "/" + id));
-    auto const delay_ms = delay.length().count();
-    job->order = job_order{1, std::move(payload), now_ms + delay_ms, 0, delay_ms > 0};
+    new_job(main_.body(), name_ + "/" + id, 1, std::move(payload), delay);
     return id;
+}
+
+std::string job_queue::push(std::string payload, unique_job_id const& id, duration delay) const {
+    constexpr std::size_t random_bytes = 5; // with the longest names, the key has 512 bytes
+    deciding::require_name("the job", id.text);
+    if (id.unique_for.count() < 1 || id.unique_for > std::chrono::hours(24 * 365))
+        throw_bad_call("the id of a job cannot be unique for " + std::to_string(id.unique_for.count()) +
+                       " ms; choose between a millisecond and a year");
+    auto const stamp = stamp_for_push(payload, delay);
+    auto const serial = main_.body()->context().setup.chance->next() | 2;
+    encoder ending;
+    ending.u64(serial);
+    auto const key = prefix_of_pushes(name_, id.text) + to_hex(ending.view().substr(0, random_bytes));
+    auto const job = new_job(main_.body(), key, serial, std::move(payload), delay);
+    job->given = given_job_id{id.text, stamp, id.unique_for.count()};
+    return id.text;
 }
 
 call_start<receipt> job_queue::reminding(std::string id, time_point due, std::string payload,
@@ -98,22 +171,24 @@ call_start<receipt> job_queue::reminding(std::string id, time_point due, std::st
                             std::min(due, time_point::max() - std::chrono::seconds(1)).time_since_epoch())
                             .count();
     auto* const random = main_.body()->context().setup.chance;
-    return changing_job(main_, name_, id, refused, [=, payload = std::move(payload)](ref<job_entry> const& job) {
+    return changing_job(main_, name_, id, refused, [=, payload = std::move(payload)](auto const& job, auto const&) {
         job->order = job_order{random->next() | 2, payload, due_ms, period.count(), true};
+        if (!job->marks.empty()) job->marks.clear();
         return true;
     });
 }
 
 call_start<receipt> job_queue::cancelling(std::string id) const {
-    return changing_job(main_, name_, id, {}, [](ref<job_entry> const& job) {
+    return changing_job(main_, name_, id, {}, [main = main_](auto const& job, auto const& of_id) {
         bool const exists = job->order->serial != 0;
+        if (exists && of_id) note_push(of_id, *job, main.body()->context().now_ms(), true);
         job.erase();
         return exists;
     });
 }
 
 call_start<receipt> job_queue::retrying(std::string id) const {
-    return changing_job(main_, name_, id, {}, [](ref<job_entry> const& job) {
+    return changing_job(main_, name_, id, {}, [](auto const& job, auto const&) {
         auto const p = job->present_progress();
         if (!p.serial || !p.failures) return false;
         job->progress = job_progress{p.serial, p.due_ms, 0, 0, false, {}};
@@ -126,9 +201,13 @@ call_start<std::vector<queued_job>> job_queue::listing_failed(std::size_t limit)
         auto const h = shared_handler_of(std::move(who));
         auto listed = [to = main.executor(), h, prefix, limit](boost::system::error_code ec, auto all) {
             std::vector<queued_job> jobs;
-            for (auto& [key, job] : all)
-                if (job && key.starts_with(prefix) && jobs.size() < limit)
-                    jobs.emplace_back(std::move(*job)).id = key.substr(prefix.size());
+            for (auto& [key, job] : all) {
+                if (!job || !key.starts_with(prefix)) continue;
+                if (job->id.empty()) job->id = key.substr(prefix.size());
+                jobs.push_back(std::move(*job));
+            }
+            std::ranges::sort(jobs, {}, &queued_job::id);
+            jobs.resize(std::min(jobs.size(), limit));
             deciding::post_answer(to, std::move(*h), ec, std::move(jobs));
         };
         auto const if_set_aside = [](job_entry const& e) {

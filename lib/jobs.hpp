@@ -15,7 +15,7 @@ struct queued_job {
     std::string id; // the same in each attempt; pass it on, so that the receiver can recognise a repeat
     std::string payload;
     std::chrono::sys_time<std::chrono::nanoseconds> due; // tells the runs of a periodic reminder apart
-    std::uint64_t attempt = 1; // 1 plus the number of failures; in failed(): the number of failures
+    std::uint64_t attempt = 1; // 1 plus the failures and crashes; in failed(): the number of failures
     std::string error;         // of the last failure
 };
 
@@ -28,7 +28,7 @@ public:
         concurrency_ = jobs;
         return *this;
     }
-    /// After so many failures, a job is set aside for failed() and retry(). 0: never. Default 20.
+    /// After so many failures or crashes, a job is set aside for failed() and retry(). 0: never. Default 20.
     job_options& attempts(std::size_t most) {
         attempts_ = most;
         return *this;
@@ -60,6 +60,16 @@ private:
     std::chrono::nanoseconds time_limit_ = std::chrono::minutes(10);
 };
 
+/// An id of your choice for job_queue::push().
+struct unique_job_id {
+    /// `id` has 1 to 250 bytes of UTF-8. Its repeats are ignored for `time` after the first push, at most a year.
+    explicit unique_job_id(std::string id, time_span<std::chrono::milliseconds> time = std::chrono::hours(24))
+        : text(std::move(id)), unique_for(time) {}
+
+    std::string text;
+    std::chrono::milliseconds unique_for;
+};
+
 class job_queue {
 public:
     using handler = std::function<awaitable<void>(queued_job)>;
@@ -73,8 +83,10 @@ public:
     /// Adds a job that is due after `delay`, and returns its id. It never waits, and may be part of an atomic. The
     /// payload has at most 512 KiB. Throws bad_call before the node has started.
     std::string push(std::string payload, duration delay = std::chrono::milliseconds(0)) const;
+    /// The same with an id, which it returns. Of its repeats at any nodes, only one runs, even if that is done already.
+    std::string push(std::string payload, unique_job_id const& id, duration delay = std::chrono::milliseconds(0)) const;
     ///@{
-    /// Sets a reminder: a job with an id of your choice. It replaces the job with that id. With a `period`, it is due
+    /// Sets a reminder: a job with an id of your choice. It replaces the one with that id. With a `period`, it is due
     /// again and again until it is cancelled, and missed periods become one run. Returns the receipt of the change.
     template <class Token = default_token> auto remind(std::string id, time_point due, std::string payload,
                                                        duration period = std::chrono::milliseconds(0),
@@ -108,6 +120,7 @@ private:
     std::weak_ptr<node_body> node_;
     std::string name_;
 
+    std::uint64_t stamp_for_push(std::string const& payload, std::chrono::milliseconds delay) const;
     call_start<receipt> reminding(std::string id, time_point due, std::string payload,
                                   std::chrono::milliseconds period) const;
     call_start<receipt> cancelling(std::string id) const;

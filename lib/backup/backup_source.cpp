@@ -1,6 +1,6 @@
 #include "backup_source.hpp"
 #include "../../net/explain.hpp"
-#include "heads_poll.hpp"
+#include "../space/heads_poll.hpp"
 
 namespace dunlin {
 

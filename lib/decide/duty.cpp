@@ -1,6 +1,8 @@
 #include "duty.hpp"
+#include "../../net/explain.hpp"
 #include "decisions_body.hpp"
 #include "pause.hpp"
+#include "voter_poll.hpp"
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/co_spawn.hpp>
 
@@ -26,6 +28,8 @@ void duty::begin() {
     auto ended = while_alive(weak_from_this(), [this](boost::system::error_code) {
         tenure_.reset();
         is_resigning_ = false;
+        poll_.reset();
+        level_at_ms_.reset();
         cancel();
         lost();
         duty::begin();
@@ -36,7 +40,8 @@ void duty::begin() {
         if (is_idle_) return;
         tenure_ = std::move(t);
         tenure_->when_ended(ended);
-        take_over_unless_paused();
+        if (!look_again_) look_again_ = context().make_timer();
+        poll_voters();
     };
     alive->own(key_, std::chrono::nanoseconds::max(), while_alive(weak_from_this(), granted));
 }
@@ -44,7 +49,10 @@ void duty::begin() {
 /// An ownership that was to end does so in any case, so that the work always resumes with took_over().
 void duty::stand_down(bool is) {
     if (std::exchange(stands_down_, is) == is) return;
-    if (is_idle_) return duty::begin();
+    is_idle_ ? duty::begin() : resign();
+}
+
+void duty::resign() {
     is_resigning_ = tenure_ != nullptr;
     release_if_resigning();
 }
@@ -61,11 +69,35 @@ void duty::release_if_resigning() {
     }));
 }
 
+bool duty::catch_up_to(std::int64_t wall_ms) {
+    auto const is_level = [&] { return level_at_ms_ >= wall_ms && level_at_ms_ <= context().now_ms(); };
+    if (!is_level() && !poll_) poll_voters();
+    return is_level();
+}
+
+void duty::poll_voters() {
+    thread_check::scope const inside(context().threads());
+    auto const alive = body();
+    if (!alive) return;
+    if (!poll_) poll_ = std::make_shared<voter_poll>(*main_);
+    auto const found = poll_->look(alive->voters());
+    if (found == voter_poll::state::waiting)
+        return look_again_->expires_after(poll_->pause(), while_owning([this] { poll_voters(); }));
+    if (found == voter_poll::state::unanswered) {
+        context().setup.alarm(
+            {alarm_kind::job, "this node gives up '" + printable(key_) +
+                                  "', because most voters do not answer it; check its links with `dunlin status`"});
+        return resign();
+    }
+    bool const is_first = !level_at_ms_;
+    level_at_ms_ = std::exchange(poll_, nullptr)->began_ms();
+    is_first ? take_over_unless_paused() : caught_up();
+}
+
 /// A node that has not caught up may lack the pause. Only a cluster that was restored can have one.
 void duty::take_over_unless_paused() {
     is_unpaused_ = is_unpaused_ || !context().setup.is_restored();
     if (is_unpaused_) return took_over();
-    if (!look_again_) look_again_ = context().make_timer();
     auto const wait = [this] {
         look_again_->expires_after(std::chrono::milliseconds(500), while_owning([this] { take_over_unless_paused(); }));
     };

@@ -1,5 +1,5 @@
 // Duty: work that one node of the cluster does at a time. Each node that can do it waits to own its name. The owner
-// runs coroutines of the program, and cancels them when the ownership ends.
+// catches up with most voters, runs coroutines of the program, and cancels them when the ownership ends.
 // Threads  Used only on the executor of the node.
 #pragma once
 #include "../../net/system/stop_signal.hpp"
@@ -8,6 +8,8 @@
 #include "owned_names.hpp"
 
 namespace dunlin::deciding {
+
+class voter_poll;
 
 class duty : public std::enable_shared_from_this<duty> {
 public:
@@ -38,8 +40,14 @@ protected:
 
     virtual void took_over() = 0;
     virtual void lost() = 0;
+    virtual void caught_up() {}
 
-    bool may_run() const { return !is_halted_ && !is_resigning_ && is_unpaused_ && tenure_ && tenure_->is_valid(); }
+    /// True if `main` has all that most voters had at this past time. If not, it catches up, and calls caught_up().
+    bool catch_up_to(std::int64_t wall_ms);
+
+    bool may_run() const {
+        return !is_halted_ && !is_resigning_ && is_unpaused_ && level_at_ms_ && tenure_ && tenure_->is_valid();
+    }
     std::shared_ptr<tenure> const& held() const { return tenure_; }
     std::shared_ptr<decisions_body> body() const { return body_.lock(); }
     std::shared_ptr<space_body> const& main() const { return main_; }
@@ -72,7 +80,11 @@ private:
     bool is_resigning_ = false;                            // the present ownership ends with its last coroutine
     bool is_unpaused_ = false, has_told_of_pause_ = false; // see pause.hpp
     std::unique_ptr<timer> look_again_;
+    std::shared_ptr<voter_poll> poll_;
+    std::optional<std::int64_t> level_at_ms_; // when the last complete poll of this ownership began
 
+    void poll_voters();
+    void resign();
     void release_if_resigning();
     void take_over_unless_paused();
     void tell_of_pause(bool lasts);

@@ -130,7 +130,14 @@ awaitable<void> until_job_is_saved(checked_call& c, receipt made) {
     co_await confirm_change(made, c.copies, c.deadline());
 }
 
-/// A job is erased when it is done. So only a kept answer can tell a repeated push from a new one, and an id cannot.
+std::string push_called_job(checked_call const& c, job_queue const& queue) {
+    std::chrono::milliseconds const delay(c.number("delay"));
+    if (!c.body.contains("id")) return queue.push(c.text("payload"), delay);
+    unique_job_id id(c.text("id"));
+    if (auto const time = c.number("unique_for")) id.unique_for = std::chrono::milliseconds(time);
+    return queue.push(c.text("payload"), id, delay);
+}
+
 awaitable<void> call_push(checked_call& c) {
     auto const main = c.main();
     bool const keeps = !c.q.idempotency_key.empty();
@@ -147,7 +154,7 @@ awaitable<void> call_push(checked_call& c) {
     } else {
         auto const queue = c.queue();
         made = main.atomic([&] {
-            c.show("id", json::value(queue.push(c.text("payload"), std::chrono::milliseconds(c.number("delay")))));
+            c.show("id", json::value(push_called_job(c, queue)));
             if (keeps) kept.keep(c.a);
         });
         if (keeps) c.in.kept->add(reply_keeper::size_of(c.a), now);
@@ -215,13 +222,15 @@ constexpr std::int64_t job_delay_max = std::chrono::milliseconds(std::chrono::ho
 constexpr body_member name_member{"name", false, 1, 4096}, holder_member{"holder", false, 1, 1024},
     order_member{"order", false, 1, 4096}, delivery_member{"delivery", false, 1, 4096},
     amount_member{"amount", true, 1, std::int64_t(deciding::amount_max)}, id_member{"id", false, 1, called_name_max},
-    payload_member{"payload", false, 0, 512 << 10}, delay_member{"delay", true, 0, job_delay_max, false};
+    payload_member{"payload", false, 0, 512 << 10}, delay_member{"delay", true, 0, job_delay_max, false},
+    new_id_member{"id", false, 1, called_name_max, false},
+    unique_for_member{"unique_for", true, 1, job_delay_max / 100, false};
 
 struct call_route {
     std::string_view family, name;
     verb method;
     awaitable<void> (*answer)(checked_call&);
-    std::array<body_member const*, 2> members = {};
+    std::array<body_member const*, 4> members = {};
 };
 
 constexpr call_route call_routes[] = {
@@ -234,7 +243,11 @@ constexpr call_route call_routes[] = {
     {stock_family, "take", verb::post, call_take, {&amount_member, &order_member}},
     {stock_family, "give_back", verb::post, call_give_back, {&order_member}},
     {owners_family, "owner", verb::get, call_owner},
-    {queues_family, "push", verb::post, call_push, {&payload_member, &delay_member}},
+    {queues_family,
+     "push",
+     verb::post,
+     call_push,
+     {&payload_member, &delay_member, &new_id_member, &unique_for_member}},
     {queues_family, "failed", verb::get, call_failed},
     {queues_family, "retry", verb::post, call_retry, {&id_member}},
     {queues_family, "cancel", verb::post, call_cancel, {&id_member}}};
@@ -305,18 +318,21 @@ refusal read_call_body(call_route const& route, checked_call& c) {
         auto const* const sent = c.body.if_contains(m->name);
         if (sent ? !m->allows(*sent) : m->is_needed) return {400, "In the body, " + m->rule()};
     }
+    if (c.body.contains("unique_for") && !c.body.contains("id"))
+        return {400, "In the body, 'unique_for' needs an 'id'."};
     return {};
 }
 
 /// The node's own texts are not passed on, because they have the addresses of its peers.
-void show_call_error(boost::system::system_error const& e, call_route const& route, request const& q, response& a) {
+void show_call_error(boost::system::system_error const& e, call_route const& route, checked_call const& c) {
+    auto& a = c.a;
     bool const has_no_majority = e.code() == node_errc::no_majority;
     if (has_no_majority || e.code() == node_errc::timed_out) {
-        bool const is_safe = route.answer != call_push || !q.idempotency_key.empty();
+        bool const is_safe = route.answer != call_push || !c.q.idempotency_key.empty() || c.body.contains("id");
         std::string detail = has_no_majority ? "Too few voters answer this node; `dunlin decisions` says why. "
                                              : "The deadline has passed. ";
         detail += is_safe ? "The call may have taken effect, and is safe to repeat."
-                          : "The job may have been pushed. Only with an Idempotency-Key can a push be repeated safely.";
+                          : "The job may have been pushed. Only with an Idempotency-Key or an id is a repeat safe.";
         if (is_safe) a.add_header("Retry-After", "1");
         a.problem(is_safe ? 503 : 504, detail, has_no_majority ? "dunlin.node.no_majority" : "dunlin.node.timed_out");
     } else if (e.code() == node_errc::bad_call && route.family == stock_family) {
@@ -367,7 +383,7 @@ awaitable<void> answer_call(call_setting const& in, request const& q, target& t,
         co_await route.answer(c);
     } catch (boost::system::system_error const& e) {
         if (e.code() == asio::error::operation_aborted) throw;
-        show_call_error(e, route, q, a);
+        show_call_error(e, route, c);
     } catch (std::exception const& e) { a.problem(500, e.what()); }
 }
 

@@ -197,7 +197,8 @@ constexpr std::string_view description = R"json({
 "Delivery":{"type":"object","required":["amount","delivery"],"properties":{"amount":{"type":"integer","format":"int64","minimum":1,"maximum":4611686018427387904},"delivery":{"type":"string","minLength":1,"maxLength":4096}},"additionalProperties":false},
 "Order":{"type":"object","required":["amount","order"],"properties":{"amount":{"type":"integer","format":"int64","minimum":1,"maximum":4611686018427387904},"order":{"type":"string","minLength":1,"maxLength":4096}},"additionalProperties":false},
 "OrderId":{"type":"object","required":["order"],"properties":{"order":{"type":"string","minLength":1,"maxLength":4096}},"additionalProperties":false},
-"NewJob":{"type":"object","required":["payload"],"properties":{"payload":{"type":"string","minLength":0,"maxLength":524288},"delay":{"type":"integer","format":"int64","minimum":0,"maximum":3153600000000,"description":"In milliseconds"}},"additionalProperties":false},
+"NewJob":{"type":"object","required":["payload"],"properties":{"payload":{"type":"string","minLength":0,"maxLength":524288},"delay":{"type":"integer","format":"int64","minimum":0,"maximum":3153600000000,"description":"In milliseconds"},
+"id":{"type":"string","minLength":1,"maxLength":250,"description":"Further pushes of this id are ignored"},"unique_for":{"type":"integer","format":"int64","minimum":1,"maximum":31536000000,"description":"For so many milliseconds; a day if it is left out. It needs an id"}},"additionalProperties":false},
 "JobId":{"type":"object","required":["id"],"properties":{"id":{"type":"string","minLength":1,"maxLength":250}},"additionalProperties":false},
 "FailedJob":{"type":"object","required":["id","payload","failures","error"],"properties":{"id":{"type":"string"},"payload":{"type":"string"},"failures":{"type":"integer"},"error":{"type":"string"}}},
 "Problem":{"type":"object","required":["title","status","detail"],"properties":{

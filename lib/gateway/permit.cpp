@@ -3,7 +3,7 @@
 #include "../call/run_on.hpp"
 #include "../decide/space_values.hpp"
 #include "../error.hpp"
-#include "../jobs/job_entry.hpp"
+#include "../jobs/job_ids.hpp"
 #include "kept_reply.hpp"
 
 namespace dunlin::web {
@@ -26,7 +26,7 @@ awaitable<bool> permit::ask_here(access a) const {
     // Kept replies hold copies of objects of all users, so no program can be right to show them.
     if (a.type == struct_of<kept_reply>().name()) co_return false;
     // Jobs and decisions are objects too. A rule that lets everybody read the program's objects does not mean these.
-    bool const is_job = a.type == struct_of<job_entry>().name();
+    bool const is_job = a.type == struct_of<job_entry>().name() || a.type == struct_of<job_id_entry>().name();
     if (is_job || a.space == deciding::space_name) {
         if (!(is_job ? who_->judge->serves_jobs : who_->judge->serves_decisions)) co_return false;
         a.action = access::inspect;

@@ -8,6 +8,7 @@
 #include "../../crdt/bytes/value_struct.hpp"
 #include "../../crdt/latest.hpp"
 #include "../../crdt/object.hpp"
+#include "../../crdt/set.hpp"
 #include "../jobs.hpp"
 
 namespace dunlin {
@@ -30,9 +31,19 @@ struct job_progress {
 };
 BOOST_DESCRIBE_STRUCT(job_progress, (), (serial, due_ms, next_ms, failures, is_set_aside, error))
 
+/// Only a push with an id has this (job_ids.hpp).
+struct given_job_id {
+    std::string id;
+    std::uint64_t stamp = 0; // of the push
+    std::int64_t unique_ms = 0;
+};
+BOOST_DESCRIBE_STRUCT(given_job_id, (), (id, stamp, unique_ms))
+
 struct job_entry {
     latest<job_order> order;
     latest<job_progress> progress;
+    latest<given_job_id> given;
+    set<std::string> marks; // job_marks.hpp
 
     job_progress present_progress() const {
         if (progress->serial == order->serial) return progress.value();
@@ -41,11 +52,12 @@ struct job_entry {
     /// The attempt is the number of failures plus `added_attempts`.
     queued_job shown(std::string_view id, std::uint64_t added_attempts) const {
         auto p = present_progress();
-        return {std::string(id), order->payload, job_queue::time_point(std::chrono::milliseconds(p.due_ms)),
-                p.failures + added_attempts, std::move(p.error)};
+        return {given->id.empty() ? std::string(id) : given->id, order->payload,
+                job_queue::time_point(std::chrono::milliseconds(p.due_ms)), p.failures + added_attempts,
+                std::move(p.error)};
     }
 };
-DUNLIN_OBJECT_AS("dunlin.job", job_entry, order, progress)
+DUNLIN_OBJECT_AS("dunlin.job", job_entry, order, progress, given, marks)
 
 /// The first moment after `now_ms` that is a whole number of periods after `due_ms`.
 inline std::int64_t next_period(std::int64_t due_ms, std::int64_t period_ms, std::int64_t now_ms) {

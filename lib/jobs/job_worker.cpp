@@ -1,16 +1,19 @@
 #include "job_worker.hpp"
 #include "../../net/explain.hpp"
+#include "../decide/decisions_body.hpp"
 #include "../space/own_objects.hpp"
 
 namespace dunlin {
 
 namespace {
 constexpr std::chrono::milliseconds job_retry{1000}; // after the file or the space has refused something
+constexpr std::chrono::milliseconds marked_ahead_for{100};
+constexpr char const* job_crash_text = "its process has ended while it ran";
 } // namespace
 
 job_worker::job_worker(std::weak_ptr<deciding::decisions_body> body, std::shared_ptr<space_body> main,
                        std::string const& queue, job_queue::handler handler, job_options const& o)
-    : duty(std::move(body), std::move(main), "queue/" + queue), prefix_(queue + "/"),
+    : duty(std::move(body), std::move(main), "queue/" + queue), queue_(queue), prefix_(queue + "/"),
       handler_(std::make_shared<job_queue::handler const>(std::move(handler))), options_(o),
       type_(this->main()->type_of(struct_of<job_entry>(), true)), timer_(context().make_timer()),
       read_again_(context().make_timer()) {}
@@ -21,6 +24,7 @@ void job_worker::begin() {
                                  if (ec == node_errc::timed_out) return begin();
                                  if (ec) return;
                                  main()->features().attach(std::shared_ptr<space_observer>(shared_from_this(), this));
+                                 if (main()->file().exists()) announce_worker(main());
                                  duty::begin();
                              }));
 }
@@ -35,12 +39,21 @@ void job_worker::lost() {
     by_time_.clear();
     agenda_.clear();
     set_aside_.clear();
+    unconfirmed_.clear();
     timer_->cancel();
+    put_back(marked_);
+    for (auto& line : due_) put_back(line);
+    for (auto const& [key, a] : active_) unmark(a.job, a.mark);
+}
+
+void job_worker::caught_up() {
+    for (auto const& [key, at_ms] : std::exchange(unconfirmed_, {})) put_down(key, at_ms);
+    wake();
 }
 
 void job_worker::add_to(decision_stats& stats) const {
-    stats.queues.push_back({prefix_.substr(0, prefix_.size() - 1), is_working_, agenda_.size(), active_.size(),
-                            set_aside_.size(), done_, failures_});
+    auto const waiting = agenda_.size() + unconfirmed_.size() + active_.size() - started_;
+    stats.queues.push_back({queue_, is_working_, waiting, started_, set_aside_.size(), done_, failures_});
 }
 
 // ---- the agenda
@@ -62,11 +75,12 @@ void job_worker::rows_replaced() {
 void job_worker::read_jobs() {
     must_read_ = false;
     is_reading_ = true;
-    auto const time_of = [](job_entry const& e) {
+    auto const time_of = [now_ms = context().now_ms()](job_entry const& e) {
         auto const p = e.present_progress();
-        return p.is_set_aside ? 0 : p.next_ms;
+        if (p.is_set_aside) return std::int64_t(0);
+        return p.next_ms ? p.next_ms : std::min(p.due_ms, now_ms);
     };
-    auto read = [this](boost::system::error_code failed, std::map<std::string, std::int64_t> const& times) {
+    auto read = [this](boost::system::error_code failed, std::map<std::string, std::int64_t> const& found) {
         is_reading_ = false;
         // A damaged job comes back with the state of a peer, and rows_replaced() follows.
         if (failed && failed != node_errc::object_unknown)
@@ -74,13 +88,13 @@ void job_worker::read_jobs() {
         if (!is_working_) return;
         // A job that is gone is struck when its turn comes.
         for (auto const& key : std::exchange(set_aside_, {})) notice(key);
-        for (auto const& [key, at_ms] : times) {
+        for (auto const& [key, at_ms] : found) {
             if (!key.starts_with(prefix_)) continue;
             auto const it = agenda_.find(key);
             if (active_.contains(key))
                 notice(key);
             else
-                put_down(key, {it == agenda_.end() ? at_ms : std::min(at_ms, it->second.at_ms), saves_begun_ + 1});
+                put_down(key, it == agenda_.end() ? at_ms : std::min(at_ms, it->second));
         }
         wake();
     };
@@ -89,23 +103,24 @@ void job_worker::read_jobs() {
 
 void job_worker::notice(std::string_view key) {
     if (!is_working_ || !key.starts_with(prefix_)) return;
-    if (auto const it = active_.find(key); it != active_.end()) return void(it->second = true);
+    if (auto const it = active_.find(key); it != active_.end()) return void(it->second.has_changed = true);
     auto const it = agenda_.find(key);
     auto const now_ms = context().now_ms();
-    put_down(key, {it == agenda_.end() ? now_ms : std::min(now_ms, it->second.at_ms), saves_begun_ + 1});
+    put_down(key, it == agenda_.end() ? now_ms : std::min(now_ms, it->second));
     wake();
 }
 
-void job_worker::put_down(std::string_view key, note n) {
+void job_worker::put_down(std::string_view key, std::int64_t at_ms) {
     strike(key);
-    by_time_.emplace(n.at_ms, agenda_.emplace(key, n).first->first);
+    by_time_.emplace(at_ms, agenda_.emplace(key, at_ms).first->first);
 }
 
 void job_worker::strike(std::string_view key) {
     if (auto const it = set_aside_.find(key); it != set_aside_.end()) set_aside_.erase(it);
+    if (auto const it = unconfirmed_.find(key); it != unconfirmed_.end()) unconfirmed_.erase(it);
     auto const it = agenda_.find(key);
     if (it == agenda_.end()) return;
-    by_time_.erase({it->second.at_ms, key});
+    by_time_.erase({it->second, key});
     agenda_.erase(it);
 }
 
@@ -117,7 +132,7 @@ void job_worker::wake() {
 }
 
 void job_worker::entries_saved() {
-    if (saves_done_ < saves_begun_) wake();
+    if (active_.size() > started_ || !agenda_.empty()) wake();
 }
 
 bool job_worker::is_saved(std::uint64_t save) {
@@ -130,6 +145,7 @@ bool job_worker::is_saved(std::uint64_t save) {
             if (!covers(slot)) return main()->log().hurry(), false;
         saves_done_ = saves_begun_;
         if (save <= saves_done_) return true;
+        main()->turns().try_seal();
         being_saved_ = main()->known().applied();
         ++saves_begun_;
     }
@@ -139,88 +155,257 @@ bool job_worker::is_saved(std::uint64_t save) {
 void job_worker::step() {
     thread_check::scope const inside(context().threads());
     is_posted_ = false;
-    if (!is_working_ || !may_run()) return;
+    if (!is_working_ || !may_run()) return put_back(marked_);
     if (must_read_ && !is_reading_) read_jobs();
     auto const now_ms = context().now_ms();
-    while (!by_time_.empty() && active_.size() < options_.concurrency()) {
-        auto const [at_ms, first] = *by_time_.begin();
-        if (at_ms > now_ms)
-            return timer_->expires_after(std::chrono::milliseconds(std::min<std::int64_t>(at_ms - now_ms, 1000)),
-                                         [this] { wake(); });
-        if (!is_saved(agenda_.find(first)->second.save)) return timer_->expires_after(job_retry, [this] { wake(); });
-        open(std::string(first));
+    mark_due();
+    start_marked();
+    open_due();
+    if (by_time_.empty() && active_.size() == started_) return;
+    auto wait = marked_.empty() ? job_retry : marked_ahead_for;
+    if (!by_time_.empty() && by_time_.begin()->first > now_ms)
+        wait = std::min(wait, std::chrono::milliseconds(by_time_.begin()->first - now_ms));
+    timer_->expires_after(wait, [this] { wake(); });
+}
+
+std::vector<job_worker*> job_worker::workers_of_node() const {
+    std::vector<job_worker*> all;
+    if (auto const alive = body())
+        for (auto const& d : alive->duties())
+            if (auto* const worker = dynamic_cast<job_worker*>(d.get())) all.push_back(worker);
+    return all;
+}
+
+template <class Struct, class Then> void job_worker::open(attempt& a, std::string key, Then then) {
+    ++opening_;
+    auto opened = [this, weak = weak_from_this(), space = main(), &a, then](auto failed, object* o) {
+        ref<Struct> const found(space, o);
+        auto const alive = weak.lock();
+        if (!alive) return;
+        --opening_;
+        if (failed) return leave(a, context().now_ms() + job_retry.count());
+        if (!is_working_ || !may_run() || space->overloaded()) return leave(a, a.at_ms);
+        then(found);
+    };
+    main()->open(main()->type_of(struct_of<Struct>(), true), std::move(key), std::move(opened));
+}
+
+void job_worker::open_due() {
+    constexpr std::size_t opening_max = 64, bytes_max = 4 << 20; // for the jobs beyond the concurrency
+    auto const now_ms = context().now_ms();
+    while (!by_time_.empty() && by_time_.begin()->first <= now_ms && !main()->overloaded()) {
+        auto const ahead = opening_ < opening_max && bytes_ < bytes_max ? ahead_ : 0;
+        if (opening_ + due_.front().size() + marked_.size() + started_ >= options_.concurrency() + ahead) return;
+        auto const [at_ms, key] = *by_time_.begin();
+        auto& a = active_.emplace(key, attempt{std::string(key), at_ms}).first->second;
+        strike(a.key);
+        open<job_entry>(a, a.key, [this, &a](ref<job_entry> const& job) {
+            a.job = job;
+            look_at(a);
+        });
     }
 }
 
-void job_worker::open(std::string const& key) {
-    strike(key);
-    active_.emplace(key, false);
-    main()->open(type_, key, [this, weak = weak_from_this(), space = main(), key](auto failed, object* o) {
-        ref<job_entry> const job(space, o);
-        if (auto const alive = weak.lock()) failed ? leave(key, context().now_ms() + job_retry.count()) : look_at(job);
-    });
+void job_worker::mark_due() {
+    using enum job_caution;
+    auto const node_has = [this](job_caution least) {
+        return std::ranges::any_of(workers_of_node(), [least](job_worker const* w) {
+            return *std::max_element(w->admitted_.begin() + int(least), w->admitted_.end()) > 0;
+        });
+    };
+    for (auto const caution : {alone, in_turn, suspect, none}) {
+        auto const bars_it = caution == alone ? suspect : caution == in_turn ? in_turn : alone;
+        auto& line = due_[std::size_t(caution)];
+        while (!line.empty() && (caution == none || !node_has(bars_it))) {
+            auto const room = caution == alone ? 1 : options_.concurrency() + (caution == none ? ahead_ : 0);
+            if (admitted_[std::size_t(alone)] || marked_.size() + started_ >= room || main()->overloaded()) return;
+            auto& a = *line.front();
+            line.pop_front();
+            if (!is_still_due(a)) {
+                leave(a, a.at_ms);
+                continue;
+            }
+            a.mark = job_mark(context().writer(), a.serial, caution);
+            if (main()->file().exists()) a.job->marks.insert(a.mark);
+            a.save = saves_begun_ + 1;
+            ++admitted_[std::size_t(caution)];
+            marked_.push_back(&a);
+        }
+    }
 }
 
-void job_worker::look_at(ref<job_entry> const& job) {
-    auto const& key = job.key();
-    main()->turns().try_seal(); // a change of the running turn is not saved either
-    if (active_.at(key) || !may_run()) return leave(key, context().now_ms());
-    if (!job->order->serial) {
-        if (job.exists() && !main()->overloaded()) job.erase(); // only a late note of a worker is left
-        return leave(key, std::nullopt);
+void job_worker::start_marked() {
+    if (marked_.empty()) return;
+    is_saved(marked_.back()->save); // the next save goes on while these jobs run
+    while (!marked_.empty() && started_ < options_.concurrency() && is_saved(marked_.front()->save) && may_run()) {
+        auto& a = *marked_.front();
+        marked_.pop_front();
+        is_still_due(a) ? start(a) : leave(a, a.at_ms);
     }
-    auto const p = job->present_progress();
+    if (started_ < options_.concurrency() || context().now() < last_start_ + 2 * marked_ahead_for) return;
+    // The jobs have become slow, and a crash should not count for those that only wait.
+    ahead_ = 0;
+    put_back(marked_);
+    put_back(due_.front());
+}
+
+void job_worker::put_back(std::deque<attempt*>& stage) {
+    for (auto* const a : std::exchange(stage, {})) leave(*a, a->at_ms);
+}
+
+// ---- one job
+
+void job_worker::look_at(attempt& a) {
+    a.has_changed = false;
+    a.serial = a.job->order->serial;
+    if (!a.serial) {
+        if (a.job.exists()) a.job.erase(); // only a late note of a worker is left
+        return leave(a, std::nullopt);
+    }
+    if (a.job->given->id.empty()) return line_up(a);
+    open<job_id_entry>(a, job_id_key(queue_, a.job->given->id), [this, &a](auto const& id) { look_at_id(a, id); });
+}
+
+void job_worker::look_at_id(attempt& a, ref<job_id_entry> const& id) {
+    auto const now_ms = context().now_ms();
+    if (a.job->order->serial != a.serial) return leave(a, a.at_ms);
+    if (is_repeated_push(*id, *a.job)) {
+        a.job.erase();
+        return leave(a, std::nullopt);
+    }
+    note_push(id, *a.job, now_ms, false);
+    constexpr std::int64_t other_push_ms = 100; // a later push was seen first, and may be running
+    if (!active_ids_.insert(id.key()).second) return leave(a, now_ms + other_push_ms);
+    a.id = id;
+    line_up(a);
+}
+
+void job_worker::line_up(attempt& a) {
+    using enum job_caution;
+    auto const p = a.job->present_progress();
     if (p.is_set_aside) {
-        leave(key, std::nullopt);
-        return void(set_aside_.insert(key));
+        set_aside_.insert(a.key);
+        return leave(a, std::nullopt);
     }
-    if (p.next_ms > context().now_ms()) return leave(key, p.next_ms);
-    run([handler = handler_, shown = job->shown(key.substr(prefix_.size()), 1)] { return (*handler)(shown); },
-        options_.time_limit(), [this, job, serial = p.serial](ending const& how) { finish(job, serial, how); });
+    if (p.next_ms > context().now_ms()) return leave(a, p.next_ms);
+    if (p.next_ms && !catch_up_to(p.next_ms)) {
+        unconfirmed_.emplace(a.key, a.at_ms);
+        return leave(a, std::nullopt);
+    }
+    auto const crashes = crashes_of(*a.job, *main());
+    if (crashes.strictest >= in_turn) {
+        record_failure(a, job_crash_text, crashes.count, crashes.strictest == alone);
+        return leave(a, a.at_ms);
+    }
+    a.crashes = crashes.count;
+    bool const was_blamed = p.error == job_crash_text;
+    bool const is_last = options_.attempts() && p.failures + a.crashes + 1 >= options_.attempts();
+    if (!a.job->marks.empty()) a.caution = suspect;
+    if (was_blamed || a.crashes > 1) a.caution = in_turn;
+    if ((was_blamed || a.crashes) && is_last) a.caution = alone;
+    a.bytes = a.job->order->payload.size();
+    bytes_ += a.bytes;
+    due_[std::size_t(a.caution)].push_back(&a);
+    wake();
+}
+
+bool job_worker::is_still_due(attempt const& a) const {
+    if (a.id && is_repeated_push(*a.id, *a.job)) return false;
+    auto const p = a.job->present_progress();
+    return p.serial == a.serial && !p.is_set_aside && p.next_ms <= context().now_ms();
+}
+
+/// A job that ignores its time limit has failed, but keeps its place until it ends.
+void job_worker::start(attempt& a) {
+    ++started_;
+    a.began = last_start_ = context().now();
+    auto work = [handler = handler_, shown = a.job->shown(a.key.substr(prefix_.size()), 1 + a.crashes)] {
+        return (*handler)(shown);
+    };
+    auto done = [this, &a](ending const& how) { finish(a, how); };
+    auto late = [this, &a](ending const& how) {
+        if (!main()->overloaded()) record(a, how);
+    };
+    run(std::move(work), options_.time_limit(), done, late);
 }
 
 /// The job stays active until the result is written, so that it does not run again meanwhile.
-void job_worker::finish(ref<job_entry> const& job, std::uint64_t serial, ending const& how) {
+void job_worker::finish(attempt& a, ending const& how) {
+    constexpr std::size_t ahead_max = 1024;
     if (main()->overloaded()) {
-        auto again = [this, job, serial, how](boost::system::error_code ended) {
-            ended ? leave(job.key(), std::nullopt) : finish(job, serial, how);
+        auto again = [this, &a, how](boost::system::error_code ended) {
+            if (!ended) return finish(a, how);
+            --started_;
+            leave(a, std::nullopt);
         };
         return main()->waits().for_room(while_alive(weak_from_this(), again));
     }
-    if (job->order->serial == serial && !(how.error && how.was_cancelled)) record(job, how);
-    active_.at(job.key()) = false;
-    leave(job.key(), job.exists() ? std::optional(context().now_ms()) : std::nullopt);
+    record(a, how);
+    auto const took = std::max(context().now() - a.began, instant(1));
+    auto const begin_soon = std::int64_t(options_.concurrency()) * marked_ahead_for / took;
+    ahead_ = std::min({ahead_ + 4, ahead_max, std::size_t(begin_soon)});
+    --started_;
+    a.has_changed = false;
+    leave(a, a.job.exists() ? std::optional(context().now_ms()) : std::nullopt);
 }
 
-void job_worker::record(ref<job_entry> const& job, ending const& how) {
-    ++(how.error ? failures_ : done_);
-    auto const now_ms = context().now_ms();
-    auto p = job->present_progress();
-    if (!how.error) {
-        if (job->order->period_ms <= 0) return job.erase();
-        auto const due_ms = next_period(p.due_ms, job->order->period_ms, now_ms);
-        job->progress = job_progress{p.serial, due_ms, due_ms, 0, false, {}};
+void job_worker::record(attempt& a, ending const& how) {
+    auto const& job = a.job;
+    if (job->order->serial != a.serial) return;
+    if (how.error) {
+        if (!how.was_cancelled && !std::exchange(a.has_failed, true)) record_failure(a, *how.error, 1, true);
         return;
     }
-    p.error = *how.error;
-    p.next_ms = now_ms + deciding::pause_after(++p.failures, options_.first_pause(), options_.longest_pause()).count();
-    p.is_set_aside = options_.attempts() && p.failures >= options_.attempts();
+    ++done_;
+    auto const now_ms = context().now_ms();
+    if (a.id) note_push(a.id, *job, now_ms, true);
+    if (job->order->period_ms <= 0) return job.erase();
+    auto const due_ms = next_period(job->present_progress().due_ms, job->order->period_ms, now_ms);
+    job->progress = job_progress{a.serial, due_ms, due_ms, 0, false, {}};
+    job->marks.clear();
+}
+
+void job_worker::record_failure(attempt& a, std::string error, std::uint64_t count, bool may_set_aside) {
+    failures_ += count;
+    auto p = a.job->present_progress();
+    p.error = std::move(error);
+    p.failures += count;
+    auto const pause = deciding::pause_after(p.failures, options_.first_pause(), options_.longest_pause());
+    p.next_ms = context().now_ms() + pause.count();
+    p.is_set_aside = may_set_aside && options_.attempts() && p.failures >= options_.attempts();
     if (p.is_set_aside) {
-        node_alarm a{alarm_kind::job,
-                     "the job '" + printable(job.key()) + "' was set aside after attempt " +
-                         std::to_string(p.failures) +
-                         "; `dunlin jobs retry` starts it again. The last error was: " + printable(p.error)};
-        a.cause = key();
-        context().setup.alarm(std::move(a));
+        node_alarm alarm{alarm_kind::job,
+                         "the job '" + printable(a.id ? prefix_ + a.job->given->id : a.key) +
+                             "' was set aside after attempt " + std::to_string(p.failures) +
+                             "; `dunlin jobs retry` starts it again. The last error was: " + printable(p.error)};
+        alarm.cause = key();
+        context().setup.alarm(std::move(alarm));
     }
-    job->progress = std::move(p);
+    a.job->progress = std::move(p);
+    a.job->marks.clear();
+}
+
+void job_worker::unmark(ref<job_entry> const& job, std::string const& mark) {
+    if (mark.empty() || !job->marks.contains(mark)) return;
+    if (!main()->overloaded()) return void(job->marks.erase(mark));
+    main()->waits().for_room(while_alive(weak_from_this(), [this, job, mark](boost::system::error_code ended) {
+        if (!ended) unmark(job, mark);
+    }));
 }
 
 /// Puts an active job back on the agenda for `until_ms`, or drops it. If it has changed, it is looked at again.
-void job_worker::leave(std::string const& key, std::optional<std::int64_t> until_ms) {
-    bool const has_changed = active_.extract(key).mapped();
-    if (is_working_ && until_ms) put_down(key, {*until_ms, saves_begun_ + 1});
-    if (has_changed) notice(key);
+void job_worker::leave(attempt& a, std::optional<std::int64_t> until_ms) {
+    auto const kept = active_.extract(a.key);
+    auto const& was = kept.mapped();
+    bytes_ -= was.bytes;
+    if (was.id) active_ids_.erase(was.id.key());
+    if (!was.mark.empty()) --admitted_[std::size_t(was.caution)];
+    unmark(was.job, was.mark);
+    if (is_working_ && until_ms) put_down(was.key, *until_ms);
+    if (was.has_changed) notice(was.key);
+    if (was.caution != job_caution::none)
+        for (auto* const other : workers_of_node())
+            if (other != this) other->wake(); // their turn comes first
     wake();
 }
 

@@ -3,6 +3,7 @@
 import asyncio
 import concurrent.futures
 import contextvars
+import dataclasses
 import functools
 import inspect
 import logging
@@ -20,41 +21,58 @@ from ._waiting import steady_time, take_letters
 
 log = logging.getLogger("dunlin")
 _LEVELS = (logging.INFO, logging.WARNING, logging.ERROR)
-_THREADS_MAX = 64
+_GIVEN_UP_MAX = 1000  # calls of one function that hang, and have lost their place
+_TIME_TO_END = 5
+_IDLE_THREAD_LIVES = 60
 
 
 class Handler(NamedTuple):
     function: Callable[..., Any]
     arguments: Callable[[Any], tuple[Any, ...]]  # makes them from what the node has sent
     result: Callable[[Any], bytes] = lambda _: b""
+    threads: int = 64
+    time_limit: float = math.inf
 
 
 class _Pool:
     """Unlike those of ThreadPoolExecutor, its threads do not keep the program from ending. A job then runs again."""
 
-    def __init__(self) -> None:
+    def __init__(self, threads_max: int) -> None:
+        self.given_up: set[concurrent.futures.Future[Any]] = set()
+        self._threads_max = threads_max
         self._calls: queue.SimpleQueue[tuple[concurrent.futures.Future[Any], Callable[[], object]] | None]
         self._calls = queue.SimpleQueue()
-        self._idle = threading.Semaphore(0)
-        self._threads = 0
+        self._lock = threading.Lock()
+        self._threads = self._unfinished = 0
 
-    def submit(self, call: Callable[[], object]) -> concurrent.futures.Future[Any]:
-        if not self._idle.acquire(blocking=False) and self._threads < _THREADS_MAX:
-            threading.Thread(target=self._work, name="dunlin worker", daemon=True).start()
-            self._threads += 1
-        future: concurrent.futures.Future[Any] = concurrent.futures.Future()
+    def submit(self, future: concurrent.futures.Future[Any], call: Callable[[], object]) -> None:
+        with self._lock:
+            if self._threads < min(self._unfinished + 1, self._threads_max + len(self.given_up)):
+                threading.Thread(target=self._work, name="dunlin worker", daemon=True).start()
+                self._threads += 1
+            self._unfinished += 1
         self._calls.put((future, call))
-        return future
 
     def close(self) -> None:
         for _ in range(self._threads):
             self._calls.put(None)
 
     def _work(self) -> None:
-        while next_call := self._calls.get():
+        while next_call := self._next():
             self._run(*next_call)
             del next_call  # its arguments keep a shard open
-            self._idle.release()
+            with self._lock:
+                self._unfinished -= 1
+
+    def _next(self) -> tuple[concurrent.futures.Future[Any], Callable[[], object]] | None:
+        while True:
+            try:
+                return self._calls.get(timeout=_IDLE_THREAD_LIVES)
+            except queue.Empty:
+                with self._lock:
+                    if self._threads > self._unfinished:
+                        self._threads -= 1
+                        return None
 
     @staticmethod
     def _run(future: concurrent.futures.Future[Any], call: Callable[[], object]) -> None:
@@ -65,11 +83,29 @@ class _Pool:
                 future.set_exception(failure)
 
 
-async def _without_exit(call: Callable[[], Any]) -> object:
-    try:
-        return await call()
-    except (SystemExit, KeyboardInterrupt) as ending:  # these would end the loop
-        raise RuntimeError(repr(ending)) from ending
+@dataclasses.dataclass
+class _Call:
+    handler: Handler
+    pool: _Pool
+    began: float
+    outcome: concurrent.futures.Future[Any]  # done when the function has ended, or will never begin
+    task: concurrent.futures.Future[None] | None = None  # of a coroutine
+
+    def cancel(self) -> None:
+        if not self.outcome.cancel() and self.task:
+            self.task.cancel()
+
+
+async def _run_coroutine(future: concurrent.futures.Future[Any], call: Callable[[], Any]) -> None:
+    if future.set_running_or_notify_cancel():
+        try:
+            future.set_result(await call())
+        except (SystemExit, KeyboardInterrupt) as ending:  # these would end the loop
+            future.set_exception(RuntimeError(repr(ending)))
+        except GeneratorExit:  # the loop is gone
+            raise
+        except BaseException as failure:  # noqa: BLE001
+            future.set_exception(failure)
 
 
 def _start_loop() -> asyncio.AbstractEventLoop:
@@ -98,15 +134,14 @@ def _start_loop() -> asyncio.AbstractEventLoop:
 
 
 class Dispatcher:
-    """Serves one run of a node. Plain functions run in a pool of threads. Coroutines run on the loop that has started
-    the node, or else on one that is made for the first of them."""
+    """Serves one run of a node. Each plain function has its own pool of threads, so none starves another. Coroutines
+    run on the loop that has started the node, or else on one that is made for the first of them."""
 
     def __init__(self, program_loop: asyncio.AbstractEventLoop | None) -> None:
         self.mailbox = _native.Mailbox()
         self._program_loop = program_loop
-        self._handlers: list[Handler] = []
-        self._running: dict[int, concurrent.futures.Future[Any]] = {}
-        self._pool = _Pool()
+        self._handlers: list[tuple[Handler, _Pool]] = []
+        self._running: dict[int, _Call] = {}
         self._own_loop: asyncio.AbstractEventLoop | None = None
         self._timers: list[tuple[float, Callable[[], object]]] = []
         self._is_closed = False
@@ -115,7 +150,7 @@ class Dispatcher:
 
     def add(self, handler: Handler) -> int:
         """Returns the number by which the node names the handler. 0 is the log."""
-        self._handlers.append(handler)
+        self._handlers.append((handler, _Pool(handler.threads)))
         return len(self._handlers)
 
     def call_later(self, seconds: float, call: Callable[[], object]) -> None:
@@ -140,9 +175,10 @@ class Dispatcher:
             self._read_all(self.mailbox.take())
         except BadCall:  # unlike a thread, a greenlet lives on in a forked child
             return
-        for future in self._running.copy().values():
-            future.cancel()
-        self._pool.close()
+        for call in self._running.copy().values():
+            call.cancel()
+        for _, pool in self._handlers:
+            pool.close()
         if self._own_loop:
             self._own_loop.call_soon_threadsafe(self._own_loop.stop)
 
@@ -160,9 +196,38 @@ class Dispatcher:
         if not number:
             _write_log(*rest)
         elif rest[1] is not None:
-            self._begin(self._handlers[number - 1], *rest)
-        elif future := self._running.get(rest[0]):
-            future.cancel()
+            handler, pool = self._handlers[number - 1]
+            self._begin(handler, pool, *rest)
+        else:
+            self._cancel(rest[0], rest[2])
+
+    def _cancel(self, serial: int, awaits_end: _native.Request | None) -> None:
+        """A job keeps its place in the concurrency of its queue until `awaits_end` is answered."""
+        if call := self._running.get(serial):
+            _survive(call.cancel)  # its loop may be closed
+        if not awaits_end:
+            return
+        if not call:
+            awaits_end.answer(False, b"")
+            return
+        call.outcome.add_done_callback(lambda _: awaits_end.answer(False, b""))
+        limit = call.handler.time_limit
+        left = 0 if call.task else call.began + 2 * limit - steady_time()
+        if left < math.inf:
+            self.call_later(max(left, _TIME_TO_END), functools.partial(self._give_up, serial, awaits_end))
+
+    def _give_up(self, serial: int, awaits_end: _native.Request) -> None:
+        """Nothing can end a thread safely. But one that hangs must not block its queue for ever."""
+        if not (call := self._running.get(serial)):
+            return
+        hanging, function = call.pool.given_up, call.handler.function
+        if len(hanging) >= _GIVEN_UP_MAX:
+            log.error("%d calls of %r hang, so its queue loses a place; restart the process", len(hanging), function)
+            return
+        log.warning("a call of %r hangs, so its work goes on without it; give its waits a timeout", function)
+        hanging.add(call.outcome)
+        call.outcome.add_done_callback(hanging.discard)
+        awaits_end.answer(False, b"")
 
     def _loop(self) -> asyncio.AbstractEventLoop:
         if self._program_loop and self._program_loop.is_running():
@@ -170,19 +235,19 @@ class Dispatcher:
         self._own_loop = self._own_loop or _start_loop()
         return self._own_loop
 
-    def _begin(self, handler: Handler, serial: int, request: _native.Request, sent: object) -> None:
-        future: concurrent.futures.Future[Any]
+    def _begin(self, handler: Handler, pool: _Pool, serial: int, request: _native.Request, sent: object) -> None:
+        future: concurrent.futures.Future[Any] = concurrent.futures.Future()
+        running = self._running[serial] = _Call(handler, pool, steady_time(), future)
         try:
             call = functools.partial(handler.function, *handler.arguments(sent))
             if inspect.iscoroutinefunction(handler.function):
                 loop = self._loop()
-                future = asyncio.run_coroutine_threadsafe(_without_exit(call), loop)
+                running.task = asyncio.run_coroutine_threadsafe(_run_coroutine(future, call), loop)
+                running.task.add_done_callback(lambda _: future.cancel())  # a loop that ends may never begin it
             else:
-                future = self._pool.submit(call)
+                pool.submit(future, call)
         except Exception as failure:  # noqa: BLE001
-            future = concurrent.futures.Future()
             future.set_exception(failure)
-        self._running[serial] = future
         future.add_done_callback(functools.partial(self._end, handler, serial, request))
 
     def _end(

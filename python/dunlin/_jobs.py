@@ -41,9 +41,15 @@ class Queue:
     def __init__(self, life: Life, name: str) -> None:
         self._part = Part(life, lambda node: node.queue(name))
 
-    def push(self, payload: str, *, delay: Duration = 0) -> str:
-        """Adds a job, and returns its id. It never waits, and may be part of an atomic."""
-        return self._part.now().push(_bytes_of(payload), seconds(delay))
+    def push(self, payload: str, *, delay: Duration = 0, id: str | None = None, unique_for: Duration = 86400) -> str:
+        """Adds a job, and returns its id. It never waits, and may be part of an atomic.
+
+        With an `id`, further pushes of that id are ignored for the time `unique_for`, also after the job is done.
+        """
+        if id is None:
+            return self._part.now().push(_bytes_of(payload), seconds(delay))
+        require(id, str)
+        return self._part.now().push_with_id(_bytes_of(payload), seconds(delay), id, seconds(unique_for))
 
     def work(
         self,
@@ -57,9 +63,12 @@ class Queue:
 
         def offer(function: F) -> F:
             def setup(_: _native.Node, dispatcher: Dispatcher) -> None:
-                handler = dispatcher.add(Handler(function, lambda sent: (_job_of(sent),)))
+                limit = seconds(time_limit)
+                handler = dispatcher.add(
+                    Handler(function, lambda sent: (_job_of(sent),), threads=concurrency, time_limit=limit)
+                )
                 between = (seconds(pauses[0]), seconds(pauses[1]))
-                self._part.native.work(dispatcher.mailbox, handler, concurrency, attempts, between, seconds(time_limit))
+                self._part.native.work(dispatcher.mailbox, handler, concurrency, attempts, between, limit)
 
             self._part.life.set_up(setup)
             return function

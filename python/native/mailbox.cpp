@@ -1,5 +1,6 @@
 #include "mailbox.hpp"
 #include <boost/asio/as_tuple.hpp>
+#include <boost/asio/this_coro.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <cmath>
 #include <fcntl.h>
@@ -92,7 +93,8 @@ void operation::cancel() const {
 
 // ---- requests
 
-awaitable<std::string> request::ask(engine& e, mailbox box, std::uint64_t handler, for_python arguments) {
+awaitable<std::string> request::ask(engine& e, mailbox box, std::uint64_t handler, for_python arguments,
+                                    bool awaits_end) {
     static std::uint64_t last_serial = 0;
     auto const serial = ++last_serial;
     call_start<std::string> const asking = [&](auto who) {
@@ -103,7 +105,16 @@ awaitable<std::string> request::ask(engine& e, mailbox box, std::uint64_t handle
         boost::asio::as_tuple(boost::asio::use_awaitable), asking);
     if (failed == node_errc::call_failed) throw std::runtime_error(bytes);
     if (!failed) co_return std::move(bytes);
-    box.put([=] { return nb::make_tuple(handler, serial, nb::none(), nb::none()); });
+    if (awaits_end) {
+        call_start<std::string> const cancelling = [&](auto who) {
+            request const r({e, nullptr, handler_of(std::move(who))});
+            box.put([=] { return nb::make_tuple(handler, serial, nb::none(), nb::cast(r, nb::rv_policy::copy)); });
+        };
+        co_await boost::asio::this_coro::reset_cancellation_state(boost::asio::disable_cancellation());
+        co_await wait_for<void(boost::system::error_code, std::string)>(boost::asio::use_awaitable, cancelling);
+    } else {
+        box.put([=] { return nb::make_tuple(handler, serial, nb::none(), nb::none()); });
+    }
     throw boost::system::system_error(failed);
 }
 

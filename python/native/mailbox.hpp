@@ -87,8 +87,10 @@ private:
 class request {
 public:
     /// Puts (handler, serial, request, arguments) into the mailbox, and returns what Python answers. If it is cancelled,
-    /// it puts (handler, serial, None, None).
-    static awaitable<std::string> ask(engine& e, mailbox box, std::uint64_t handler, for_python arguments);
+    /// it puts (handler, serial, None, None). With `awaits_end`, the last is a request, which Python answers when the
+    /// function has ended.
+    static awaitable<std::string> ask(engine& e, mailbox box, std::uint64_t handler, for_python arguments,
+                                      bool awaits_end = false);
 
     /// Only the first answer counts. After a failure, `bytes` is its text.
     void answer(bool has_failed, nb::bytes const& bytes) const;

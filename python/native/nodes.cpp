@@ -127,7 +127,7 @@ void bind_life(nb::class_<any_node>& c) {
         .def("every",
              [](any_node const& n, std::string const& name, double period, mailbox const& box, std::uint64_t handler) {
                  auto const work = [&e = n.its_engine(), box, handler] {
-                     return without_result(request::ask(e, box, handler, later()));
+                     return without_result(request::ask(e, box, handler, later(), true));
                  };
                  outside_atomics(n, [&, each = in_ms(period)](node const& it) { it.every(name, each, work); });
              });
@@ -201,7 +201,7 @@ void work_on(any_queue const& q, mailbox const& box, std::uint64_t handler, std:
                        .pauses(in_ms(pauses.first), in_ms(pauses.second))
                        .time_limit(from_seconds(time_limit));
     auto const run = [&e = q.its_engine(), box, handler](queued_job job) {
-        return without_result(request::ask(e, box, handler, job_for_python(std::move(job))));
+        return without_result(request::ask(e, box, handler, job_for_python(std::move(job)), true));
     };
     engine::access const locked(q.its_engine());
     locked.require_no_atomic();
@@ -215,6 +215,11 @@ void bind_jobs(nb::module_& m) {
                  return q.change([bytes = string_of(payload), after = in_ms(delay)](job_queue const& it) {
                      return it.push(bytes, after);
                  });
+             })
+        .def("push_with_id",
+             [](any_queue const& q, nb::bytes const& payload, double delay, std::string const& id, double unique_for) {
+                 return q.change([bytes = string_of(payload), own = unique_job_id(id, in_ms(unique_for)),
+                                  after = in_ms(delay)](job_queue const& it) { return it.push(bytes, own, after); });
              })
         .def("remind",
              [](any_queue const& q, std::string const& id, double due, nb::bytes const& payload, double period) {

@@ -158,6 +158,15 @@ TEST(gateway_calls, a_repeated_push_adds_nothing_even_if_the_job_is_gone) {
     EXPECT_FALSE(g.run(uses_decisions(g.node()))) << "a push needs no voters";
 }
 
+TEST(gateway_calls, a_push_takes_an_id) {
+    running g(serving());
+    for (int k = 0; k < 2; ++k)
+        EXPECT_EQ(post(g, "queues/mails/push", R"({"payload":"","id":"a","unique_for":9000})").json().at("id"), "a");
+    EXPECT_EQ(post(g, "queues/mails/cancel", R"({"id":"a"})").status(), 204);
+    EXPECT_EQ(post(g, "queues/mails/cancel", R"({"id":"a"})").status(), 404);
+    EXPECT_EQ(post(g, "queues/mails/push", R"({"payload":"","unique_for":9000})").status(), 400);
+}
+
 TEST(gateway_calls, a_push_is_answered_when_the_job_is_in_the_file) {
     dunlin::test::temporary_folder const folder;
     running g(serving(), dunlin::options().data(folder.file()).save_delay(10s));

@@ -249,6 +249,146 @@ TEST(jobs, refuse_wrong_calls) {
     EXPECT_TRUE(c.runs.empty());
 }
 
+/// Kills each node that runs the job "fatal", and starts it again. Returns the numbers of those attempts.
+std::vector<std::uint64_t> supervise(mailers& c) {
+    std::vector<std::uint64_t> attempts;
+    for (std::size_t k = 0; attempts.size() < 10 && c.time().run_until([&] { return k < c.runs.size(); }, 1min); ++k) {
+        auto const run = c.runs[k];
+        if (run.job.payload != "fatal") continue;
+        attempts.push_back(run.job.attempt);
+        c.crash(run.node);
+        c.restart(run.node);
+    }
+    return attempts;
+}
+
+TEST(jobs, that_kill_their_process_are_set_aside_and_no_others) {
+    for (std::size_t const nodes : {1U, 3U})
+        for (std::size_t const attempts : {1U, 2U, 5U}) {
+            SCOPED_TRACE(std::to_string(nodes) + " nodes, attempts: " + std::to_string(attempts));
+            mailers c(nodes, seed(21), dunlin::job_options().attempts(attempts),
+                      nodes == 1 ? make_lone : cluster::adjuster());
+            c.takes = 2s;
+            for (auto const* payload : {"a", "b", "fatal", "c"}) c.mails(0).push(payload);
+            std::vector<std::uint64_t> expected{1, 2, 3, 4, 5};
+            expected.resize(std::max<std::size_t>(attempts, 2));
+            EXPECT_EQ(supervise(c), expected);
+            auto const failed = c.failed(0);
+            ASSERT_EQ(failed.size(), 1U);
+            EXPECT_EQ(failed[0].payload + ": " + failed[0].error, "fatal: its process has ended while it ran");
+            EXPECT_TRUE(has_alarm(c, c.worker(), "set aside"));
+            EXPECT_EQ(figures(c, c.worker()).queues.at(0).waiting, 0U);
+        }
+}
+
+TEST(jobs, are_not_set_aside_for_a_crash_in_another_queue) {
+    mailers c(1, seed(22), {}, make_lone);
+    c.before_start([&](std::size_t i, dunlin::node& n) {
+        auto const send = [&c, i](queued_job job) { return c.send(i, std::move(job)); };
+        n.queue("mails").work(send, dunlin::job_options().attempts(1));
+        n.queue("pictures").work(send, dunlin::job_options().attempts(4));
+    });
+    c.stop(0);
+    c.restart(0);
+    c.takes = 20s;
+    c.advance(5s);
+    c.mails(0).push("slow");
+    c.node(0).queue("pictures").push("fatal", 1s);
+    EXPECT_EQ(supervise(c).size(), 4U);
+    EXPECT_TRUE(c.failed(0).empty());
+    EXPECT_EQ(figures(c, 0).queues.at(0).waiting, 0U);
+}
+
+TEST(jobs, lose_no_attempt_by_stops_and_cuts) {
+    mailers c(3, seed(23), dunlin::job_options().attempts(1).time_limit(1h));
+    c.takes = 1h;
+    c.mails(0).push("slow");
+    for (int round = 0; round < 6; ++round) {
+        c.advance(20s);
+        auto const i = c.worker();
+        if (round % 2) {
+            c.partition({i}, {});
+            c.advance(15s);
+        }
+        c.stop(i);
+        c.heal();
+        c.restart(i);
+    }
+    EXPECT_GE(c.runs.size(), 7U);
+    for (auto const& run : c.runs) EXPECT_EQ(run.job.attempt, 1U);
+}
+
+TEST(jobs, that_are_short_share_their_saves) {
+    mailers c(1, seed(24), dunlin::job_options().concurrency(1), make_lone);
+    c.disk(0).timing.sync = 20ms;
+    for (int k = 0; k < 1000; ++k) c.mails(0).push(std::to_string(k));
+    c.advance(1s);
+    ASSERT_EQ(c.runs.size(), 1000U);
+    for (std::size_t k = 0; k < 1000; ++k) ASSERT_EQ(c.runs[k].job.payload, std::to_string(k));
+}
+
+TEST(jobs, get_the_grace_of_a_stop) {
+    mailers c(3, seed(25), {}, [](std::size_t, dunlin::options& o) { o.stop_grace(1h); });
+    c.takes = 150s;
+    c.mails(0).push("slow");
+    c.advance(1s);
+    auto const stopped = call<bool>(c, c.worker(), [](dunlin::node& n, auto done) { n.stop(done); });
+    EXPECT_FALSE(stopped.first);
+    EXPECT_LT(c.time().now() - c.runs.at(0).at, 155s);
+    c.advance(10s);
+    EXPECT_EQ(c.runs.size(), 1U);
+}
+
+TEST(jobs, with_one_id_run_once_in_its_time) {
+    mailers c(3, seed(26));
+    dunlin::unique_job_id const id(std::string(250, 'i'), 3min);
+    auto const apart = (c.worker() + 1) % 3, other = (apart + 1) % 3;
+    c.partition({apart}, {});
+    c.mails(apart).push("earlier, but cut off", id);
+    c.advance(15s);
+    for (int k = 0; k < 9; ++k) EXPECT_EQ(c.mails(other).push(std::to_string(k), id), id.text);
+    c.advance(5s);
+    c.heal();
+    c.crash_all();
+    c.restart_all();
+    c.advance(30s);
+    c.mails(0).push("after the job", id);
+    c.advance(3min);
+    c.mails(0).push("new", id);
+    c.mails(0).push("repeat of the new", id);
+    c.advance(5s);
+    ASSERT_EQ(c.payloads(), (std::multiset<std::string>{"0", "new"}));
+    EXPECT_EQ(c.runs[0].job.id, id.text);
+    EXPECT_THROW(c.mails(0).push("", dunlin::unique_job_id("")), boost::system::system_error);
+    EXPECT_THROW(c.mails(0).push("", dunlin::unique_job_id("a", 0s)), boost::system::system_error);
+}
+
+TEST(jobs, are_cancelled_and_retried_by_their_own_id) {
+    mailers c(3, seed(27), dunlin::job_options().attempts(1));
+    c.fails = true;
+    for (auto const* id : {"a", "a", "a#"}) c.mails(1).push(id, dunlin::unique_job_id(id), 5s);
+    EXPECT_TRUE(c.cancel(1, "a"));
+    c.mails(1).push("repeat", dunlin::unique_job_id("a"));
+    c.advance(10s);
+    EXPECT_EQ(c.failed(2).at(0).id, "a#");
+    EXPECT_TRUE(value_of(call<dunlin::receipt>(c, 2, [&](dunlin::node&, auto done) { c.mails(2).retry("a#", done); })));
+    c.advance(1s);
+    EXPECT_EQ(c.payloads(), (std::multiset<std::string>{"a#", "a#"}));
+}
+
+TEST(reminders, stay_cancelled_if_most_voters_knew_it_in_time) {
+    mailers c(3, seed(28));
+    auto const worker = c.worker(), other = (worker + 1) % 3;
+    for (auto const* id : {"cancelled", "kept"}) c.remind(other, id, 2s, id);
+    c.advance(1s);
+    c.partition({worker}, {});
+    EXPECT_TRUE(c.cancel(other, "cancelled"));
+    c.advance(1500ms); // the ownership outlasts this
+    c.heal();
+    c.advance(30s);
+    EXPECT_EQ(c.payloads(), std::multiset<std::string>{"kept"});
+}
+
 TEST(reminders, come_at_their_time_after_a_restart_of_all_nodes) {
     mailers c(3, seed(13));
     auto const began = c.time().now();

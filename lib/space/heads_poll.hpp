@@ -7,7 +7,7 @@
 // A peer sends no `kept` if its release is older than 0.3, or its copy is not whole.
 // Threads  Used only on the executor of the space.
 #pragma once
-#include "../space/space_body.hpp"
+#include "space_body.hpp"
 
 namespace dunlin {
 

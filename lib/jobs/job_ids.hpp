@@ -1,0 +1,35 @@
+// Job ids: recognises the repeats of a push that has an id of the program.
+//
+// A push cannot wait for the file. So each one makes a job, whose key has a random ending, and the owner of the queue
+// erases the repeats. It erases a job only for an earlier push, or for one that is done. So two owners that do not know
+// of each other cannot erase all.
+#pragma once
+#include "../../crdt/expiry.hpp"
+#include "../decide/names.hpp"
+#include "../ref.hpp"
+#include "job_entry.hpp"
+
+namespace dunlin {
+
+struct first_push {
+    std::uint64_t stamp = 0, serial = 0;
+    bool is_done = false; // or cancelled
+};
+BOOST_DESCRIBE_STRUCT(first_push, (), (stamp, serial, is_done))
+
+struct job_id_entry {
+    latest<first_push> first;
+    expiry ends;
+};
+DUNLIN_OBJECT_AS("dunlin.job_id", job_id_entry, first, ends)
+
+inline std::string job_id_key(std::string_view queue, std::string_view id) {
+    return deciding::hashed_key("", queue, id);
+}
+
+/// True if the job repeats another push, which is earlier or done.
+bool is_repeated_push(job_id_entry const& id, job_entry const& job);
+/// Notes the job in the entry of its id.
+void note_push(ref<job_id_entry> const& id, job_entry const& job, std::int64_t now_ms, bool is_done);
+
+} // namespace dunlin

@@ -1,0 +1,94 @@
+"""One bad job harms no other (docs/jobs.md)."""
+
+import asyncio
+import queue
+import threading
+
+import dunlin
+import pytest
+from dunlin import _dispatcher
+
+
+def test_a_full_queue_has_its_concurrency_and_starves_nothing() -> None:
+    node, all_run, may_end = dunlin.Node(), threading.Barrier(81), threading.Event()
+    seen: queue.Queue[str] = queue.Queue()
+    node.queue("slow").work(concurrency=80)(lambda _: (all_run.wait(60), may_end.wait(120)))
+
+    @node.sharded("lines", shards=2).function
+    def echo(here: dunlin.Space, key: str) -> str:
+        return key
+
+    node.queue("quick").work()(lambda job: seen.put(echo(job.payload)))
+    with node:
+        for _ in range(80):
+            node.queue("slow").push("")
+        all_run.wait(60)
+        node.queue("quick").push("job")
+        node.every("tick", 3600)(lambda: seen.put("tick"))
+        assert {seen.get(timeout=60), seen.get(timeout=60)} == {"job", "tick"}
+        may_end.set()
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+@pytest.mark.parametrize("hangs", [False, True])
+def test_a_late_job_fails_and_keeps_its_place_unless_it_hangs(
+    monkeypatch: pytest.MonkeyPatch, is_async: bool, hangs: bool
+) -> None:
+    monkeypatch.setattr(_dispatcher, "_TIME_TO_END", 0 if hangs else 600)
+    node, may_end, next_has_run = dunlin.Node(), threading.Event(), threading.Event()
+    hooks = node.queue("hooks")
+
+    def plain(job: dunlin.Job) -> None:
+        if job.payload == "late":
+            may_end.wait(120)
+        next_has_run.set()
+
+    async def coroutine(job: dunlin.Job) -> None:
+        try:
+            await asyncio.to_thread(plain, job)
+        except asyncio.CancelledError:
+            await asyncio.to_thread(plain, job)
+
+    hooks.work(concurrency=1, attempts=1, time_limit=0.5)(coroutine if is_async else plain)
+    with node:
+        hooks.push("late")
+        hooks.push("next")
+        while not hooks.failed():
+            may_end.wait(0.02)
+        assert "time limit" in hooks.failed()[0].error
+        assert next_has_run.wait(60 if hangs else 0.2) == hangs
+        may_end.set()
+
+
+def test_a_push_with_an_id_runs_once() -> None:
+    seen: queue.Queue[str] = queue.Queue()
+    with dunlin.Node() as node:
+        mails = node.queue("mails")
+        mails.work(concurrency=1)(lambda job: seen.put(job.id))
+        for name in "abc":
+            with node.atomic():
+                assert mails.push("", id="a") == "a"
+                mails.push("", id=name, unique_for=600)
+            assert seen.get(timeout=60) == name
+        with pytest.raises(dunlin.BadCall, match="unique for"):
+            mails.push("", id="d", unique_for=-1)
+
+
+def test_a_job_can_use_the_node_during_the_grace_of_a_stop() -> None:
+    node, has_begun, seen = dunlin.Node(stop_grace=60), threading.Event(), []
+
+    @node.sharded("lines", shards=2).function
+    def echo(here: dunlin.Space, key: str) -> str:
+        return key
+
+    @node.queue("slow").work()
+    def slow(job: dunlin.Job) -> None:
+        echo("a")
+        has_begun.set()
+        threading.Event().wait(2.2)
+        seen.append((echo("b"), node.claim("name", "a", "b")))
+
+    with node:
+        node.queue("slow").push("")
+        assert has_begun.wait(60)
+    assert seen == [("b", True)]
