@@ -3,6 +3,7 @@
 import asyncio
 import atexit
 import contextlib
+import functools
 import json
 import os
 import threading
@@ -15,13 +16,15 @@ from ._dispatcher import Dispatcher, log
 from ._errors import Error, Stopped, error
 from ._gathering import gather
 from ._hosts import Hosts
+from ._stand_ins import StandIns, leave_stage
 from ._waiting import Lasting, Pause, Steps, only, steady_time, wait
 from ._workers import Folder
 
 N = TypeVar("N")
-_CHECK_SLOTS_AFTER = 30
+Setup = Callable[[_native.Node, Dispatcher], object]
 _CONFIRM_WITHIN = 5
 _WAIT_FOR_SERVER = 30
+_WAIT_FOR_DATA = 20  # gunicorn kills a worker that is silent for 30 s
 # By process. A child must neither stop nor drop what it shares with its parent, such as the epoll of a loop.
 _running: dict[int, list["Life"]] = {}
 
@@ -37,17 +40,23 @@ def running_loop() -> asyncio.AbstractEventLoop | None:
         return None
 
 
-def _meet_server(node: _native.Node, join: str, seconds: float) -> Steps[None]:
-    """Without this wait, a script would read every object as empty."""
+def _sync(node: _native.Node, seconds: float) -> Steps[bool]:
+    """Without this wait, a node that begins empty would read every object as empty."""
     until = steady_time() + seconds
     while not json.loads(node.status())["spaces"]["main"]["synced"]:
         if steady_time() > until:
-            raise error(
-                "timed_out",
-                f"the server at '{join}' has not sent its data, and with workers=0 this process has none of its own; "
-                f"start the server, check `join` and the key, or raise `sync_deadline` above {seconds:g}",
-            )
+            return False
         yield Pause(0.01)
+    return True
+
+
+def _meet_server(node: _native.Node, join: str, seconds: float) -> Steps[None]:
+    if not (yield from _sync(node, seconds)):
+        raise error(
+            "timed_out",
+            f"the server at '{join}' has not sent its data, and with workers=0 this process has none of its own; "
+            f"start the server, check `join` and the key, or raise `sync_deadline` above {seconds:g}",
+        )
 
 
 class Life:
@@ -58,9 +67,11 @@ class Life:
         self._numbers = numbers
         self._is_script = workers == 0
         data = texts.get("data", ":memory:")
-        self._folder = None if data == ":memory:" else Folder(Path(data).absolute(), workers)
+        self._folder = None if data == ":memory:" else Folder(Path(data).absolute(), texts, workers)
         self._dispatcher: Dispatcher | None = None
-        self._setups: list[Callable[[_native.Node, Dispatcher], object]] = []
+        self._setups: list[Setup] = []
+        self._shard_setups: list[Setup] = []
+        self._stand_ins: StandIns | None = None
         self._locks: dict[object, threading.RLock] = {}
         self._was_stopped = False
         self._is_busy = False  # the node is starting or stopping
@@ -70,12 +81,20 @@ class Life:
         """A lock from before a fork may stay taken. One from before gevent's patches lets all greenlets in."""
         return self._locks.setdefault((os.getpid(), threading.get_ident), threading.RLock())
 
-    def set_up(self, setup: Callable[[_native.Node, Dispatcher], object]) -> None:
+    def set_up(self, setup: Setup) -> None:
         """Calls `setup` before each start, and now if the node runs."""
         with self._lock:
             if self.node and self._dispatcher:
                 setup(self.node, self._dispatcher)
             self._setups.append(setup)
+
+    def set_up_shards(self, setup: Setup) -> None:
+        """Like `set_up`, but also for the stand-ins, which take calls for their shards."""
+        with self._lock:
+            self.set_up(setup)
+            self._shard_setups.append(setup)
+            if self._stand_ins:
+                self._stand_ins.recall()
 
     def allow_start(self) -> None:
         self._was_stopped = False
@@ -101,6 +120,18 @@ class Life:
                         self._clean_up()
             return self.node
 
+    def leave(self, timeout: float) -> Steps[None]:
+        until = steady_time() + timeout
+        node = yield from self.started()
+        if self._stand_ins:
+            yield from self._stand_ins.leave(until)
+        try:
+            yield node.leave(max(until - steady_time(), 0))
+        except GeneratorExit:  # it has failed, or the caller has given up
+            node.leave(0)
+            raise
+        yield from self.stop()
+
     def stop(self, *, undoes_atomic: bool = False) -> Steps[None]:
         """It stops in any case, and then raises if changes may be lost."""
         with self._lock:
@@ -108,15 +139,20 @@ class Life:
             node = self.node
         if not node:
             return
-        stopping = None
+        stopping, has_left = None, False
         try:
             try:
-                unsaved = yield from self._confirm(node)
+                has_left = not node.is_ready() and leave_stage(node) == "left"
+                unsaved = None if has_left else (yield from self._confirm(node))
+                if self._stand_ins and not unsaved:
+                    yield from self._stand_ins.stop()
             finally:  # also if the caller gives up
                 if undoes_atomic:
                     _native.undo_atomic()
                 stopping = node.stop()
             yield stopping
+            if has_left and self.node is node and self._folder and self._folder.slot:
+                self._folder.slot.erase()
         finally:
             with self._lock:
                 if stopping and self.node is node:
@@ -162,7 +198,7 @@ class Life:
         return None
 
     def _start(self, waited: float) -> None:
-        texts = self._folder.enter(self._texts, waited) if self._folder else self._texts
+        texts = self._folder.enter(waited) if self._folder else self._texts
         if texts is None:
             return
         _hosts.hook()
@@ -173,26 +209,54 @@ class Life:
         try:
             wait(only(node.start()))
             if self._folder:
-                gather(node, self._folder.ended_slots(self._texts, node.address()), self._numbers)
-                self._folder.publish(node.address())
+                self._settle_in(self._folder, node, self._dispatcher)
             if self._is_script and (join := texts.get("join", "").strip()):
                 wait(_meet_server(node, join, max(_WAIT_FOR_SERVER, self._numbers.get("sync_deadline", 0))))
         except BaseException:
-            node.stop()  # parts still hold the node, which must let go of its file and port
+            wait(only(node.stop()))  # parts still hold the node, which must let go of its file and port
             raise
-        if self._folder:
-            self._dispatcher.call_later(_CHECK_SLOTS_AFTER, self._folder.warn_of_empty_slots)
         self.node = node
         _running_here().append(self)
 
+    def _settle_in(self, folder: Folder, node: _native.Node, dispatcher: Dispatcher) -> None:
+        stand_ins = self._stand_ins = StandIns(folder, node, functools.partial(self._make_stand_in, running_loop()))
+        if slot := folder.slot:
+            slot.publish(node.address())
+        if folder.is_first:
+            stand_ins.open_all()
+            if "join" not in self._texts:  # otherwise, the rest of the cluster has got their last changes
+                wait(gather(node, stand_ins))
+        folder.admit_next()
+        stand_ins.follow(dispatcher)
+        if slot and slot.path("new").exists():
+            patience = 0 if folder.is_first else self._numbers.get("sync_deadline", _WAIT_FOR_DATA)
+            if wait(_sync(node, patience)):
+                slot.path("new").unlink()
+
+    def _make_stand_in(
+        self, loop: asyncio.AbstractEventLoop | None, texts: dict[str, str]
+    ) -> tuple[_native.Node, Dispatcher]:
+        """Its log is dropped, because it would repeat that of the worker."""
+        node = _native.make_node(texts, self._numbers, _native.Mailbox())
+        dispatcher = Dispatcher(loop)
+        try:
+            for setup in self._shard_setups:
+                setup(node, dispatcher)
+        except BaseException:
+            dispatcher.close()
+            raise
+        return node, dispatcher
+
     def _clean_up(self) -> None:
+        if self._stand_ins:
+            self._stand_ins.drop()
         if self._folder:
             self._folder.leave()
         if self._dispatcher:
             self._dispatcher.close()
         if self in _running_here():
             _running_here().remove(self)
-        self.node = self._dispatcher = None
+        self.node = self._dispatcher = self._stand_ins = None
 
 
 class Part(Generic[N]):
@@ -202,6 +266,7 @@ class Part(Generic[N]):
 
     def __init__(self, life: Life, make: Callable[[_native.Node], N]) -> None:
         self.life = life
+        self.of = make
         life.set_up(lambda node, _: setattr(self, "native", make(node)))
 
     def get(self) -> Steps[N]:

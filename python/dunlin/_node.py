@@ -27,7 +27,7 @@ class Node(Space, Decisions):
     """Creating a node starts nothing. Its lifespan, a with statement or its first use does.
 
     The options are those of docs/using.md. What you leave out comes from the variables DUNLIN_DATA and so on.
-    `data` is a folder, which several workers can share. `workers` fixes how many do; with 0, this one has no file.
+    `data` is a folder, which several workers can share. `workers` limits how many do; with 0, this one has no file.
     """
 
     def __init__(
@@ -84,6 +84,14 @@ class Node(Space, Decisions):
         """
         return self._life.stop()
 
+    def _leave(self, timeout: Duration = 3600) -> Steps[None]:
+        """Hands everything to other members, leaves the cluster for good, stops, and deletes the file of its slot.
+
+        It is for a machine that goes away. A change in the number of workers needs no call.
+        """
+        return self._life.leave(seconds(timeout))
+
+    leave, aleave = twins(_leave)
     start, astart = twins(_start)
     stop, astop = twins(_stop)
 

@@ -79,10 +79,10 @@ class ShardFunction(Generic[P, R]):
             lambda result: _encoded(self._result, [result] if self._result else []),
         )
 
-        def setup(_: _native.Node, dispatcher: Dispatcher) -> None:
-            part.native.offer(self._name, dispatcher.mailbox, dispatcher.add(handler))
+        def setup(node: _native.Node, dispatcher: Dispatcher) -> None:
+            part.of(node).offer(self._name, dispatcher.mailbox, dispatcher.add(handler))
 
-        part.life.set_up(setup)
+        part.life.set_up_shards(setup)
 
     def __call__(self, *arguments: P.args, **named: P.kwargs) -> R:
         if self._is_async and running_loop():
@@ -109,6 +109,7 @@ class ShardFunction(Generic[P, R]):
 class Sharded:
     def __init__(self, life: Life, name: str, shards: int, copies: int) -> None:
         self._part = Part(life, lambda node: node.sharded(name, shards, copies))
+        life.set_up_shards(lambda node, _: self._part.of(node))
 
     @overload
     def function(self, code: Callable[Concatenate[Space, P], Coroutine[Any, Any, R]]) -> ShardFunction[P, R]: ...
@@ -121,7 +122,7 @@ class Sharded:
     def declare(self, cls: type[T]) -> type[T]:
         """Makes a type known in all shards. Queries and watches need that on every node. It can decorate the class."""
         kind = type_of(cls)
-        self._part.life.set_up(lambda *_: self._part.native.declare(kind))
+        self._part.life.set_up_shards(lambda node, _: self._part.of(node).declare(kind))
         return cls
 
     def all(self, cls: type[Object]) -> Objects:

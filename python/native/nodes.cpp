@@ -2,6 +2,7 @@
 #include "bindings.hpp"
 #include "last_stop.hpp"
 #include <dunlin/lib/metrics.hpp>
+#include <dunlin/lib/node/node_body.hpp>
 #include <dunlin/net/key.hpp>
 #include <dunlin/net/system.hpp>
 #include <nanobind/stl/map.h>
@@ -99,9 +100,40 @@ operation stop_node(any_node const& n) {
     });
 }
 
+operation leave_cluster(any_node const& n, double timeout) {
+    return operation(n,
+                     [deadline = from_seconds(timeout)](node& it, auto done) { it.leave(deadline, std::move(done)); });
+}
+
+/// Makes the node dial the node with this identity.
+void meet_node(any_node const& n, std::string const& identity_text, std::string const& address) {
+    known_peer const peer{identity::parse(identity_text).node(), {}, {address}};
+    outside_atomics(n, [&](node const& it) {
+        if (auto* const links = it.body()->members.links()) links->mesh.learn(peer, peers::source::learned);
+    });
+}
+
+/// An heir could spend the pocket of a crashed run at once. And it gets no rights while any node is away.
+bool must_keep_rights(node const& it) {
+    auto const* const links = it.body()->members.links();
+    auto const is_away = [&](known_peer const& p) {
+        return p.node != it.id() && !links->roster.linked().contains(p.node);
+    };
+    bool const lacks_nodes = links && std::ranges::any_of(links->roster.nodes(), is_away);
+    return std::ranges::any_of(it.body()->spaces.all(), [&](auto const& one) {
+        auto const& pockets = one.second->features().pockets;
+        return !one.second->types().registry.with_rights().empty() &&
+               (lacks_nodes || !pockets.has_counted() || pockets.stranded().objects || pockets.withheld().objects);
+    });
+}
+
 void bind_life(nb::class_<any_node>& c) {
     c.def("start", start_node)
         .def("stop", stop_node)
+        .def("leave", leave_cluster)
+        .def("is_live", [](any_node const& n) { return live_answer(n.read(std::mem_fn(&node::readiness))).ok; })
+        .def("meet", meet_node)
+        .def("must_keep_rights", [](any_node const& n) { return outside_atomics(n, must_keep_rights); })
         .def("id", [](any_node const& n) { return n.read([](node const& it) { return hex_of(it.id()); }); })
         .def("address", [](any_node const& n) { return n.read(std::mem_fn(&node::address)); })
         .def("status", [](any_node const& n) { return outside_atomics(n, std::mem_fn(&node::status)); })

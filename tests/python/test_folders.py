@@ -66,7 +66,8 @@ def test_a_restore_beside_the_files_of_workers_is_refused():
 
 
 @pytest.mark.usefixtures("_nightly")
-def test_a_backup_says_what_it_has_and_may_lack():
+def test_a_backup_says_what_it_has_and_may_lack(monkeypatch):
+    monkeypatch.setattr("dunlin._stand_ins._OPEN_AFTER", 3600)
     with dunlin.Node(data="live") as node:
         with dunlin.Node(data="live") as other:
             other.open(Account, "bob").cents += 1

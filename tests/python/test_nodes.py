@@ -244,37 +244,3 @@ def test_workers_of_one_folder_link_and_count_as_one_disk(attempt):
             assert worker.open(Player, "ada").score == 1
         with pytest.raises(dunlin.TimedOut):
             receipt.copies(2, timeout=0.15)
-
-
-def test_a_slot_without_a_worker_causes_a_warning(caplog, monkeypatch):
-    with dunlin.Node(data="state"), dunlin.Node(data="state"):
-        pass
-    monkeypatch.setattr("dunlin._life._CHECK_SLOTS_AFTER", 0)
-    with dunlin.Node(data="state"):
-        eventually(lambda: "the slots [1] of" in caplog.text)
-
-
-def test_a_new_worker_waits_for_an_old_one_and_warns_before_it_adds_a_slot(caplog, monkeypatch):
-    with dunlin.Node(data="state"):
-        monkeypatch.setattr("dunlin._workers._process_start", lambda: float("inf"))
-        monkeypatch.setattr("dunlin._workers._WAIT_FOR_OLD_WORKERS", 0.1)
-        with dunlin.Node(data="state"):
-            assert "gets another slot" in caplog.text
-
-
-def test_a_reload_adds_no_slot_if_the_youngest_old_worker_ends_last(monkeypatch):
-    def starts(worker, born):
-        monkeypatch.setattr("dunlin._workers._process_start", lambda: born)
-        return worker._life.try_start() is not None
-
-    old, killed, young, first, second = (dunlin.Node(data="state") for _ in range(5))
-    assert starts(old, 0) and starts(killed, 0)
-    killed.stop()
-    assert starts(young, 99)
-    assert not starts(first, 100) and not starts(second, 100)
-    old.stop()
-    assert starts(first, 100) and not starts(second, 100)
-    young.stop()
-    assert starts(second, 100)
-    first.stop()
-    second.stop()

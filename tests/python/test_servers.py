@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 from conftest import PROGRAMS, TOP, ask, eventually, free_port, listens, run_script
+from dunlin._slots import Holder
 
 
 @pytest.fixture
@@ -31,7 +32,8 @@ def server(start):
 def workers():
     """The processes that have written their slot."""
     texts = [path.read_text() for path in sorted(Path("state").glob("*.slot"))]
-    return [json.loads(text)[-1] for text in texts if text]
+    holders = [Holder(*json.loads(text)) for text in texts if text]
+    return [one.process for one in holders if not one.is_stand_in]
 
 
 def test_the_readme_runs_on_two_nodes_and_the_server_joins_them(server, start):
@@ -49,7 +51,7 @@ def test_the_readme_runs_on_two_nodes_and_the_server_joins_them(server, start):
 
 
 def survive_a_kill_and_a_reload(process, write, count_after):
-    """Each confirmed write counts once, and no slot is added."""
+    """Each confirmed write counts once, and no file stays without a worker."""
     written = []
 
     def write_until(is_done):
@@ -71,7 +73,7 @@ def survive_a_kill_and_a_reload(process, write, count_after):
     process.send_signal(signal.SIGHUP)
     eventually(lambda: not any(Path(f"/proc/{one}").exists() for one in old))
     write_until(lambda: not old & set(workers()))
-    assert len(list(Path("state").glob("*.slot"))) == 3
+    eventually(lambda: len(list(Path("state").glob("*.db"))) == 3)
 
 
 def test_fastapi_under_uvicorn(server):

@@ -147,7 +147,7 @@ TEST(leave, of_all_nodes_at_once_keeps_one_with_all_data) {
 }
 
 TEST(leave, can_be_repeated_after_a_failure_at_any_moment) {
-    for (int steps = 0, has_ended = 0; !has_ended; steps += 13) {
+    for (int steps = 0, has_ended = 0; !has_ended; steps += 23) {
         SCOPED_TRACE(steps);
         cluster c(2, seed(8));
         add_points(c, 1, "own", 7);

@@ -177,7 +177,7 @@ awaitable<void> membership::stop() {
     if (!links_) co_return;
     for (auto const deadline = node_.now() + std::chrono::seconds(2); node_.now() < deadline;) {
         bool const is_sent = co_await spaces_.all_are(&space_body::has_sent_all);
-        if (is_sent) break;
+        if (is_sent || links_->departures.has_left()) break;
         co_await node_.tasks.sleep(std::chrono::milliseconds(1));
     }
     auto const close_links = [this](auto done) { boost::asio::co_spawn(node_.executor, links_->mesh.stop(), done); };

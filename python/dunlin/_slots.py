@@ -1,0 +1,205 @@
+"""Slots: the places for nodes in a data folder. These are the files of slot 1:
+
+    1.db        its data. Without it, the slot uses what `dunlin restore` has made: data.db.2, or data.db for slot 0
+    1.slot      locked while a process has the slot; it says who that is, and where it listens
+    1.home      the folder in which its member began. A copy of that folder cannot know whether the member runs
+    1.new       its member may not have got the data of the others
+    1.wanted    a new worker waits for the stand-in to end (_stand_ins.py)
+    1.leaving   its member may have removed itself, so it is of no use to a worker
+"""
+
+import contextlib
+import fcntl
+import json
+import os
+import time
+import weakref
+from pathlib import Path
+from typing import IO, Literal, NamedTuple
+
+_LOOPBACK = {"0.0.0.0": "127.0.0.1", "[::]": "[::1]"}
+_STAND_IN = -1
+
+_open_files: weakref.WeakSet[IO[str]] = weakref.WeakSet()
+_loaded = time.time()
+
+
+def _leave_locks_to_parent() -> None:
+    global _loaded
+    _loaded = time.time()
+    for file in list(_open_files):
+        file.close()
+
+
+os.register_at_fork(after_in_child=_leave_locks_to_parent)
+
+
+def _start_of(process: int | str) -> float | None:
+    try:
+        fields = Path(f"/proc/{process}/stat").read_bytes().rpartition(b")")[2].split()
+    except OSError:
+        return None
+    return None if fields[0] == b"Z" else int(fields[19]) / os.sysconf("SC_CLK_TCK")
+
+
+def process_start() -> float:
+    """In seconds, on a clock that all processes share."""
+    return _start_of("self") or _loaded
+
+
+def open_private(path: Path) -> IO[str]:
+    file = os.fdopen(os.open(path, os.O_RDWR | os.O_CREAT, 0o600), "r+")
+    _open_files.add(file)
+    return file
+
+
+def try_lock(file: IO[str], kind: int = fcntl.LOCK_EX) -> bool:
+    try:
+        fcntl.flock(file, kind | fcntl.LOCK_NB)
+    except BlockingIOError:
+        return False
+    return True
+
+
+def release(file: IO[str] | None) -> None:
+    """Closing alone would leave the lock to a child that was just forked."""
+    if file and not file.closed:
+        fcntl.flock(file, fcntl.LOCK_UN)
+        file.close()
+
+
+def _replace_text(file: IO[str], text: str) -> None:
+    file.seek(0)
+    file.truncate()
+    file.write(text)
+    file.flush()
+
+
+def text_made_once(file: IO[str], fresh: str) -> str:
+    if text := file.read():
+        return text
+    _replace_text(file, fresh)
+    os.fsync(file.fileno())
+    return fresh
+
+
+def _text_of(path: Path) -> str:
+    try:
+        return path.read_text(errors="replace")
+    except OSError:
+        return ""
+
+
+class Holder(NamedTuple):
+    address: str = ""  # empty while its node starts or ends
+    parent: int = 0
+    start: float = 0
+    process: int = 0
+
+    @property
+    def is_stand_in(self) -> bool:
+        return self.parent == _STAND_IN
+
+
+class Slot:
+    def __init__(self, folder: Path, number: int) -> None:
+        self.number = number
+        self._folder = folder
+        self._lock: IO[str] | None = None
+
+    def path(self, kind: Literal["db", "slot", "home", "new", "wanted", "leaving"]) -> Path:
+        return self._folder / f"{self.number}.{kind}"
+
+    # ---- its data
+
+    def file(self) -> Path:
+        part = f".{self.number + 1}" if self.number else ""
+        files = [self.path("db"), self._folder / f"data.db{part}", self._folder / f"0.db{part}"]
+        return next((file for file in files if file.exists()), files[0])
+
+    def has_data(self) -> bool:
+        try:
+            return self.file().stat().st_size > 0
+        except FileNotFoundError:
+            return False
+
+    def identity(self) -> str:
+        return _text_of(Path(f"{self.file()}.identity")).strip()
+
+    def erase(self) -> None:
+        """For a member that has left. The mark goes last, so that a stand-in completes this after a crash."""
+        file = self.file()
+        for suffix in (".identity", "-wal", "-shm", ""):
+            Path(f"{file}{suffix}").unlink(missing_ok=True)
+        if self.file().exists():  # it was hidden so far, and may be of another cluster
+            self.path("db").touch(0o600)
+        for kind in ("ahead", "home", "new", "wanted", "leaving"):  # the first is of release 0.3
+            (self._folder / f"{self.number}.{kind}").unlink(missing_ok=True)
+
+    # ---- its lock
+
+    def holder(self) -> Holder | None:
+        """None if the slot is free. The lock is shared, so that two who look do not take each other for holders."""
+        file = self.path("slot").open()
+        try:
+            return None if try_lock(file, fcntl.LOCK_SH) else self._last_holder()
+        finally:
+            release(file)
+
+    def take(self) -> None:
+        """For a free slot, under the lock of the folder."""
+        self._lock = open_private(self.path("slot"))
+        fcntl.flock(self._lock, fcntl.LOCK_EX)
+        self.path("wanted").unlink(missing_ok=True)
+        if not self.identity():
+            self.path("home").unlink(missing_ok=True)
+        self.note_home()
+        _replace_text(self._lock, "")
+
+    def publish(self, address: str, *, is_stand_in: bool = False) -> None:
+        assert self._lock
+        host, _, port = address.rpartition(":")
+        parent = _STAND_IN if is_stand_in else os.getppid()
+        holder = Holder(f"{_LOOPBACK.get(host, host)}:{port}", parent, process_start(), os.getpid())
+        _replace_text(self._lock, json.dumps(holder))
+
+    def is_mine(self) -> bool:
+        """False also if the folder was replaced."""
+        return self._lock is not None and os.path.samestat(os.fstat(self._lock.fileno()), self.path("slot").stat())
+
+    def free(self) -> None:
+        if self._lock and not self._lock.closed:
+            with contextlib.suppress(OSError):
+                _replace_text(self._lock, "")
+        release(self._lock)
+        self._lock = None
+
+    def _last_holder(self) -> Holder:
+        try:
+            return Holder(*json.loads(_text_of(self.path("slot"))))
+        except (ValueError, TypeError):
+            return Holder()
+
+    # ---- copies of the folder
+
+    def note_home(self) -> None:
+        """For a free slot. If it has no home yet, a holder that lives without the lock shows that this is a copy."""
+        is_copy = self.identity() and self.has_living_holder()
+        with contextlib.suppress(OSError), open_private(self.path("home")) as file:  # the disk may be full
+            text_made_once(file, json.dumps(None if is_copy else [self._lock_id(), str(self._folder.resolve())]))
+
+    def is_home(self) -> bool:
+        """A snapshot keeps the numbers of inodes. It shows by its machine, or because the original is there too."""
+        try:
+            lock, folder = json.loads(_text_of(self.path("home")))
+        except (ValueError, TypeError):
+            return False
+        original = Path(folder, self.path("slot").name)
+        return lock == self._lock_id() and (not os.path.exists(original) or original.samefile(self.path("slot")))
+
+    def has_living_holder(self) -> bool:
+        holder = self._last_holder()
+        return _start_of(holder.process) == holder.start
+
+    def _lock_id(self) -> str:
+        return f"{self.path('slot').stat().st_ino} {_text_of(Path('/etc/machine-id')).strip()}"

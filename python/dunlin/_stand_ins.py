@@ -1,0 +1,231 @@
+"""Stand-ins: a worker also runs the nodes of those slots of its folder that have data but no process.
+
+Such a member may have the folder's vote, shards, rights and changes. Its stand-in keeps them available, and gives the
+slot up as soon as a new worker wants it. If none comes, the member leaves the cluster, and its file is deleted.
+
+Nothing here blocks. Each stand-in is a generator, which the dispatcher's thread advances now and then.
+"""
+
+import contextlib
+import json
+import threading
+from collections.abc import Callable, Generator
+
+from . import _native
+from ._dispatcher import Dispatcher, log
+from ._errors import Error, TimedOut, error
+from ._slots import Holder, Slot
+from ._waiting import Pause, Steps, steady_time
+from ._workers import Folder
+
+_LOOK_EVERY = 0.2
+_ADVANCE_EVERY = 0.02
+_OPEN_AFTER = 0.3  # a server replaces a worker, or ends all of them
+_LEAVE_AFTER = 10
+_LEAVE_WITHIN = 24 * 3600
+_WARN_AFTER = 60
+_RETRY_AFTER = 10
+
+MakeNode = Callable[[dict[str, str]], tuple[_native.Node, Dispatcher]]
+_Polled = Generator[None, None, None]
+
+
+def leave_stage(node: _native.Node) -> str:
+    return str(json.loads(node.status())["leave"]["stage"])
+
+
+class _StandIn:
+    def __init__(self, slot: Slot, make: Callable[[], tuple[_native.Node, Dispatcher]], *, is_seed: bool) -> None:
+        self.slot = slot
+        self.node: _native.Node | None = None  # while it runs
+        self.must_end = False
+        self.must_leave = False
+        self.steps = self._live(make)
+        self._is_seed = is_seed
+        self._mailbox = _native.Mailbox()
+
+    def _live(self, make: Callable[[], tuple[_native.Node, Dispatcher]]) -> _Polled:
+        with contextlib.ExitStack() as at_the_end:
+            at_the_end.callback(self.slot.free)
+            node, dispatcher = make()
+            at_the_end.callback(dispatcher.close)
+            at_the_end.callback(node.stop)
+            failure = None
+            try:
+                yield from self._result(node.start())
+                self.slot.publish(node.address(), is_stand_in=True)
+                self.node = node
+                yield from self._serve(node)
+            except (Error, OSError) as caught:
+                failure = caught
+            self.node = None
+            has_left = leave_stage(node) == "left"
+            yield from self._result(node.stop())
+            if has_left:
+                log.info("no worker has needed '%s', so its member has left the cluster", self.slot.file())
+                self.slot.erase()
+            elif failure:
+                raise failure
+
+    def _serve(self, node: _native.Node) -> _Polled:
+        due = steady_time() + (0 if self.slot.path("leaving").exists() else _LEAVE_AFTER)
+        is_home = self.slot.is_home()
+        while not self._is_recalled():
+            if not node.is_live():
+                raise error("stopped", "its node was removed or has an unusable file, so it is started again")
+            if is_home and self.must_leave:
+                due = 0
+            if steady_time() >= due:
+                due = steady_time() + _RETRY_AFTER
+                if not is_home:
+                    due = float("inf")
+                    log.warning(
+                        "'%s' is a copy, so its member stays although no worker needs it; if the original never runs "
+                        "again, delete the files *.home beside it before the next start",
+                        self.slot.file(),
+                    )
+                elif self.must_leave or self._may_leave(node):
+                    yield from self._leave(node)
+                    if leave_stage(node) == "left":
+                        return
+            yield
+        if leave_stage(node) in ("none", "failed"):
+            self.slot.path("leaving").unlink(missing_ok=True)
+
+    def _may_leave(self, node: _native.Node) -> bool:
+        if leave_stage(node) in ("unconfirmed", "left"):
+            return True
+        has_twin = any("dunlin.net.copied" in alarm["text"] for alarm in json.loads(node.status())["alarms"])
+        return not (self._is_seed or has_twin or node.must_keep_rights())
+
+    def _leave(self, node: _native.Node) -> _Polled:
+        self.slot.path("leaving").touch(0o600)
+        leaving = node.leave(_LEAVE_WITHIN)
+        warn_at = steady_time() + _WARN_AFTER
+        while not leaving.has_ended(self._mailbox, 0):
+            if self._is_recalled():
+                leaving = node.leave(0)
+                break
+            if steady_time() > warn_at:
+                warn_at = float("inf")
+                obstacle = json.loads(node.status())["leave"]["waits_for"]
+                log.warning("'%s' has no worker; to leave the cluster, it waits for %s", self.slot.file(), obstacle)
+            yield
+        try:
+            with contextlib.suppress(TimedOut):
+                yield from self._result(leaving)
+        except Error:
+            if node.is_ready():
+                self.slot.path("leaving").unlink(missing_ok=True)
+            raise
+
+    def _is_recalled(self) -> bool:
+        return self.must_end or self.slot.path("wanted").exists()
+
+    def _result(self, operation: _native.Operation) -> _Polled:
+        while not operation.has_ended(self._mailbox, 0):
+            yield
+        self._mailbox.take()
+        operation.result()
+
+
+class StandIns:
+    """Watches the folder for one run of a node. A node without a slot only follows the addresses of the workers."""
+
+    def __init__(self, folder: Folder, node: _native.Node, make_node: MakeNode) -> None:
+        self._folder = folder
+        self._node = node
+        self._make_node = make_node
+        self._all: list[_StandIn] = []
+        self._open_at: dict[int, float] = {}  # by the number of an idle slot
+        self._met: set[Holder] = set()
+        self._next_look = 0.0
+        self._is_closed = False
+        self._lock = threading.RLock()
+
+    def nodes(self) -> dict[str, _native.Node | None]:
+        """By their files. None for one that starts or ends."""
+        return {str(one.slot.file()): one.node for one in self._all}
+
+    def open_all(self) -> None:
+        with self._lock:
+            self._look(0)
+
+    def follow(self, dispatcher: Dispatcher) -> None:
+        try:
+            with self._lock, contextlib.suppress(OSError, Error):  # the next look tries again
+                self.advance()
+                if steady_time() >= self._next_look:
+                    self._look(_OPEN_AFTER)
+        finally:
+            dispatcher.call_later(_ADVANCE_EVERY if self._all else _LOOK_EVERY, lambda: self.follow(dispatcher))
+
+    def advance(self) -> None:
+        with self._lock:
+            for one in self._all.copy():
+                try:
+                    next(one.steps)
+                except StopIteration:
+                    self._all.remove(one)
+                except (Error, OSError) as failure:
+                    self._all.remove(one)
+                    self._open_at[one.slot.number] = steady_time() + _RETRY_AFTER
+                    log.warning("'%s' has no worker, and its stand-in has failed: %s", one.slot.file(), failure)
+
+    def leave(self, until: float) -> Steps[None]:
+        """Lets all idle members leave now, because no worker may be left to run them."""
+        self.open_all()
+        while (own := [one for one in self._all if one.slot.is_home()]) and steady_time() < until:
+            for one in own:
+                one.must_leave = True
+            yield Pause(_ADVANCE_EVERY)
+
+    def recall(self) -> None:
+        """Ends all stand-ins. Later looks open them anew."""
+        with self._lock:
+            for one in self._all:
+                one.must_end = True
+
+    def stop(self) -> Steps[None]:
+        self._is_closed = True
+        self.recall()
+        while self._all:
+            self.advance()
+            yield Pause(0.005)
+
+    def drop(self) -> None:
+        """Like `stop`, but it does not wait."""
+        with self._lock:
+            self._is_closed = True
+            while self._all:
+                with contextlib.suppress(Error):
+                    self._all.pop().steps.close()
+
+    def _look(self, delay: float) -> None:
+        now, own = steady_time(), self._folder.slot
+        self._next_look = now + _LOOK_EVERY
+        if self._is_closed or (own and not own.is_mine()):
+            return
+        free, held = self._folder.survey()
+        if not own:  # it has no port, so new workers cannot dial it
+            self._meet(held)
+            return
+        idle = [slot for slot in free if slot.has_data()]
+        self._open_at = {slot.number: self._open_at.get(slot.number, now + delay) for slot in idle}
+        for slot in idle:
+            if (not delay or now >= self._open_at[slot.number]) and self._folder.take_idle(slot):
+                del self._open_at[slot.number]
+                self._open(slot, held)
+
+    def _meet(self, held: dict[Slot, Holder]) -> None:
+        for slot, holder in held.items():
+            if holder.address and holder not in self._met:
+                self._node.meet(slot.identity(), holder.address)
+        self._met = set(held.values())
+
+    def _open(self, slot: Slot, held: dict[Slot, Holder]) -> None:
+        def make() -> tuple[_native.Node, Dispatcher]:
+            return self._make_node(self._folder.options(slot, held))
+
+        self._all.append(_StandIn(slot, make, is_seed=self._folder.is_seed(slot)))
+        self.advance()

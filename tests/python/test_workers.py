@@ -1,0 +1,179 @@
+"""The processes of one folder start and end in any order, and nobody has to act."""
+
+import json
+import shutil
+import subprocess
+from pathlib import Path
+
+import dunlin
+import pytest
+from conftest import PROGRAMS, eventually, free_port, listens, run_script
+
+
+class Till(dunlin.Object):
+    sales: dunlin.Counter
+
+
+class Purse(dunlin.Object):
+    coins: dunlin.BoundedCounter
+
+
+@pytest.fixture
+def worker(monkeypatch):
+    """Starts a node with a sharded function, whose idle slots leave soon."""
+    monkeypatch.setattr("dunlin._stand_ins._LEAVE_AFTER", 0.2)
+    monkeypatch.setattr("dunlin._stand_ins._RETRY_AFTER", 0.2)
+    started = []
+
+    def one(data="state", copies=0, **options):
+        def sell(here: dunlin.Space, key: str, more: int) -> int:
+            till = here.open(Till, key)
+            till.sales += more
+            return int(till.sales)
+
+        node = dunlin.Node(data=data, **options)
+        if copies:
+            node.sell = node.sharded("tills", shards=8, copies=copies).function(sell)
+        node.start()
+        started.append(node)
+        return node
+
+    yield one
+    for node in started:
+        node.stop()
+
+
+def members(node):
+    return {one["node"] for one in node.status()["roster"] if one["member"]}
+
+
+def files(folder="state"):
+    return sorted(file.name for file in Path(folder).glob("*.db"))
+
+
+def stand_ins(node):
+    return [one for one in node._life._stand_ins.nodes().values() if one]
+
+
+@pytest.mark.parametrize("copies", [1, 3])
+def test_one_worker_gets_all_that_three_had(worker, copies):
+    old = [worker(copies=copies) for _ in range(3)]
+    for number, node in enumerate(old):
+        assert node.claim("mail", str(number), "old")
+        node.open(Purse, "p").coins.deposit(10)
+        node.space(f"own {number}").open(Till, "t").sales += 1
+        for key in "abcdefgh":
+            node.sell(key, 1)
+    for node in old:
+        node.stop()
+    node = worker(copies=copies)
+    assert not node.claim("mail", "2", "new")
+    eventually(lambda: files() == ["0.db"] and len(members(node)) == 1)
+    node.stop()
+    node.start()
+    assert node.claim("mail", "3", "new")
+    assert [node.sell(key, 0) for key in "abcdefgh"] == [3] * 8
+    assert [node.space(f"own {number}").open(Till, "t").sales for number in range(3)] == [1] * 3
+    assert node.open(Purse, "p").coins.spend(30)
+
+
+def test_a_new_worker_gets_the_member_of_a_stand_in(worker, monkeypatch):
+    monkeypatch.setattr("dunlin._stand_ins._LEAVE_AFTER", 3600)
+    first, second = worker(), worker()
+    member = second.id
+    second.stop()
+    eventually(lambda: stand_ins(first))
+    assert worker().id == member
+
+
+def test_a_folder_goes_on_without_its_first_slot(worker):
+    old = worker()
+    assert old.claim("mail", "a", "old")
+    new = worker()
+    old.stop()
+    eventually(lambda: files() == ["1.db"])
+    new.stop()
+    assert [worker().holder_of("mail", "a") for _ in range(2)] == ["old", "old"]
+
+
+def test_the_named_port_answers_when_its_worker_has_ended(worker):
+    port = eventually(lambda: (p := free_port()) and not listens(p + 1) and not listens(p + 2) and p)
+    nodes = [worker(listen=f"127.0.0.1:{port}") for _ in range(3)]
+    nodes[0].stop()
+    nodes[2].stop()
+    eventually(lambda: files() == ["0.db", "1.db"] and listens(port))
+
+
+def test_a_script_follows_a_restart_of_the_server(worker):
+    server, script = worker(), worker(workers=0)
+    server.stop()
+    script.open(Till, "t").sales += 1
+    server.start()
+    script.receipt().copies(1, timeout=60)
+    assert server.open(Till, "t").sales == 1
+
+
+def test_the_pocket_of_a_crashed_worker_stays_stranded(worker):
+    node = worker()
+    run_script("""
+        import os
+        class Purse(dunlin.Object):
+            coins: dunlin.BoundedCounter
+        node = dunlin.Node(data="state")
+        node.open(Purse, "p").coins.deposit(100)
+        node.receipt().saved()
+        os._exit(0)
+    """)
+    other = eventually(lambda: stand_ins(node))[0]
+    eventually(lambda: json.loads(other.status())["spaces"]["main"]["stranded"]["rights"])
+    with pytest.raises(dunlin.TimedOut):
+        node.open(Purse, "p").coins.spend(100, timeout=1.5)
+    assert files() == ["0.db", "1.db"]
+
+
+def test_a_copy_of_a_folder_decides_but_retires_nobody(worker, caplog):
+    nodes = [worker(), worker()]
+    assert nodes[1].claim("mail", "a", "first")
+    for node in nodes:
+        node.stop()
+    shutil.copytree("state", "copy")
+    copy = worker("copy")
+    assert copy.holder_of("mail", "a") == "first"
+    eventually(lambda: "is a copy" in caplog.text)
+    assert len(members(copy)) == 2
+    copy.stop()
+    for home in Path("copy").glob("*.home"):
+        home.unlink()
+    copy.start()
+    eventually(lambda: files("copy") == ["0.db"])
+
+
+def test_a_machine_leaves_with_its_idle_slots(worker, monkeypatch):
+    monkeypatch.setattr("dunlin._stand_ins._LEAVE_AFTER", 3600)
+    stays = worker("a", listen="127.0.0.1:0")
+    goes, idle = worker(join=stays.address), worker(join=stays.address)
+    idle.space("own").open(Till, "t").sales += 1
+    idle.stop()
+    goes.leave(60)
+    assert files() == []
+    assert stays.space("own").open(Till, "t").sales == 1
+    eventually(lambda: members(stays) == {stays.id})
+    with pytest.raises(dunlin.Error, match="last member"):
+        stays.leave(60)
+
+
+def test_the_tool_lets_a_node_leave_and_removes_a_last_holder_only_by_force(worker):
+    def tool(*words):
+        return subprocess.run([PROGRAMS / "dunlin", *words], capture_output=True, text=True, timeout=120, check=False)
+
+    stays = worker("a", listen="127.0.0.1:0")
+    goes, lost = worker("b", join=stays.address), worker("c", join=stays.address)
+    lost.space("own").open(Till, "t").sales += 1
+    member = lost.id
+    lost.stop()
+    eventually(lambda: "last holder of the space 'own'" in tool("remove", stays.address, member).stderr)
+    assert tool("remove", stays.address, member, "--force").returncode == 0
+    assert not json.loads(tool("leave", goes.address, "--cancel").stdout)["left"]
+    for _ in range(2):
+        assert json.loads(tool("leave", goes.address).stdout) == {"left": True, "heir": stays.id}
+    assert "too late" in tool("leave", goes.address, "--cancel").stderr
