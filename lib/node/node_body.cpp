@@ -1,4 +1,5 @@
 #include "node_body.hpp"
+#include "../decide/decisions_body.hpp"
 #include "../shards/sharded_spaces.hpp"
 #include "../tool/tool_server.hpp"
 #include "context/settings_check.hpp"
@@ -36,7 +37,7 @@ void node_body::start(done_handler handler) {
     thread_check::scope const inside(*context.threads);
     auto& state = context.state;
     if (is_forked()) return answer(std::move(handler), node_errc::forked);
-    if (state.has_ended()) return answer(std::move(handler), node_errc::stopped);
+    if (state.has_ended() || !stopping_.empty()) return answer(std::move(handler), node_errc::stopped);
     if (state.is(node_stage::running)) return answer(std::move(handler), {});
     starting_.push_back(std::move(handler));
     if (starting_.size() > 1) return;
@@ -122,16 +123,24 @@ void node_body::stop(done_handler handler) {
     if (is_forked()) return answer(std::move(handler), node_errc::forked);
     if (state.is(node_stage::stopped)) return answer(std::move(handler), failure_);
     stopping_.push_back(std::move(handler));
-    if (state.is(node_stage::stopping)) return;
-    bool const may_have_changes = !state.is(node_stage::starting) && !state.is(node_stage::failed);
-    state.enter(node_stage::stopping);
-    context.tasks.interrupt(); // ends a start, a backup, a purge, a repair and a removal
-    context.tasks.spawn(shut_down(may_have_changes));
+    if (stopping_.size() > 1) return;
+    auto const go_on = [this, &state](boost::system::error_code) {
+        if (state.has_ended()) return;
+        bool const may_have_changes = !state.is(node_stage::starting) && !state.is(node_stage::failed);
+        state.enter(node_stage::stopping);
+        context.tasks.interrupt(); // ends a start, a backup, a purge, a repair and a removal
+        context.tasks.spawn(shut_down(may_have_changes));
+    };
+    if (!decisions.figures()) return go_on({});
+    auto const& duties = decisions.body()->duties();
+    for (auto const& d : duties) d->halt();
+    if (std::ranges::none_of(duties, &deciding::duty::is_busy)) return go_on({});
+    // The node runs until its jobs have ended, because they may open spaces and call shards.
+    context.tasks.spawn(decisions.end_duties(), context.guarded(go_on));
 }
 
 /// Each wait for peers or for the program has its own limit. The deadline is for a disk or a thread that hangs.
 awaitable<void> node_body::shut_down(bool may_have_changes) {
-    co_await decisions.end_duties(); // first, because jobs may use all other parts
     auto const deadline = context.make_timer();
     auto const give_up = context.guarded([this] {
         halt(reworded(node_errc::timed_out, "the disk or the thread of a space hangs, so the node has stopped without "
