@@ -9,6 +9,7 @@
 // An accepted line must be found again by its field id. An accepted kind must keep its name, and its values can be
 // created, written, read and joined. Further lines must not change the lines that are already known.
 #include "parts.hpp"
+#include <dunlin/lib/space/core/object/erasures.hpp>
 #include <dunlin/lib/space/core/schema/schema.hpp>
 
 namespace {
@@ -62,7 +63,11 @@ int fuzz_one(std::uint8_t const* data, std::size_t size) {
     if (mode == 1) return one_kind(in.rest());
     auto told = lines_of(in.piece());
     auto& p = *told->kind("Ms{T}");
-    return mode == 2 ? state_of_part(p, in.rest(), *told) : delta_of_part(p, in.rest(), *told);
+    auto const bytes = in.rest();
+    object_type type;
+    type.name = "T";
+    may_erase_object(type, *told, bytes);
+    return mode == 2 ? state_of_part(p, bytes, *told) : delta_of_part(p, bytes, *told);
 }
 
 std::vector<std::string> fuzz_samples() {

@@ -153,6 +153,7 @@ class Operator:
     def erase_and_change_keys(self):
         expect(len(self.files_with("bob@example.org")) >= 3, "the test does not find what it looks for")
         self.follow("Erase for good")
+        expect(self.dunlin("purge --cancel") == {"cancelled": False}, "a purge that has ended was cancelled")
         expect(not self.files_with("bob@example.org"), f"bob is in {self.files_with('bob@example.org')}")
         steps = [json.loads(line) for line in self.follow("Replace the cluster key").splitlines()]
         expect(len(steps) == 3, f"the steps have printed {steps}")
