@@ -135,6 +135,9 @@ void found_new_cluster(std::string const& database, std::uint64_t id, backup_hea
         if (s.name() == deciding::space_name) change_own<deciding::group_entry>(node, s, "group", dismiss_voters);
     }
     mark_restored_shards(node, part);
+    if (!is_first) // it lacks the decisions, so it must not count as founded
+        change_own<newcomer_entry>(node, space(node->body()->spaces.at("dunlin"), node->body()),
+                                   hex_of(node->id()).c_str(), [](auto& e) { e.waits = true; });
     if (is_first)
         change_own<deciding::pause_entry>(node, node->space("main"), deciding::pause_key,
                                           [](auto& e) { e.paused = true; });

@@ -18,6 +18,11 @@ void consensus::hear(vote const& v, instant now) {
     if (v.is_ready) choice_.heard(v.run.node, v.plan, now);
 }
 
+void consensus::links_are(node_set const& linked) {
+    choice_.links_are(linked);
+    if (auto const& n = values_.greatest_term().run.node; n != own_.node && !linked.contains(n)) asked_by(n, false, {});
+}
+
 void consensus::doubt_file() {
     follow();
     trusts_file_ = false;
@@ -237,8 +242,9 @@ void consensus::force() {
     constexpr std::uint64_t jump = std::uint64_t(1) << 32;
     auto p = values_.latest();
     term_ = {values_.greatest_term().number + jump, own_};
-    auto const index = std::max(p.index, values_.rank()) + jump;
-    p = {term_, index, true, values_.new_rank(), p.epoch + 1, {own_.node}, {}, std::move(p.writes)};
+    auto const founding = values_.new_rank();
+    auto const index = std::max(p.index, p.voters.empty() && !values_.rank() ? founding : values_.rank()) + jump;
+    p = {term_, index, true, founding, p.epoch + 1, {own_.node}, {}, std::move(p.writes)};
     values_.write(term_);
     values_.write(p);
     follow();

@@ -72,7 +72,8 @@ public:
     void hear(vote const& v, instant now);
     /// A question of that node. `leads`: it stands or decides.
     void asked_by(node_id const& n, bool leads, instant now);
-    void link_lost(node_id const& n) { asked_by(n, false, {}); }
+    /// A link has ended, and these remain.
+    void links_are(node_set const& linked);
     /// The file has turned out to be old, or to be from another group. This node recovers again.
     void doubt_file();
     /// A node that cannot save leads only if it is the only voter.

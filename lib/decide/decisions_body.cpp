@@ -334,7 +334,7 @@ std::string decisions_body::trouble() const {
 
 bool decisions_body::are_answered() const {
     auto const since = calls_.waits_since();
-    if (refusal() || !group_ || (since && context().now() >= *since + 3s)) return false;
+    if (refusal() || !group_ || !group_->values().is_sound() || (since && context().now() >= *since + 3s)) return false;
     auto const found = group_->trouble();
     return !found.has_two_foundings && group_->reaches_decider() && (hears_decider() || !found.lacks_majority);
 }

@@ -53,7 +53,10 @@ void group::rows_replaced() {
 void group::peer_down(peer_number p) {
     rounds_.peer_down(p);
     clocks_.erase(p);
-    if (auto const& last = greatest_term().run.node; last != self() && !peer_of(last)) votes_.link_lost(last);
+    node_set linked;
+    for (auto const other : space_->gossip().contact().peers())
+        if (auto const n = space_->machine().node_at(other)) linked.insert(*n);
+    votes_.links_are(linked);
     wake();
 }
 

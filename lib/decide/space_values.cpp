@@ -101,6 +101,7 @@ void space_values::write(proposal const& p) {
     if (is_forced || (latest().voters.empty() && !p.voters.empty())) group_->foundings.insert(p.founding);
     if (auto const given = rank_given_by(latest()); given && !rank() && !p.is_inherited)
         group_->ranks[given] = latest().voters.empty(); // a group of release 0.3 keeps its rule
+    if (is_forced && !rank() && latest().voters.empty()) group_->ranks[p.founding] = true;
     group_->proposal.raise(p.bytes());
     publish();
 }

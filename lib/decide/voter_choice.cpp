@@ -14,6 +14,15 @@ bool share_place(std::map<node_id, std::string> const& places, node_id const& a,
 
 bool electorate::share_disk(node_id const& a, node_id const& b) const { return share_place(disks, a, b); }
 
+void voter_choice::heard(node_id const& n, intent plan, instant now) {
+    auto& known = answers_[n];
+    known = {now, known.plan == plan ? known.plan_since : now, plan, true};
+}
+
+void voter_choice::links_are(node_set const& linked) {
+    for (auto& [n, known] : answers_) known.is_linked = known.is_linked && linked.contains(n);
+}
+
 voter_choice::answer voter_choice::last(node_id const& n) const {
     auto const it = answers_.find(n);
     return it == answers_.end() ? answer() : it->second;
@@ -42,8 +51,10 @@ node_set voter_choice::wanted(node_set const& present, instant now) const {
         if (is_fresh(n, now) && said.plan == intent::stays && !is_out(n) && !present.contains(n)) pool.push_back(n);
     node_set seated;
     for (auto const& n : present) {
-        auto const heir =
-            std::ranges::find_if(pool, [&](node_id const& other) { return roster_.share_disk(n, other); });
+        // The workers of a folder often stop together, so an answer from before the pause says little.
+        auto const heir = std::ranges::find_if(pool, [&](node_id const& other) {
+            return roster_.share_disk(n, other) && last(other).at > last(n).plan_since;
+        });
         if (heir != pool.end() && is_paused(n, now))
             seated.insert(*heir);
         else if (!is_out(n))

@@ -36,7 +36,9 @@ public:
     voter_choice(electorate const& roster, node_id const& own) : roster_(roster), own_(own) {}
 
     /// The node has answered as ready. This node's own answers come here too.
-    void heard(node_id const& n, intent plan, instant now) { answers_[n] = {now, plan}; }
+    void heard(node_id const& n, intent plan, instant now);
+    /// The last answers of all other nodes show no more that they run.
+    void links_are(node_set const& linked);
     /// This node asks the voters from now on, so their silence counts.
     void begin(instant now) { since_ = now; }
 
@@ -46,8 +48,9 @@ public:
 
 private:
     struct answer {
-        instant at = instant::min();
+        instant at = instant::min(), plan_since = instant::min();
         intent plan = intent::stays;
+        bool is_linked = false;
     };
     electorate const& roster_;
     node_id const own_;
@@ -55,7 +58,7 @@ private:
     instant since_{};
 
     answer last(node_id const& n) const;
-    bool is_fresh(node_id const& n, instant now) const { return now < last(n).at + fresh_for; }
+    bool is_fresh(node_id const& n, instant now) const { return last(n).is_linked && now < last(n).at + fresh_for; }
     bool is_silent(node_id const& n, instant time, instant now) const;
     bool is_paused(node_id const& n, instant now) const;
     bool is_out(node_id const& n) const;

@@ -57,7 +57,7 @@ TEST(founding, is_left_to_most_of_the_founders) {
 }
 
 TEST(founding, needs_nobody_else_with_one_founder) {
-    cluster c(1, seed(4), [](std::size_t, dunlin::options& o) { o.founders("n0:1"); });
+    cluster c(1, seed(4), [](std::size_t, dunlin::options& o) { o.founders("n0:1").join("n1:1"); });
     EXPECT_TRUE(claim(c, 0, "ada", "1"));
 }
 
@@ -187,6 +187,24 @@ TEST(voter_choice, passes_the_vote_on_within_a_disk) {
     EXPECT_FALSE(value_of(try_claim(c, 1 - old, "first", "other", 500ms)));
 }
 
+TEST(voter_choice, passes_no_vote_to_a_node_that_has_just_ended) {
+    for (std::size_t const dead : {1, 2}) {
+        voting_cluster c(3, seed(20), [](std::size_t, dunlin::options& o) { o.disk("folder"); });
+        auto const old = decider(c);
+        c.crash((old + dead) % 3);
+        c.stop(old);
+        EXPECT_FALSE(claim(c, (old + 3 - dead) % 3, "first", "other"));
+    }
+}
+
+TEST(sound_files, are_trusted_if_the_first_voter_was_forced) {
+    cluster c(2, seed(21));
+    c.advance(2s);
+    c.kill(1);
+    value_of(call<bool>(c, 0, [](dunlin::node& n, auto done) { n.force_decisions(done); }));
+    EXPECT_TRUE(figures(c, 0).trusts_files);
+}
+
 TEST(a_rolling_restart, holds_up_no_claim_for_half_a_second) {
     voting_cluster c(3, seed(13), join_three);
     for (std::size_t k = 0; k < 6; ++k) {
@@ -260,6 +278,15 @@ TEST(a_bad_disk, of_every_node_takes_none_out_of_service) {
     }
     EXPECT_FALSE(c.node(0).stats().health.can_save);
     EXPECT_FALSE(c.node(0).stats().health.gets_decisions);
+}
+
+TEST(a_bad_disk, of_every_node_is_no_worse_than_a_new_node_without_data) {
+    cluster c(2, seed(22));
+    c.advance(2s);
+    for (std::size_t i = 0; i < 2; ++i) spoil(c, i, true);
+    c.restart(c.add());
+    c.advance(20s);
+    EXPECT_EQ(c.node(0).readiness(), readiness::ready);
 }
 
 TEST(a_node_without_decisions, is_not_ready_while_a_peer_gets_them) {

@@ -42,7 +42,7 @@ void data_file::enter(stage next) {
 bool data_file::is_alone() const {
     auto const& o = node_.settings;
     auto const is_own = [&](auto const& address) { return address == o.listen() || address == o.announce(); };
-    return !run_before_ && (o.join().empty() || (!o.founders().empty() && std::ranges::all_of(o.join(), is_own)));
+    return !run_before_ && (o.join().empty() || (!o.founders().empty() && std::ranges::all_of(o.founders(), is_own)));
 }
 
 bool data_file::can_save() const {
@@ -288,6 +288,7 @@ void data_file::reopened(file_content& found, boost::system::error_code ec, stor
         node_.alarm({"the file could not be opened again: " + about(ec).message(), severity::error, "the file failed"});
         return failed(ec);
     }
+    if (summary.is_short) trust_.spoil();
     if (summary.is_short)
         return lose("the file " + node_.settings.data() +
                     " has lost what was saved: nothing more is saved; restart this node, and peers refill it");

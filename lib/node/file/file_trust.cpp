@@ -37,12 +37,18 @@ void file_trust::reopened() {
 }
 
 void file_trust::mark_sound(bool is) {
+    is = is && !is_spoilt_;
     if (store_ && std::exchange(is_sound_, is) != is)
         store_->write(meta_write{meta_sound_votes, is ? fingerprint() : std::string()});
 }
 
+void file_trust::spoil() {
+    is_spoilt_ = true;
+    reopened();
+}
+
 void file_trust::mark_clean_stop(std::uint32_t run) {
-    if (store_ && store_->state() == store_state::open)
+    if (store_ && !is_spoilt_ && store_->state() == store_state::open)
         store_->write(meta_write{meta_clean_stop, fingerprint() + std::to_string(run)});
 }
 

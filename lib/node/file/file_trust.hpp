@@ -20,6 +20,8 @@ public:
     bool has_stopped_cleanly() const { return has_stopped_cleanly_; }
 
     void mark_sound(bool is);
+    /// The file may have lost what was saved. This run sets no mark any more.
+    void spoil();
     /// `run` is the number that the next start will find.
     void mark_clean_stop(std::uint32_t run);
 
@@ -29,7 +31,7 @@ private:
     std::string path_;
     std::optional<std::uint32_t> sound_until_;
     std::optional<bool> is_sound_; // empty while the file has no such row
-    bool has_stopped_cleanly_ = false;
+    bool has_stopped_cleanly_ = false, is_spoilt_ = false;
 
     std::string fingerprint() const;
 };

@@ -71,6 +71,7 @@ founding_verdict founding::verdict() const {
 
 std::string founding::obstacle() const {
     if (is_founded_) return {};
+    if (file_.cluster().value_or(0)) return "this cluster was restored, and waits for the node that has the first file";
     auto const missing = verdict().missing;
     if (missing.empty())
         return "this node has join addresses, and has not reached another member. If it is the only one, start it "
@@ -81,7 +82,8 @@ std::string founding::obstacle() const {
 
 void founding::write(after_change const& next) {
     auto const key = hex_of(file_.id());
-    auto const now = is_newcomer() && is_declared_ ? verdict() : founding_verdict();
+    // In a restored cluster, only the node with the first part of the backup has the decisions.
+    auto const now = is_newcomer() && is_declared_ && !file_.cluster().value_or(0) ? verdict() : founding_verdict();
     if (now.founds && !now.missing.empty() && node_.settings.founders().empty())
         node_.alarm(
             {alarm_kind::membership,

@@ -15,8 +15,9 @@ void peer_health::start(std::function<health_stats()> own, std::function<bool()>
 void peer_health::look() {
     if (node_.state.has_ended()) return;
     auto const own = own_();
-    mesh_.tell_health((own.can_save ? saves_flag : 0) | (own.has_caught_up ? caught_up_flag : 0) |
-                      (own.gets_decisions && vouches_() ? decides_flag : 0));
+    flags_ = (own.can_save ? saves_flag : 0) | (own.has_caught_up ? caught_up_flag : 0) |
+             (own.gets_decisions && vouches_() ? decides_flag : 0);
+    mesh_.tell_health(flags_);
     unsaved_looks_ = !own.can_save && has_peer_with(saves_flag) ? unsaved_looks_ + 1 : 0;
     undecided_looks_ = !own.gets_decisions && has_peer_with(decides_flag) ? undecided_looks_ + 1 : 0;
     next_look_->expires_after(std::chrono::seconds(1), [this] { look(); });
@@ -29,10 +30,11 @@ bool peer_health::reaches_cluster() const {
            std::ranges::any_of(roster_.linked(), [this](auto const& one) { return is_elsewhere(one.first); });
 }
 
+/// The peer must also do all that this node does. Otherwise each of two nodes could be worse than the other.
 bool peer_health::has_peer_with(std::uint64_t flag) const {
     return std::ranges::any_of(mesh_.health_of_peers(), [&](auto const& one) {
         bool const has_other_disk = roster_.members().contains(one.first) && is_elsewhere(one.first);
-        return (one.second & flag) && (flag != saves_flag || has_other_disk);
+        return (one.second & flag) && (one.second & flags_) == flags_ && (flag != saves_flag || has_other_disk);
     });
 }
 

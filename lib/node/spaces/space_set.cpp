@@ -135,7 +135,12 @@ void space_set::route_to_node(space_setup& setup) {
     }
     setup.needs_detector = [this, on_node, name](bool is) { on_node([this, name, is] { use_detector(name, is); }); };
     setup.is_restored = [this, weak = node_.body] { return !weak.expired() && file_.cluster().value_or(0) != 0; };
-    setup.needs_restart = [this, on_node] { on_node([this] { node_.state.worsen(node_health::needs_restart); }); };
+    setup.needs_restart = [this, on_node] {
+        on_node([this] {
+            node_.state.worsen(node_health::needs_restart);
+            file_.trust().spoil();
+        });
+    };
     setup.alarm = [this, on_node](node_alarm a) {
         on_node([this, a = std::move(a)] { node_.alarms.report(a, node_.seams.clock); });
     };
