@@ -9,8 +9,11 @@ namespace {
 constexpr std::int64_t stock_at_first = 150;
 
 struct history_counts {
-    std::uint64_t claims = 0, owners = 0, sales = 0, jobs = 0, terms = 0, old_files = 0;
+    std::uint64_t claims = 0, owners = 0, sales = 0, jobs = 0, terms = 0, old_files = 0, joins = 0, leaves = 0;
 };
+
+/// Only voters that distrust their files promise anything for an old copy.
+enum class history_theme : std::uint8_t { changing_members, lost_files, old_files };
 
 /// What the callers were told. It reports each answer that contradicts an earlier one.
 struct witness {
@@ -45,7 +48,10 @@ class decision_history {
     std::vector<bool> was_paused_;
     std::map<std::size_t, dunlin::sim::image> backups_;
     std::optional<std::size_t> forgetful_; // has an old or empty file, and is not ready yet
-    bool is_ending_ = false, trusts_files_ = false;
+    bool is_ending_ = false;
+    history_theme const theme_;
+    cluster::adjuster settings_;
+    std::optional<std::size_t> leaver_; // only this host leaves, so most join addresses always know the cluster
     cluster c_; // last, because its coroutines use the members above
 
     nanoseconds some_time(nanoseconds most) { return nanoseconds(chance_.below(std::uint64_t(most.count()))); }
@@ -130,19 +136,36 @@ class decision_history {
             c_.spawn(i, [this, act](dunlin::node& n) { return repeat(n, act); });
     }
     bool has_recovered(std::size_t i) { return c_.running(i) && figures(c_, i).is_ready; }
-    /// A file from the time of a single voter has no other disk to recover from. Voters that trust their files
-    /// may lose them, but promise nothing for an old copy.
+    /// A file from the time of a single voter has no other disk to recover from.
     void use_backup(std::size_t i) {
         if (forgetful_ && has_recovered(*forgetful_)) forgetful_.reset();
         if (c_.running(i)) {
             if (figures(c_, i).voters.size() > 1) backups_[i] = c_.disk(i).contents();
         } else if (backups_.contains(i) && forgetful_.value_or(i) == i) {
-            c_.disk(i).load(chance_.happens(0.2) || trusts_files_ ? dunlin::sim::image() : backups_[i]);
+            c_.disk(i).load(chance_.happens(0.2) || theme_ == history_theme::lost_files ? dunlin::sim::image()
+                                                                                        : backups_[i]);
             c_.advance(2s); // the clock gives the number of the next run
             forgetful_ = i;
             ++counts_.old_files;
             start(i);
         }
+    }
+    /// The new nodes may reach only each other at first.
+    void grow() {
+        if (c_.size() > 4) return;
+        auto const one = c_.add(settings_), other = c_.add([&](std::size_t i, dunlin::options&o) {
+            settings_(i, o.join(voting_cluster::name(one) + ":1"));
+        });
+        was_paused_.resize(c_.size());
+        if (chance_.happens(0.5)) c_.partition({one, other}, {});
+        start(one);
+        start(other);
+        ++counts_.joins;
+    }
+    void leave(std::size_t some) {
+        auto const i = *(leaver_ = leaver_.value_or(some));
+        if (c_.running(i) && !c_.held(i))
+            c_.node(i).leave(20s, [this](error_code failed) { counts_.leaves += !failed; });
     }
     std::size_t victim() {
         auto const i = chance_.below(c_.size());
@@ -169,6 +192,8 @@ class decision_history {
         c_.disk(i).timing = {};
         c_.disk(i).set_room(~std::uint64_t(0));
         if (c_.held(i)) c_.release(i);
+        if (c_.running(i) && c_.node(i).readiness() == dunlin::readiness::left)
+            c_.stop(i); // it returns as a new member
         if (!c_.running(i)) start(i);
     }
     void strike(std::uint64_t fault) {
@@ -181,6 +206,7 @@ class decision_history {
         if (fault == 5) spoil_disk(i);
         // A sleeping machine has only its wall clock, and run numbers need it too. So it jumps only forward.
         if (fault == 6) c_.clock(i).jump(some_time(chance_.happens(0.5) ? 3s : 100s));
+        if (fault == 7 && theme_ == history_theme::changing_members) return chance_.happens(0.4) ? grow() : leave(i);
         if (fault == 7) use_backup(i), end_process(other), use_backup(other);
         if (fault == 8)
             for (std::size_t k = 0; k < c_.size(); ++k) end_process(k);
@@ -216,7 +242,7 @@ class decision_history {
 
 public:
     decision_history(std::uint64_t of_seed, history_counts& counts)
-        : chance_(of_seed, "decisions"), counts_(counts), c_(0, of_seed) {}
+        : chance_(of_seed, "decisions"), counts_(counts), theme_(history_theme(of_seed % 3)), c_(0, of_seed) {}
 
     void run() {
         auto const nodes = chance_.happens(0.6) ? 3 : 2 + chance_.below(4);
@@ -226,12 +252,13 @@ public:
         if (chance_.happens(0.5)) limits.decision_bytes = 1 + chance_.below(200);
         c_.set_thresholds(limits);
         if (chance_.happens(0.3)) c_.close_runs(1, 5s);
-        for (std::size_t i = 0; i < nodes; ++i)
-            c_.add([&](std::size_t, dunlin::options& o) {
-                o.voters(voters);
-                for (std::size_t k = 0; k < nodes; ++k) o.join(voting_cluster::name(k) + ":1");
-                if (is_small) o.memory(32 << 10).log_budget(8 << 10);
-            });
+        settings_ = [=](std::size_t, dunlin::options& o) {
+            o.voters(voters);
+            for (std::size_t k = 0; k < nodes; ++k) o.founders(voting_cluster::name(k) + ":1");
+            if (is_small) o.memory(32 << 10).log_budget(8 << 10);
+        };
+        for (std::size_t i = 0; i < nodes; ++i) c_.add(settings_);
+        if (theme_ == history_theme::changing_members && chance_.happens(0.5)) c_.partition({chance_.below(nodes)}, {});
         was_paused_.resize(nodes);
         c_.before_start([this](std::size_t i, dunlin::node& n) {
             n.queue("mails").work([this, i](dunlin::queued_job job) { return run_job(i, std::move(job.payload)); },
@@ -241,21 +268,23 @@ public:
             start(i);
             c_.advance(some_time(2s));
         }
-        trusts_files_ = chance_.happens(0.5);
-        if (!trusts_files_) distrust_files(c_);
-        std::vector<std::uint64_t> faults{0};
+        if (theme_ == history_theme::old_files) distrust_files(c_);
+        std::vector<std::uint64_t> faults{0, 7};
         for (std::uint64_t fault = 0; fault < 9; ++fault)
             faults.insert(faults.end(), chance_.below(fault == 8 ? 2 : 3), fault);
         for (int k = 0; k < 25; ++k) {
             strike(faults[chance_.below(faults.size())]);
             c_.advance(some_time(chance_.happens(0.03) ? 100s : chance_.happens(0.5) ? 8s : 300ms));
-            if (chance_.happens(0.3)) mend(chance_.below(nodes));
+            if (chance_.happens(0.3)) mend(chance_.below(c_.size()));
             if (chance_.happens(0.4)) mend_all(), c_.advance(some_time(5s));
         }
         mend_all();
         is_ending_ = true;
-        c_.advance(40s);
-        for (std::size_t i = 0; i < nodes; ++i)
+        for (int k = 0; k < 3; ++k) { // a leave may still end
+            c_.advance(20s);
+            mend_all();
+        }
+        for (std::size_t i = 0; i < c_.size(); ++i)
             if (c_.node(i).readiness() == dunlin::readiness::needs_restart) c_.stop(i), start(i);
         check_the_end();
     }
@@ -270,7 +299,7 @@ void run_histories(std::uint64_t count) {
     }
     for (auto const total : {counts.claims, counts.owners, counts.sales, counts.jobs}) EXPECT_GT(total, 5 * count);
     EXPECT_GT(counts.terms, 2 * count);
-    EXPECT_GT(counts.old_files, 0U);
+    for (auto const total : {counts.old_files, counts.joins, counts.leaves}) EXPECT_GT(total, 0U);
 }
 
 TEST(decision_histories, break_no_promise) { run_histories(6); }

@@ -331,8 +331,8 @@ bool spends_with_one_away(bool trusts, bool is_orderly) {
     c.restart(1);
     return c.run(1, [](dunlin::node& n) -> awaitable<bool> {
         dunlin::ref<till> const t = co_await n.open<till>("t");
-        auto const spent = co_await t.spend(t->coins, 1, 15s);
-        co_return bool(spent);
+        auto const [failed, spent] = co_await t.spend(t->coins, 1, 15s, as_values);
+        co_return !failed && spent;
     });
 }
 

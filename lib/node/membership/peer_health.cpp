@@ -20,6 +20,11 @@ void peer_health::look() {
     mesh_.tell_health(flags_);
     unsaved_looks_ = !own.can_save && has_peer_with(saves_flag) ? unsaved_looks_ + 1 : 0;
     undecided_looks_ = !own.gets_decisions && has_peer_with(decides_flag) ? undecided_looks_ + 1 : 0;
+    // A peer that is paused or cut off cannot take back what it has told.
+    bool const seems_worse =
+        unsaved_looks_ || undecided_looks_ || (!own.has_caught_up && has_peer_with(caught_up_flag));
+    bool const checks = seems_worse || (checks_peers_ && !(own.can_save && own.has_caught_up && own.gets_decisions));
+    if (std::exchange(checks_peers_, checks) != checks) spaces_.use_detector("dunlin.health", checks);
     next_look_->expires_after(std::chrono::seconds(1), [this] { look(); });
 }
 
@@ -39,7 +44,7 @@ bool peer_health::has_peer_with(std::uint64_t flag) const {
 }
 
 readiness peer_health::standing() const {
-    constexpr std::int64_t patience = 3; // so long may a peer with the same trouble take to tell it
+    constexpr std::int64_t patience = 4; // by then, a peer with a trouble has told it, or is suspected
     if (unsaved_looks_ >= patience) return readiness::cannot_save;
     if (own_ && !own_().has_caught_up && has_peer_with(caught_up_flag)) return readiness::catching_up;
     return undecided_looks_ >= patience ? readiness::no_decisions : readiness::ready;
