@@ -1,0 +1,60 @@
+"""What a voter makes of a real file, and what the tool says about it."""
+
+import contextlib
+import json
+import shutil
+import subprocess
+
+import dunlin
+import pytest
+from conftest import PROGRAMS, eventually, free_port
+
+
+def tool(*words):
+    done = subprocess.run([PROGRAMS / "dunlin", *words], capture_output=True, text=True, timeout=120, check=False)
+    return done.returncode, json.loads(done.stdout) if done.stdout else done.stderr
+
+
+@pytest.fixture
+def voters():
+    addresses = set()
+    while len(addresses) < 3:
+        addresses.add(f"127.0.0.1:{free_port()}")
+    nodes = [dunlin.Node(data=f"n{k}", listen=a, founders=",".join(addresses)) for k, a in enumerate(addresses)]
+    with contextlib.ExitStack() as stack:
+        for node in nodes:
+            stack.enter_context(node)
+        assert nodes[0].claim("email", "ada", "1", 60)
+        eventually(lambda: all(len((n.status()["decisions"] or {}).get("voters", [])) == 3 for n in nodes))
+        yield nodes
+
+
+@pytest.mark.parametrize("doubt", [None, "copy", "setting"])
+def test_two_of_three_decide_unless_a_file_is_in_doubt(voters, doubt):
+    a, b, c = voters
+    if doubt == "setting":
+        assert tool("decisions", "trust", b.address, "of")[0] == 2
+        assert tool("decisions", "trust", b.address, "off")[1]["trusts_files"] is False
+    c.stop()
+    b.stop()
+    if doubt == "copy":
+        shutil.copy("n1/0.db", "copy")
+        shutil.move("copy", "n1/0.db")
+    b.start()
+    if doubt:
+        with pytest.raises(dunlin.NoMajority):
+            a.claim("email", "ada", "2", 3)
+        c.start()
+    assert not a.claim("email", "ada", "2", 60)
+
+
+def test_health_reports_a_trouble_of_the_cluster_while_the_node_stays_ready(voters):
+    a, b, c = voters
+    eventually(lambda: tool("health", a.address) == (0, {"ready": True, "problems": []}))
+    missing = b.address
+    b.stop()
+    c.stop()
+    eventually(lambda: "gets no decisions" in str(tool("health", a.address)))
+    status, report = tool("health", a.address)
+    assert (status, report["ready"]) == (3, True)
+    assert any(missing in one["problem"] and "start it" in one["advice"] for one in report["problems"])
