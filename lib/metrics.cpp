@@ -209,6 +209,8 @@ probe_answer ready_answer(readiness r) {
         return {false, "the node is catching up with its peers\n"};
     case readiness::no_decisions:
         return {false, "the node gets no decisions, and a peer does; check its links to the voters\n"};
+    case readiness::stopping:
+        return {false, "the node stops when its running jobs have ended\n"};
     case readiness::stopped:
         break;
     }

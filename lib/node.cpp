@@ -125,7 +125,7 @@ node_id const& node::id() const { return body()->file.id(); }
 std::string node::address() const { return body()->members.address(); }
 std::string node::status() const { return status_of(*body()); }
 node_stats node::stats() const { return stats_of(*body()); }
-readiness node::readiness() const { return body()->parts.probed_readiness(); }
+readiness node::readiness() const { return body()->probed_readiness(); }
 void node::on_log(log_handler handler) {
     thread_check::scope inside(*body()->context.threads);
     body()->context.alarms.on_log = std::move(handler);

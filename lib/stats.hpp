@@ -29,6 +29,7 @@ enum class readiness : std::uint8_t {
     catching_up,   // it lacks what a linked peer has had since before its start
     no_decisions,  // it gets no decisions, and a peer does
     left,          // leave() has removed it. It needs no restart, which would make it a new member
+    stopping,      // stop() waits for running jobs
 };
 
 /// Counts events by the time that they took.

@@ -60,10 +60,14 @@ void decisions_body::refuse(error_code why) {
         context().setup.alarm({alarm_kind::job, "no job runs on this node: " + why.message(), severity::error});
 }
 
-awaitable<void> decisions_body::end_duties(procedures& tasks, std::chrono::milliseconds grace) {
+bool decisions_body::begin_stop() {
     plan_ = std::max(plan_, intent::pauses);
     is_stopping_ = true;
     for (auto const& d : duties_) d->halt();
+    return std::ranges::any_of(duties_, &duty::is_busy);
+}
+
+awaitable<void> decisions_body::end_duties(procedures& tasks, std::chrono::milliseconds grace) {
     auto const until = context().now() + grace;
     while (std::ranges::any_of(duties_, &duty::is_busy) && context().now() < until + 1s) {
         for (auto const& d : duties_) d->stand_down(true); // a long job must not hold up the other queues

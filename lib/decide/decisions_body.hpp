@@ -44,6 +44,8 @@ public:
     void refuse_waiting(error_code why);
     /// Fails all requests from now on, and ends all ownerships. It tells nobody.
     void refuse(error_code why);
+    /// No duty begins a coroutine any more. Returns true if some still run.
+    bool begin_stop();
     /// Gives the coroutines of the duties `grace` to end. Then it cancels them, and waits for at most a second.
     awaitable<void> end_duties(procedures& tasks, std::chrono::milliseconds grace);
     /// After end_duties(): releases all names, and gives up the office. If a member on the same disk runs, that

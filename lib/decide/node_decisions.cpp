@@ -95,6 +95,8 @@ void node_decisions::begin() {
     } catch (boost::system::system_error const& e) { decisions_->refuse(e.code()); }
 }
 
+bool node_decisions::begin_stop() { return decisions_ && decisions_->begin_stop(); }
+
 awaitable<void> node_decisions::end_duties() {
     if (decisions_) co_await decisions_->end_duties(node_.context.tasks, node_.context.settings.stop_grace());
 }

@@ -21,6 +21,8 @@ public:
     std::optional<decision_stats> figures() const;
     /// Grows with each call, and follows the wall clock.
     std::uint64_t next_job_stamp();
+    /// No job begins any more. Returns true if some still run.
+    bool begin_stop();
     /// Lets running jobs end. That takes at most a second more than options::stop_grace().
     awaitable<void> end_duties();
     /// Releases what the node owns. That takes at most two seconds.

@@ -58,6 +58,8 @@ char const* name_of_state(readiness r) {
         return "catching_up";
     case readiness::no_decisions:
         return "no_decisions";
+    case readiness::stopping:
+        return "stopping";
     case readiness::stopped:
         return "stopped";
     }

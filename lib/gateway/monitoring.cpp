@@ -8,7 +8,7 @@ namespace dunlin::web {
 namespace {
 page probe(char const* path, std::shared_ptr<node_body> const& node, probe_answer (*answer)(readiness)) {
     return {path, true, [node, answer](response& r) {
-                auto a = answer(node->parts.probed_readiness());
+                auto a = answer(node->probed_readiness());
                 if (!a.ok) return r.problem(503, a.text);
                 r.type = "text/plain; charset=utf-8";
                 r.body = std::move(a.text);

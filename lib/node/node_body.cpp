@@ -1,5 +1,4 @@
 #include "node_body.hpp"
-#include "../decide/decisions_body.hpp"
 #include "../shards/sharded_spaces.hpp"
 #include "../tool/tool_server.hpp"
 #include "context/settings_check.hpp"
@@ -28,6 +27,13 @@ health_stats node_body::health() const {
     if (!context.state.is(node_stage::running)) return {false, false, false, false};
     return {file.can_save(), spaces.at("main")->synced() && !decisions.is_catching_up(), decisions.are_answered(),
             members.is_founded()};
+}
+
+readiness node_body::probed_readiness() const {
+    auto const own = parts.readiness();
+    if (own != readiness::ready) return own;
+    if (!stopping_.empty()) return readiness::stopping;
+    return members.links() ? members.links()->health.standing() : own;
 }
 
 // ---- starting
@@ -131,10 +137,7 @@ void node_body::stop(done_handler handler) {
         context.tasks.interrupt(); // ends a start, a backup, a purge, a repair and a removal
         context.tasks.spawn(shut_down(may_have_changes));
     };
-    if (!decisions.figures()) return go_on({});
-    auto const& duties = decisions.body()->duties();
-    for (auto const& d : duties) d->halt();
-    if (std::ranges::none_of(duties, &deciding::duty::is_busy)) return go_on({});
+    if (!decisions.begin_stop()) return go_on({});
     // The node runs until its jobs have ended, because they may open spaces and call shards.
     context.tasks.spawn(decisions.end_duties(), context.guarded(go_on));
 }

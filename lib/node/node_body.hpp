@@ -49,6 +49,8 @@ public:
     void drop();
 
     health_stats health() const;
+    /// The answer of the probes: the node is ready by itself, goes on, and is no worse than its peers.
+    readiness probed_readiness() const;
 
     /// Made by the first call.
     sharding::sharded_spaces& sharded_spaces();

@@ -30,7 +30,7 @@ node_stats stats_of(node_body& node) {
     out.node = node.file.id();
     out.name = node.context.settings.name();
     out.address = node.members.address();
-    out.readiness = node.parts.probed_readiness();
+    out.readiness = node.probed_readiness();
     out.health = node.health();
     out.log_budget_bytes = node.context.settings.log_budget();
     out.memory_limit_bytes = node.context.settings.memory();

@@ -108,7 +108,7 @@ std::string status_of(node_body& node) {
     out["address"] = node.members.address();
     out["run"] = node.file.writer().run;
     out["file"] = json_name(node.context.settings.data());
-    out["ready"] = node.parts.probed_readiness() == readiness::ready;
+    out["ready"] = node.probed_readiness() == readiness::ready;
     out["cluster"] =
         node.file.cluster().value_or(0) ? boost::json::value(std::to_string(*node.file.cluster())) : nullptr;
     std::string key_ids;

@@ -52,7 +52,7 @@ class decision_history {
     history_theme const theme_;
     cluster::adjuster settings_;
     std::optional<std::size_t> leaver_; // only this host leaves, so most join addresses always know the cluster
-    cluster c_; // last, because its coroutines use the members above
+    cluster c_;                         // last, because its coroutines use the members above
 
     nanoseconds some_time(nanoseconds most) { return nanoseconds(chance_.below(std::uint64_t(most.count()))); }
     nanoseconds deadline() { return 1ms + some_time(chance_.happens(0.2) ? 20ms : 8s); }

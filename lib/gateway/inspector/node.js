@@ -9,24 +9,23 @@ import {byName, healthOf, nameOf} from "./links.js"
 import {shardSection} from "./shards.js"
 
 const states = {
-    ready : "ready",
-    starting : "starting",
-    awaiting_cluster : "waiting for the cluster",
-    file_failed : "has lost its data file, and tries to open it again",
-    removed : "removed from the cluster",
-    needs_restart : "must be restarted",
-    repairing : "is being repaired",
-    wrong_key : "is refused by the other nodes, because it has another cluster key",
-    refused : "is refused by the other nodes, because they belong to another cluster",
-    cannot_save : "cannot save, because its disk is full or hangs",
-    catching_up : "is catching up with its peers",
-    no_decisions : "gets no decisions, although a peer does",
-    stopped : "stopped",
+    ready: "ready",
+    starting: "starting",
+    awaiting_cluster: "waiting for the cluster",
+    file_failed: "has lost its data file, and tries to open it again",
+    removed: "removed from the cluster",
+    needs_restart: "must be restarted",
+    repairing: "is being repaired",
+    wrong_key: "is refused by the other nodes, because it has another cluster key",
+    refused: "is refused by the other nodes, because they belong to another cluster",
+    cannot_save: "cannot save, because its disk is full or hangs",
+    catching_up: "is catching up with its peers",
+    no_decisions: "gets no decisions, although a peer does",
+    stopping: "stops when its running jobs have ended",
+    stopped: "stopped",
 }
 
-const linkText = (peer) => (!peer.linked     ? "not linked"
-                            : peer.suspected ? "linked, but silent"
-                                             : "linked")
+const linkText = (peer) => (!peer.linked ? "not linked" : peer.suspected ? "linked, but silent" : "linked")
 
 function lagText(peer) {
     if (!peer.lag_changes) return "nothing"

@@ -10,12 +10,6 @@ struct node_parts {
     space_set& spaces;
     membership& members;
 
-    /// The answer of the probes: the node is ready by itself, and no worse than its peers.
-    dunlin::readiness probed_readiness() const {
-        auto const own = readiness();
-        return own == dunlin::readiness::ready && members.links() ? members.links()->health.standing() : own;
-    }
-
     dunlin::readiness readiness() const {
         using is = dunlin::readiness;
         auto const& state = context.state;

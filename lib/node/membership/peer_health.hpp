@@ -25,7 +25,7 @@ private:
     std::function<health_stats()> own_;
     std::function<bool()> vouches_;
     std::unique_ptr<timer> next_look_ = node_.make_timer();
-    std::uint64_t flags_ = 0;                              // as they were told last
+    std::uint64_t flags_ = 0; // as they were told last
     bool checks_peers_ = false;
     std::int64_t unsaved_looks_ = 0, undecided_looks_ = 0; // in a row, at which a peer did better
 
