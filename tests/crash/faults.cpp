@@ -6,6 +6,9 @@
 //                                       N     the N-th such call on a file called *.db or *.db-* fails; 1 is the first
 //                                       ever  all later calls fail too
 // The library prints `fault struck` on standard error when the first call fails.
+//
+//   DISK_SWITCH=PATH                    while PATH.full exists, each write to these files fails with ENOSPC.
+//                                       While PATH.hung exists, each sync waits.
 #ifndef __linux__
 #error                                                                                                                 \
     "this library finds out which file a call is for in /proc, and calls Linux itself: build without the target dunlin_faults"
@@ -17,6 +20,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <dlfcn.h>
+#include <poll.h>
 #include <string>
 #include <sys/syscall.h>
 #include <sys/types.h>
@@ -25,7 +29,7 @@
 namespace {
 
 struct plan {
-    std::string call, how;
+    std::string call, how = "ENOSPC";
     long n = 0;
     bool ever = false;
 
@@ -59,8 +63,20 @@ bool of_a_node(int fd) {
     return db && (db[3] == 0 || db[3] == '-');
 }
 
+bool is_switched(char const* state, int fd) {
+    static char const* const path = std::getenv("DISK_SWITCH");
+    if (!path) return false;
+    char file[4096]; // a signal handler may write, so this must not allocate
+    std::snprintf(file, sizeof file, "%s.%s", path, state);
+    int const before = errno;
+    bool const is = ::access(file, F_OK) == 0 && of_a_node(fd);
+    errno = before;
+    return is;
+}
+
 /// Whether this call fails.
 bool strikes(char const* call, int fd) {
+    if (std::strcmp(call, "write") == 0 && is_switched("full", fd)) return true;
     auto& p = chosen();
     if (p.n <= 0 || p.call != call) return false;
     int const before = errno;
@@ -97,6 +113,7 @@ ssize_t failing_pwrite(pwrite_call real, int fd, void const* bytes, size_t n, of
     return -1;
 }
 int failing_sync(sync_call real, int fd) {
+    while (is_switched("hung", fd)) ::poll(nullptr, 0, 20);
     if (!strikes("sync", fd)) return real(fd);
     errno = why();
     return -1;

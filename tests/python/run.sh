@@ -1,23 +1,6 @@
 # What `./run tests python` and `./run tests hosts` do; sourced by ./run. They install the package in build/python, and test it there.
 # The package links the libraries of build/quick. With the argument `whole`, pip compiles them, as it does for users.
-environment=$top/build/python
-wanted=tests/python/requirements.txt
-
-install_test_packages() {
-    if cmp -s $wanted "$environment/installed"; then return 0; fi
-    if [ -n "${DUNLIN_NO_INSTALL:-}" ]; then die "Please install $wanted in a virtual environment build/python"; fi
-    ensure_python python3
-    python3 -m venv --clear "$environment"
-    "$environment/bin/pip" install -q --disable-pip-version-check -r $wanted
-    cp $wanted "$environment/installed"
-}
-
-install_package() {
-    local quick=(--no-build-isolation --config-settings=build-dir="$environment/build"
-        --config-settings=cmake.define.DUNLIN_BUILD="$top/build/quick")
-    if [ "$1" = whole ]; then quick=(); fi
-    CMAKE_BUILD_PARALLEL_LEVEL=$jobs "$environment/bin/pip" install -q --disable-pip-version-check ${quick[@]+"${quick[@]}"} .
-}
+. tests/python/environment.sh
 
 install_hosts() {
     if command -v apt-get >/dev/null; then install_missing absent redis-tools; fi
@@ -39,6 +22,8 @@ check 'pip install' install_package "${2:-}"
 if [ "$1" = hosts ]; then
     check 'the hosts are installed' install_hosts
     run_pytest hosts tests/python/hosts
+    built quick "${routine_targets[@]}"
+    check 'a short routine' "${routine[@]}" --seconds 40 --seed 1 --only leave rolling_restart fewer_workers reload script
     return
 fi
 check 'mypy --strict' "$environment/bin/mypy" --strict --cache-dir "$environment/cache" python/dunlin examples/python/pages.py

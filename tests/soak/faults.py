@@ -30,8 +30,6 @@ class Faults:
         self.closings = 0
         self.stalls: list[str] = []  # times when only new links made the cluster recover
         self._backups: dict[Node, list[Path]] = defaultdict(list)
-        self._voters: list[str] = []
-        self._waited = 0.0  # seconds spent on waiting for the voters; they do not count as time with faults
 
     def run(self, seconds: float) -> None:
         """Deals the faults like a pack of cards, so that even a short run has most of them."""
@@ -39,10 +37,10 @@ class Faults:
         pack += [self.pause, self.kill_all, self.replace]
         self._cause(self.back_up_all)
         self._cause(self.close_runs)  # many paths are reached only after the first closing
-        end = time.monotonic() - self._waited + seconds
+        end = time.monotonic() + seconds
         while True:
             for fault in self.chance.sample(pack, len(pack)):
-                if time.monotonic() - self._waited > end:
+                if time.monotonic() > end:
                     return
                 self._cause(fault)
 
@@ -94,22 +92,16 @@ class Faults:
             else:
                 left.append(left.pop(0))  # another node may be the cause
                 time.sleep(0.05)
-        follows_loss = not self.history.barriers or self._recent_losses()
         self.history.barriers.append(Barrier(begin, time.monotonic()))
         self.note("barrier")
-        if follows_loss:  # the guarantees do not cover two voters with old or empty files at once
-            self.wait_for_voters()
 
-    def wait_for_voters(self) -> None:
-        """Waits until each node of a healed cluster gets a decision, and knows three voters that are all ready."""
+    def check_voters(self) -> None:
+        """After the last fault, each node must get decisions again, and know three voters that are all ready."""
         begin = time.monotonic()
         while problem := self._trouble_of_voters():
             if time.monotonic() > begin + 2 * RECOVERY:  # a lost voter may be replaced only after a minute
                 raise Failure(f"the voters do not recover within {2 * RECOVERY} s: {problem}")
             time.sleep(0.2)
-        self._waited += time.monotonic() - begin
-        self._voters = self.nodes[0].read("/status")["decisions"]["voters"]
-        self.note("the voters are ready")
 
     def _trouble_of_voters(self) -> str:
         for node in self.nodes:
@@ -201,9 +193,6 @@ class Faults:
             self.barrier()
         self.cluster.start(node)
         member = node.read("/status")["node"]
-        if member in self._voters:  # a voter that has restarted needs both others once
-            self.heal()
-            self.wait_for_voters()
         self.stop(node)
         self.history.losses.append(DiskLoss("removed", node.number, time.monotonic()))
         node.replace_files(None)

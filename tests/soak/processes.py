@@ -29,6 +29,22 @@ def reserve_port() -> socket.socket:
     return held
 
 
+def clean_environment() -> dict[str, str]:
+    """The caller's own DUNLIN_* variables could lead the nodes to another cluster."""
+    return {name: value for name, value in os.environ.items() if not name.startswith("DUNLIN_")}
+
+
+def run_tool(tool: Path, environment: dict[str, str], *words: str) -> tuple[int, str]:
+    """Runs the program `dunlin`. Returns its exit status and its output, with the errors if it has failed."""
+    try:
+        done = subprocess.run(
+            [tool, *words], env=environment, capture_output=True, text=True, timeout=PATIENCE, check=False
+        )
+    except subprocess.TimeoutExpired as late:
+        raise Failure(f"dunlin {' '.join(words)} has not ended within {PATIENCE} s: {late.stderr!r}") from None
+    return done.returncode, done.stdout + (done.stderr if done.returncode else "")
+
+
 class Node:
     def __init__(self, number: int, folder: Path) -> None:
         self.number, self.name = number, f"n{number}"
@@ -64,10 +80,13 @@ class Node:
             raise Failure(f"{self.name} answers GET {target} with {status}: {text}")
         return json.loads(text)
 
-    def start(self, command: list[str], environment: dict[str, str]) -> None:
+    def launch(self, command: list[str], environment: dict[str, str]) -> None:
         with self.log.open("a") as log:
             print(f"-- start at {time.monotonic():.3f}", file=log, flush=True)
             self.process = subprocess.Popen(command, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def start(self, command: list[str], environment: dict[str, str]) -> None:
+        self.launch(command, environment)
         deadline = time.monotonic() + PATIENCE
         while self.ask("GET", "/status")[0] != 200:
             self.check_alive()
@@ -102,7 +121,7 @@ class Node:
             raise self._crash(status)
 
     def replace_files(self, backup: Path | None) -> None:
-        """Without a backup, the node gets an empty disk."""
+        """Without a backup, the node gets an empty disk. A backup becomes a new file, so the node can see the copy."""
         shutil.rmtree(self.folder)
         if backup:
             shutil.copytree(backup, self.folder)
@@ -119,9 +138,7 @@ class Cluster:
     def __init__(self, service: Path, tool: Path, folder: Path, settings: dict[str, str], size: int = 5) -> None:
         self.service, self.tool, self.folder = service, tool, folder
         self.shift = 0  # seconds by which the clocks of the nodes are ahead; change it only while no node runs
-        # The caller's own DUNLIN_* variables could lead the nodes to another cluster.
-        self.environment = {name: value for name, value in os.environ.items() if not name.startswith("DUNLIN_")}
-        self.environment |= settings | {"DUNLIN_KEY_FILE": str(folder / "cluster.key")}
+        self.environment = clean_environment() | settings | {"DUNLIN_KEY_FILE": str(folder / "cluster.key")}
         self.nodes = [Node(number, folder) for number in range(size)]
         self.relays = Relays([node.port for node in self.nodes])
 
@@ -145,14 +162,7 @@ class Cluster:
         node.start(command, self.environment | own)
 
     def run_tool(self, *words: str) -> tuple[int, str]:
-        """Runs the program `dunlin`. Returns its exit status and its output, with the errors if it has failed."""
-        try:
-            done = subprocess.run(
-                [self.tool, *words], env=self.environment, capture_output=True, text=True, timeout=PATIENCE, check=False
-            )
-        except subprocess.TimeoutExpired:
-            raise Failure(f"dunlin {' '.join(words)} has not ended within {PATIENCE} s") from None
-        return done.returncode, done.stdout + (done.stderr if done.returncode else "")
+        return run_tool(self.tool, self.environment, *words)
 
     def close(self) -> None:
         for node in self.nodes:

@@ -15,6 +15,7 @@ import tempfile
 import time
 import traceback
 from collections import Counter
+from collections.abc import Callable
 from contextlib import closing
 from pathlib import Path
 
@@ -90,8 +91,8 @@ def soak(cluster: Cluster, history: History, seconds: float, seed: int) -> list[
         history.readings += read_cluster(cluster, "after a restart")
         found += verify(cluster)
         workload.drain(chance)
-        faults.wait_for_voters()
         contenders.ask_for_all(chance)
+        faults.check_voters()
         for node in cluster.nodes:
             node.end(signal.SIGTERM)
     except Failure as failure:
@@ -105,6 +106,12 @@ def report(history: History, found: list[Finding], folder: Path) -> None:
     print(f"requests: {dict(Counter(request.result for request in history.requests))}; confirmed: {dict(confirmed)}")
     unknown = Counter(call.kind for call in history.calls if not call.has_returned)
     print(f"decisions: {dict(successes(history.calls))}; unknown: {dict(unknown)}")
+    if found:
+        (folder / "history.json").write_text(json.dumps(dataclasses.asdict(history)))
+    report_findings(found, folder)
+
+
+def report_findings(found: list[Finding], folder: Path) -> None:
     shown: Counter[str] = Counter()
     for finding in found:
         shown[finding.kind] += 1
@@ -112,7 +119,6 @@ def report(history: History, found: list[Finding], folder: Path) -> None:
             print(f"{finding.kind}: {finding.detail}")
     if found:
         (folder / "findings.txt").write_text("".join(f"{kind}: {detail}\n" for kind, detail in found))
-        (folder / "history.json").write_text(json.dumps(dataclasses.asdict(history)))
     print(f"FAILED {dict(shown)}; the files are in {folder}" if found else "PASSED")
 
 
@@ -136,6 +142,12 @@ def interrupt(number: int, _: object) -> None:
     raise InterruptedRun(signal.Signals(number).name)
 
 
+def limit_time(seconds: int) -> None:
+    for number in (signal.SIGTERM, signal.SIGINT, signal.SIGALRM):
+        signal.signal(number, interrupt)
+    signal.alarm(seconds + OVERTIME)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("service", type=program, help="the program of tests/soak/service.cpp")
@@ -143,9 +155,7 @@ def main() -> int:
     parser.add_argument("--seconds", type=duration, default=600, help="how long faults go on (default 600)")
     parser.add_argument("--seed", type=int, default=random.randrange(10**9), help="fixes the choices, not the timing")
     arguments = parser.parse_args()
-    for number in (signal.SIGTERM, signal.SIGINT, signal.SIGALRM):
-        signal.signal(number, interrupt)
-    signal.alarm(arguments.seconds + OVERTIME)
+    limit_time(arguments.seconds)
 
     # Small limits make the nodes evict objects and send whole states. A seed that 4 divides has the defaults.
     settings = {"DUNLIN_SYNC_DEADLINE": "500"}
@@ -169,11 +179,15 @@ def main() -> int:
     return 1 if found else 0
 
 
-if __name__ == "__main__":
+def exit_with(run: Callable[[], int]) -> None:
     try:
-        sys.exit(main())
+        sys.exit(run())
     except InterruptedRun as reason:
         print(f"FAILED: the soak was ended by {reason}")
     except Exception:  # noqa: BLE001 - Python's own status would be 1, which means a finding
         traceback.print_exc()
     sys.exit(2)
+
+
+if __name__ == "__main__":
+    exit_with(main)

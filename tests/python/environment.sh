@@ -1,0 +1,22 @@
+# The virtual environment build/python, with the package and what its tests need; sourced by ./run.
+environment=$top/build/python
+wanted=tests/python/requirements.txt
+
+install_test_packages() {
+    if cmp -s $wanted "$environment/installed"; then return 0; fi
+    if [ -n "${DUNLIN_NO_INSTALL:-}" ]; then die "Please install $wanted in a virtual environment build/python"; fi
+    ensure_python python3
+    python3 -m venv --clear "$environment"
+    "$environment/bin/pip" install -q --disable-pip-version-check -r $wanted
+    cp $wanted "$environment/installed"
+}
+
+install_package() {
+    local quick=(--no-build-isolation --config-settings=build-dir="$environment/build"
+        --config-settings=cmake.define.DUNLIN_BUILD="$top/build/quick")
+    if [ "$1" = whole ]; then quick=(); fi
+    CMAKE_BUILD_PARALLEL_LEVEL=$jobs "$environment/bin/pip" install -q --disable-pip-version-check ${quick[@]+"${quick[@]}"} .
+}
+
+routine_targets=(routine_service dunlin dunlin_faults)
+routine=("$environment/bin/python" -B "$top/tests/soak/routine.py" "$top"/build/quick/{routine_service,dunlin,libdunlin_faults.so})
