@@ -43,5 +43,6 @@ dunlin_test(long bench_cluster /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchma
 set(short_decisions /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmarks/cluster/decisions.py --folder ${PROJECT_BINARY_DIR}
   --programs $<TARGET_FILE_DIR:decisions_node> --rounds 1 --callers 10 --names 30 --window 1 --jobs 30)
 dunlin_test(long bench_claims ${short_decisions} claims)
+dunlin_test(long bench_failover ${short_decisions} failover)
 dunlin_test(long bench_owners_and_jobs ${short_decisions} takeover idle jobs)
-set_tests_properties(bench_stack bench_cluster bench_claims bench_owners_and_jobs PROPERTIES RUN_SERIAL ON SKIP_RETURN_CODE 2)
+set_tests_properties(bench_stack bench_cluster bench_claims bench_failover bench_owners_and_jobs PROPERTIES RUN_SERIAL ON SKIP_RETURN_CODE 2)

@@ -1,6 +1,7 @@
 """Measures decisions on three real processes, on loopback. It reads /proc, so it needs Linux.
 
   claims    the latency of one claim, and claims a second, in dunlin and in etcd
+  failover  how long claims pause at a start, a hanging disk, a rolling restart and a leave, in dunlin and in etcd
   takeover  the time until a name has a new owner, after kill -9 and after stop()
   idle      what the nodes write and send while they own many names
   jobs      jobs a second that do nothing
@@ -31,6 +32,7 @@ from deciders import (
     ask,
     tell,
 )
+from failover import EVENTS, Pause
 
 ROLES = ["the leader", "a follower"]  # in the order of Deciders.by_role()
 RENEWAL = 1  # seconds between two renewals of a lease
@@ -45,6 +47,10 @@ def medians(rounds: list[Figures]) -> Figures:
 
 def new_dunlin(stack: ExitStack, name: str, wanted: argparse.Namespace, folder: str) -> DunlinDeciders:
     return DunlinDeciders(new_side(stack, name, folder), wanted.node)
+
+
+def new_etcd(stack: ExitStack, name: str, wanted: argparse.Namespace, folder: str) -> Etcd:
+    return Etcd(new_side(stack, name, folder), wanted.etcd, wanted.etcd_client)
 
 
 # ---- claims ---------------------------------------------------------------------------------------------------------
@@ -80,8 +86,7 @@ def claims_of_a_round(cluster: Deciders, wanted: argparse.Namespace) -> Figures:
 
 def claims(wanted: argparse.Namespace, folder: str) -> None:
     with ExitStack() as stack:
-        clusters = [Etcd(new_side(stack, "etcd", folder), wanted.etcd, wanted.etcd_client),
-                    new_dunlin(stack, "dunlin", wanted, folder)]
+        clusters = [new_etcd(stack, "etcd", wanted, folder), new_dunlin(stack, "dunlin", wanted, folder)]
         for cluster in clusters:
             claim_at(cluster, 1, wanted.callers, wanted.seconds / 2)  # warms it up
         rounds = [[claims_of_a_round(cluster, wanted) for cluster in clusters] for _ in range(wanted.rounds)]
@@ -90,6 +95,30 @@ def claims(wanted: argparse.Namespace, folder: str) -> None:
     for title, value in dunlin.items():
         print(f"| {title} | {figure(etcd[title])} | {figure(value)} | **{value / etcd[title]:.2f}** |")
     print(flush=True)
+
+
+# ---- failover -------------------------------------------------------------------------------------------------------
+
+
+def pause_cell(rounds: list[Pause]) -> str:
+    median = figure(round(statistics.median(one.seconds for one in rounds) * 1000))
+    return median if rounds[0].failed is None else f"{median} ({sum(one.failed or 0 for one in rounds)} failed)"
+
+
+def failover(wanted: argparse.Namespace, folder: str) -> None:
+    """Each measurement has a new cluster."""
+    sides = {"etcd": new_etcd, "dunlin": new_dunlin}
+    rows = ["| Until claims are answered again, ms | etcd | dunlin |", "|---|---|---|"]
+    for title, event in EVENTS.items():
+        found: dict[str, list[Pause]] = {name: [] for name in sides}
+        for _, name in itertools.product(range(wanted.rounds), sides):
+            with ExitStack() as stack:
+                cluster = sides[name](stack, name, wanted, folder)
+                stack.callback(cluster.kill)
+                found[name].append(event(cluster))
+            say(f"  {name}, {title}: {pause_cell(found[name][-1:])}")
+        rows.append(f"| {title} | {' | '.join(map(pause_cell, found.values()))} |")
+    print("\n".join(rows), end="\n\n", flush=True)
 
 
 # ---- dunlin alone ---------------------------------------------------------------------------------------------------
@@ -185,12 +214,14 @@ def jobs(wanted: argparse.Namespace, folder: str) -> Iterator[Figures]:
 # ---- the command line -----------------------------------------------------------------------------------------------
 
 ALONE = {"takeover": takeover, "idle": idle, "jobs": jobs}
-PARTS = ["claims", *ALONE]
+PARTS = ["claims", "failover", *ALONE]
 
 
 def measure(wanted: argparse.Namespace, folder: str) -> None:
     if "claims" in wanted.parts:
         claims(wanted, folder)
+    if "failover" in wanted.parts:
+        failover(wanted, folder)
     found: Figures = {}
     for name, part in ALONE.items():
         if name in wanted.parts:
@@ -234,7 +265,8 @@ def read_arguments() -> argparse.Namespace:
 
 def main() -> int:
     wanted = read_arguments()
-    needed = {"claims": [wanted.etcd, wanted.etcd_client], "idle": ["ss"]}
+    etcd = [wanted.etcd, wanted.etcd_client]
+    needed = {"claims": etcd, "failover": [*etcd, "strace"], "idle": ["ss"]}
     if missing := [program for part in wanted.parts for program in needed.get(part, []) if not shutil.which(program)]:
         print("skipped decisions: not installed:", *missing)
         return 2

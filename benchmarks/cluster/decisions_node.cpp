@@ -3,6 +3,10 @@
 //   status                          the node's status
 //   claim NAME HOLDER               "won" or "lost"
 //   claims PREFIX CALLERS SECONDS   see timed_claims.hpp
+//   begin NAME                      begins a claim, and answers at once like `tally`
+//   tally                           how many of these claims have won, have failed, and are open
+//   ready                           "yes" or "no", like /readyz
+//   leave                           leaves the cluster
 //   own PREFIX COUNT                waits until it owns so many names, and keeps them; the steady clock in seconds
 //   work                            offers the node for jobs that do nothing
 //   push COUNT                      pushes so many jobs
@@ -37,6 +41,7 @@ class commands {
     dunlin::node& node_;
     std::vector<dunlin::ownership> owned_;
     std::uint64_t jobs_done_ = 0;
+    std::shared_ptr<bench::claim_tally> tally_ = std::make_shared<bench::claim_tally>();
 
     /// Runs task(0) to task(count - 1) at once, and waits for all. A failure ends the program.
     awaitable<void> run_all(int count, std::function<awaitable<void>(int)> const& task) {
@@ -77,6 +82,20 @@ class commands {
         co_return won ? "won" : "lost";
     }
 
+    std::string begin(std::istream& words) {
+        std::string name;
+        words >> name;
+        ++tally_->begun;
+        node_.claim("bench", name, timed_claims::holder, std::chrono::seconds(10),
+                    [tally = tally_](boost::system::error_code failed, bool won) { tally->ended(!failed && won); });
+        return tally_->text();
+    }
+
+    awaitable<std::string> leave() {
+        co_await node_.leave();
+        co_return "left";
+    }
+
     awaitable<std::string> claims(std::istream& words) {
         timed_claims round(words);
         std::function<awaitable<void>(int)> const caller = [&](int) { return keep_claiming(round); };
@@ -114,6 +133,10 @@ public:
         words >> command;
         if (command == "claim") co_return co_await claim(words);
         if (command == "claims") co_return co_await claims(words);
+        if (command == "begin") co_return begin(words);
+        if (command == "tally") co_return tally_->text();
+        if (command == "ready") co_return node_.readiness() == dunlin::readiness::ready ? "yes" : "no";
+        if (command == "leave") co_return co_await leave();
         if (command == "own") co_return co_await own(words);
         if (command == "push") co_return co_await push(words);
         if (command == "status") co_return node_.status();

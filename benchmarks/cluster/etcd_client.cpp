@@ -1,5 +1,5 @@
-// etcd_client PORT: the callers of etcd in `./run bench decisions`. It has the commands `claim` and `claims` of
-// decisions_node.cpp, and sends them to the member that listens on this port of loopback.
+// etcd_client PORT: the callers of etcd in `./run bench decisions`. It has the commands `claim`, `claims`, `begin`
+// and `tally` of decisions_node.cpp, and sends them to the member that listens on this port of loopback.
 //
 // It uses etcd's own API, gRPC, and needs as little CPU time as it can, because it shares the machine with etcd. All
 // callers are streams of one HTTP/2 connection. The field numbers are those of etcd's rpc.proto.
@@ -106,6 +106,12 @@ class connection {
         if (!all.empty()) asio::write(socket_, asio::buffer(all));
     }
 
+    void receive() {
+        flush();
+        auto const size = socket_.read_some(asio::buffer(received_));
+        checked(nghttp2_session_mem_recv(session_.get(), received_.data(), size));
+    }
+
 public:
     explicit connection(std::uint16_t port) {
         socket_.connect({asio::ip::address_v4::loopback(), port});
@@ -140,13 +146,16 @@ public:
         running_[stream].unsent = claim_request(name, holder);
     }
 
+    /// The calls that have ended so far, also those that have failed.
+    std::vector<call> poll() {
+        while (socket_.available()) receive();
+        flush();
+        return std::exchange(ended_, {});
+    }
+
     /// Waits for at least one answer. Throws if a call has failed.
     std::vector<call> answers() {
-        while (ended_.empty()) {
-            flush();
-            auto const size = socket_.read_some(asio::buffer(received_));
-            checked(nghttp2_session_mem_recv(session_.get(), received_.data(), size));
-        }
+        while (ended_.empty()) receive();
         for (auto const& one : ended_)
             if (one.status != "0")
                 throw std::runtime_error("etcd gave the status '" + one.status + "': " + one.message);
@@ -154,7 +163,7 @@ public:
     }
 };
 
-std::string answer(connection& etcd, std::istream& words) {
+std::string answer(connection& etcd, bench::claim_tally& tally, std::istream& words) {
     std::string command;
     words >> command;
     if (command == "claim") {
@@ -162,6 +171,16 @@ std::string answer(connection& etcd, std::istream& words) {
         words >> name >> holder;
         etcd.claim(name, holder);
         return has_succeeded(etcd.answers().front().response) ? "won" : "lost";
+    }
+    if (command == "begin") {
+        std::string name;
+        words >> name;
+        ++tally.begun;
+        etcd.claim(name, timed_claims::holder);
+    }
+    if (command == "begin" || command == "tally") {
+        for (auto const& one : etcd.poll()) tally.ended(one.status == "0" && has_succeeded(one.response));
+        return tally.text();
     }
     if (command != "claims") throw std::invalid_argument("there is no command " + command);
     timed_claims round(words);
@@ -182,9 +201,10 @@ int main(int argc, char** argv) {
         return 2;
     }
     etcd_client::connection etcd(std::uint16_t(std::stoi(argv[1])));
+    bench::claim_tally tally;
     for (std::string line; std::getline(std::cin, line);) {
         std::istringstream words(line);
-        std::cout << etcd_client::answer(etcd, words) << std::endl;
+        std::cout << etcd_client::answer(etcd, tally, words) << std::endl;
     }
     return 0;
 }

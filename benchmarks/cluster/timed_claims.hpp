@@ -49,4 +49,14 @@ private:
     std::vector<double> latencies_;
 };
 
+/// Counts the claims for which no caller waits.
+struct claim_tally {
+    int begun = 0, won = 0, failed = 0;
+
+    void ended(bool has_won) { ++(has_won ? won : failed); }
+    std::string text() const {
+        return std::to_string(won) + " " + std::to_string(failed) + " " + std::to_string(begun - won - failed);
+    }
+};
+
 } // namespace bench

@@ -22,9 +22,9 @@ TOP = Path(__file__).resolve().parents[2]
 OUTPUT = TOP / "build" / "page"
 DATA = OUTPUT / "data"  # the files of nodes and servers
 IDLE_CORES = 0.15  # a machine on which more cores work is not idle
-WHOLE_SECONDS = 880
+WHOLE_SECONDS = 1180
 # In order; the last part gets the rest.
-PART_SECONDS = {"stack": 180, "cluster": 180, "decisions": 180, "peers": 270, "dunlin": WHOLE_SECONDS}
+PART_SECONDS = {"stack": 180, "cluster": 180, "decisions": 480, "peers": 270, "dunlin": WHOLE_SECONDS}
 QUICK_SECONDS = 45  # for one run of a benchmark that is not long
 STACK_PACKAGES = {"python3-fastapi": "FastAPI", "python3-uvicorn": "uvicorn", "postgresql": "PostgreSQL",
                   "redis-tools": "Redis", "libhiredis-dev": "hiredis", "wrk": "wrk"}
