@@ -121,7 +121,7 @@ void decisions_body::check_duties() {
     unable_since_ = is_unable ? std::optional(unable_since_.value_or(context().now())) : std::nullopt;
     for (auto const& d : std::vector(duties_)) {
         d->stand_down(is_unable || plan_ == intent::leaves);
-        if (is_unable && context().now() >= *unable_since_ + patience) d->cancel();
+        if (is_unable && context().now() >= *unable_since_ + patience) d->give_up();
     }
 }
 

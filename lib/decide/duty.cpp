@@ -28,6 +28,7 @@ void duty::begin() {
     auto ended = while_alive(weak_from_this(), [this](boost::system::error_code) {
         tenure_.reset();
         is_resigning_ = false;
+        release_soon_.reset();
         poll_.reset();
         level_at_ms_.reset();
         cancel();
@@ -46,10 +47,21 @@ void duty::begin() {
     alive->own(key_, std::chrono::nanoseconds::max(), while_alive(weak_from_this(), granted));
 }
 
-/// An ownership that was to end does so in any case, so that the work always resumes with took_over().
 void duty::stand_down(bool is) {
     if (std::exchange(stands_down_, is) == is) return;
-    is_idle_ ? duty::begin() : resign();
+    if (is_idle_) return duty::begin();
+    if (is) return resign();
+    if (!is_busy() || release_soon_) return; // the release is under way
+    is_resigning_ = false;
+    resumed();
+}
+
+void duty::give_up() {
+    if (!tenure_ || release_soon_) return;
+    release_soon_ = context().make_timer();
+    release_soon_->expires_after(std::chrono::seconds(1), while_owning([this] { release(); }));
+    resign();
+    cancel();
 }
 
 void duty::resign() {
@@ -58,7 +70,10 @@ void duty::resign() {
 }
 
 void duty::release_if_resigning() {
-    if (!is_resigning_ || is_busy()) return;
+    if (is_resigning_ && !is_busy()) release();
+}
+
+void duty::release() {
     context().post(while_owning([this] {
         thread_check::scope const inside(context().threads());
         // The next owner should see which jobs are done.
@@ -87,7 +102,7 @@ void duty::poll_voters() {
         context().setup.alarm(
             {alarm_kind::job, "this node gives up '" + printable(key_) +
                                   "', because most voters do not answer it; check its links with `dunlin status`"});
-        return resign();
+        return give_up();
     }
     bool const is_first = !level_at_ms_;
     level_at_ms_ = std::exchange(poll_, nullptr)->began_ms();

@@ -26,6 +26,8 @@ public:
     void halt() { is_halted_ = true; }
     /// While this is set, no coroutine begins, the name is released once all have ended, and it is not applied for.
     void stand_down(bool is);
+    /// Cancels the coroutines, and releases the name within a second, even if they go on.
+    void give_up();
     bool is_busy() const { return !running_.empty(); }
     /// Cancels the coroutines. They end at their next wait.
     void cancel();
@@ -41,6 +43,8 @@ protected:
     virtual void took_over() = 0;
     virtual void lost() = 0;
     virtual void caught_up() {}
+    /// Coroutines may begin again. One has been running all the time since stand_down().
+    virtual void resumed() {}
 
     /// True if `main` has all that most voters had at this past time. If not, it catches up, and calls caught_up().
     bool catch_up_to(std::int64_t wall_ms);
@@ -80,12 +84,14 @@ private:
     bool is_resigning_ = false;                            // the present ownership ends with its last coroutine
     bool is_unpaused_ = false, has_told_of_pause_ = false; // see pause.hpp
     std::unique_ptr<timer> look_again_;
+    std::unique_ptr<timer> release_soon_; // set if the present ownership was given up
     std::shared_ptr<voter_poll> poll_;
     std::optional<std::int64_t> level_at_ms_; // when the last complete poll of this ownership began
 
     void poll_voters();
     void resign();
     void release_if_resigning();
+    void release();
     void take_over_unless_paused();
     void tell_of_pause(bool lasts);
 };

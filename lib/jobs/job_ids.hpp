@@ -13,15 +13,17 @@ namespace dunlin {
 
 struct first_push {
     std::uint64_t stamp = 0, serial = 0;
+    std::int64_t unique_ms = 0;
     bool is_done = false; // or cancelled
 };
-BOOST_DESCRIBE_STRUCT(first_push, (), (stamp, serial, is_done))
+BOOST_DESCRIBE_STRUCT(first_push, (), (stamp, serial, unique_ms, is_done))
 
 struct job_id_entry {
     latest<first_push> first;
+    latest<first_push> former; // if the id was used anew: the use before, whose repeats may still arrive
     expiry ends;
 };
-DUNLIN_OBJECT_AS("dunlin.job_id", job_id_entry, first, ends)
+DUNLIN_OBJECT_AS("dunlin.job_id", job_id_entry, first, former, ends)
 
 inline std::string job_id_key(std::string_view queue, std::string_view id) {
     return deciding::hashed_key("", queue, id);

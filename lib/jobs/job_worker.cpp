@@ -206,6 +206,17 @@ void job_worker::open_due() {
     }
 }
 
+/// The queue must run empty for a job that is `alone`. Beside a long job, that would hold up all others.
+bool job_worker::lets_others_pass(attempt const& lone) const {
+    constexpr std::chrono::seconds long_job{5};
+    constexpr std::chrono::hours patience{1}; // the queue may never be without a long job
+    auto const now = context().now();
+    auto const is_long = [since = now - long_job](auto const& one) {
+        return one.second.began && one.second.began < since && !one.second.is_overdue;
+    };
+    return now < lone.lined_up + patience && std::ranges::any_of(active_, is_long);
+}
+
 void job_worker::mark_due() {
     using enum job_caution;
     auto const node_has = [this](job_caution least) {
@@ -216,8 +227,10 @@ void job_worker::mark_due() {
     for (auto const caution : {alone, in_turn, suspect, none}) {
         auto const bars_it = caution == alone ? suspect : caution == in_turn ? in_turn : alone;
         auto& line = due_[std::size_t(caution)];
+        if (caution == alone && !line.empty() && lets_others_pass(*line.front())) continue;
         while (!line.empty() && (caution == none || !node_has(bars_it))) {
-            auto const room = caution == alone ? 1 : options_.concurrency() + (caution == none ? ahead_ : 0);
+            auto const room = caution == alone ? std::min<std::size_t>(1 + overdue_, options_.concurrency())
+                                               : options_.concurrency() + (caution == none ? ahead_ : 0);
             if (admitted_[std::size_t(alone)] || marked_.size() + started_ >= room || main()->overloaded()) return;
             auto& a = *line.front();
             line.pop_front();
@@ -305,6 +318,7 @@ void job_worker::line_up(attempt& a) {
     if ((was_blamed || a.crashes) && is_last) a.caution = alone;
     a.bytes = a.job->order->payload.size();
     bytes_ += a.bytes;
+    a.lined_up = context().now();
     due_[std::size_t(a.caution)].push_back(&a);
     wake();
 }
@@ -324,6 +338,9 @@ void job_worker::start(attempt& a) {
     };
     auto done = [this, &a](ending const& how) { finish(a, how); };
     auto late = [this, &a](ending const& how) {
+        a.is_overdue = true;
+        ++overdue_;
+        --admitted_[std::size_t(a.caution)];
         if (!main()->overloaded()) record(a, how);
     };
     run(std::move(work), options_.time_limit(), done, late);
@@ -341,7 +358,7 @@ void job_worker::finish(attempt& a, ending const& how) {
         return main()->waits().for_room(while_alive(weak_from_this(), again));
     }
     record(a, how);
-    auto const took = std::max(context().now() - a.began, instant(1));
+    auto const took = std::max(context().now() - a.began.value_or(last_start_), instant(1));
     auto const begin_soon = std::int64_t(options_.concurrency()) * marked_ahead_for / took;
     ahead_ = std::min({ahead_ + 4, ahead_max, std::size_t(begin_soon)});
     --started_;
@@ -399,7 +416,8 @@ void job_worker::leave(attempt& a, std::optional<std::int64_t> until_ms) {
     auto const& was = kept.mapped();
     bytes_ -= was.bytes;
     if (was.id) active_ids_.erase(was.id.key());
-    if (!was.mark.empty()) --admitted_[std::size_t(was.caution)];
+    if (was.is_overdue) --overdue_;
+    if (!was.mark.empty() && !was.is_overdue) --admitted_[std::size_t(was.caution)];
     unmark(was.job, was.mark);
     if (is_working_ && until_ms) put_down(was.key, *until_ms);
     if (was.has_changed) notice(was.key);

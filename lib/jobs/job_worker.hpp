@@ -37,6 +37,7 @@ private:
         std::string key;
         std::int64_t at_ms = 0; // its place on the agenda
         bool has_changed = false, has_failed = false;
+        bool is_overdue = false; // it goes on beyond its time limit
         ref<job_entry> job{};
         ref<job_id_entry> id{}; // if it was pushed with one
         std::uint64_t serial = 0, crashes = 0;
@@ -44,7 +45,8 @@ private:
         std::size_t bytes = 0;
         std::string mark{};     // empty until it is marked
         std::uint64_t save = 0; // it may run when this save is complete
-        instant began{};
+        instant lined_up{};
+        std::optional<instant> began{};
     };
     using by_caution = std::array<std::size_t, 4>;
     using times = std::map<std::string, std::int64_t, std::less<>>;
@@ -64,9 +66,9 @@ private:
     std::map<std::string, attempt, std::less<>> active_;
     std::array<std::deque<attempt*>, 4> due_; // by caution
     std::deque<attempt*> marked_;
-    by_caution admitted_{}; // marked or running
+    by_caution admitted_{}; // marked or running, and not overdue
     std::set<std::string> active_ids_;
-    std::size_t opening_ = 0, started_ = 0, bytes_ = 0;
+    std::size_t opening_ = 0, started_ = 0, overdue_ = 0, bytes_ = 0;
     std::size_t ahead_ = 0; // so many jobs may be marked beyond the concurrency
     instant last_start_{};
 
@@ -78,6 +80,7 @@ private:
     void took_over() override;
     void lost() override;
     void caught_up() override;
+    void resumed() override { wake(); }
     void read_jobs();
     void notice(std::string_view key);
     void put_down(std::string_view key, std::int64_t at_ms);
@@ -88,6 +91,7 @@ private:
     bool is_saved(std::uint64_t save);
     std::vector<job_worker*> workers_of_node() const;
     void open_due();
+    bool lets_others_pass(attempt const& lone) const;
     void mark_due();
     void start_marked();
     void put_back(std::deque<attempt*>& stage);

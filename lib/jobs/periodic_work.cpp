@@ -19,7 +19,7 @@ void periodic_work::took_over() {
 /// The wall clock may jump, so a long wait is divided. A run of an earlier ownership must end first.
 void periodic_work::step() {
     constexpr std::int64_t longest_wait_ms = 1000;
-    if (!may_run()) return;
+    if (!may_run() && !is_busy()) return; // a busy duty may resume
     auto const now_ms = context().now_ms();
     due_ms_ = std::min(due_ms_, now_ms + period_.count()); // the period is shorter now, or a clock was ahead
     if (now_ms < due_ms_ || is_busy()) {

@@ -41,6 +41,10 @@ struct mailers : cluster {
         runs.push_back({i, std::move(job), time().now()});
         most_running = std::max(most_running, ++running);
         std::shared_ptr<void> const leave(nullptr, [this](void*) { --running; });
+        if (runs.back().job.payload == "stubborn") {
+            co_await boost::asio::this_coro::reset_cancellation_state(boost::asio::disable_cancellation());
+            co_await time().sleep(3min);
+        }
         if (takes > 0s) co_await time().sleep(takes);
         if (fails) throw std::runtime_error("no answer");
     }
@@ -374,6 +378,85 @@ TEST(jobs, are_cancelled_and_retried_by_their_own_id) {
     EXPECT_TRUE(value_of(call<dunlin::receipt>(c, 2, [&](dunlin::node&, auto done) { c.mails(2).retry("a#", done); })));
     c.advance(1s);
     EXPECT_EQ(c.payloads(), (std::multiset<std::string>{"a#", "a#"}));
+}
+
+TEST(jobs, go_on_beside_a_long_one_after_a_short_stall_of_the_disk) {
+    mailers c(3, seed(29));
+    auto const worker = c.worker();
+    c.mails(worker).push("stubborn");
+    c.advance(5s);
+    auto const usual = std::exchange(c.disk(worker).timing.sync, 3500ms);
+    c.mails(worker).push("during");
+    c.advance(500ms);
+    c.disk(worker).timing.sync = usual;
+    c.advance(10s);
+    c.mails(worker).push("after");
+    c.advance(10s);
+    EXPECT_TRUE(c.payloads().contains("during"));
+    EXPECT_TRUE(c.payloads().contains("after"));
+    c.advance(3min);
+}
+
+TEST(jobs, that_ignore_a_cancel_do_not_keep_the_queue_on_a_full_disk) {
+    mailers c(3, seed(30));
+    auto const worker = c.worker();
+    c.mails(worker).push("stubborn");
+    c.advance(5s);
+    c.disk(worker).set_room(c.disk(worker).used_bytes());
+    for (int k = 0; k < 8; ++k) c.mails((worker + 1) % 3).push(std::string(500'000, 'x'), 1h);
+    c.advance(5s);
+    c.mails((worker + 1) % 3).push("after");
+    c.advance(20s);
+    EXPECT_NE(c.worker(), worker);
+    EXPECT_TRUE(c.payloads().contains("after"));
+    c.advance(3min);
+}
+
+TEST(jobs, pass_a_last_attempt_that_waits_for_a_long_job) {
+    mailers c(1, seed(31), dunlin::job_options().attempts(4).pauses(30s, 30s).time_limit(1min), make_lone);
+    c.takes = 2s;
+    c.mails(0).push("fatal");
+    for (std::size_t n = 1; n <= 3; ++n) {
+        ASSERT_TRUE(c.time().run_until([&] { return c.runs.size() == n; }, 1min));
+        c.crash(0);
+        c.restart(0);
+    }
+    c.mails(0).push("stubborn");
+    ASSERT_TRUE(c.time().run_until([&] { return c.runs.size() == 4; }, 1min));
+    c.advance(40s);
+    c.mails(0).push("short");
+    c.advance(5s);
+    EXPECT_EQ(c.runs.back().job.payload, "short");
+    c.advance(20s);
+    EXPECT_EQ(c.runs.back().job.payload, "fatal") << "a job beyond its time limit does not hold it up";
+    c.advance(3min);
+}
+
+TEST(jobs, with_one_id_have_the_time_of_the_first_push) {
+    mailers c(1, seed(32), {}, make_lone);
+    c.mails(0).push("long", dunlin::unique_job_id("a", 1h));
+    c.mails(0).push("short", dunlin::unique_job_id("b", 1s));
+    c.advance(10s);
+    c.mails(0).push("repeat", dunlin::unique_job_id("a", 1s));
+    c.mails(0).push("new", dunlin::unique_job_id("b", 1h));
+    c.advance(10s);
+    EXPECT_EQ(c.payloads(), (std::multiset<std::string>{"long", "short", "new"}));
+}
+
+TEST(jobs, with_an_id_that_is_used_anew_outlast_a_late_repeat) {
+    mailers c(3, seed(33));
+    dunlin::unique_job_id const id("a", 1min);
+    auto const worker = c.worker(), apart = (worker + 1) % 3;
+    c.mails(worker).push("first", id);
+    c.advance(50s);
+    c.partition({apart}, {});
+    c.mails(apart).push("late repeat", id);
+    c.advance(20s);
+    c.mails(worker).push("new", id, 1min);
+    c.advance(1s);
+    c.heal();
+    c.advance(90s);
+    EXPECT_EQ(c.payloads(), (std::multiset<std::string>{"first", "new"}));
 }
 
 TEST(reminders, stay_cancelled_if_most_voters_knew_it_in_time) {
