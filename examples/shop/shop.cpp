@@ -196,7 +196,7 @@ class service {
         dunlin::ref<customer> buyer = co_await node_.open<customer>(user);
         if (buyer->orders.contains(number)) co_return;
         std::string mail = "to " + std::string(buyer->email.value()) + ": we will send you " + describe(items);
-        co_await node_.queue("mails").remind("order-" + number, system_clock::now(), mail);
+        node_.queue("mails").push(mail, dunlin::unique_job_id("order-" + number));
         buyer->orders[number] = describe(items);
         for (item const& i : items) buyer->cart.erase(i.good);
     }
