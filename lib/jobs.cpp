@@ -63,12 +63,13 @@ struct change_of_pushes : std::enable_shared_from_this<change_of_pushes> {
             auto const with_job = [this, entry](ref<job_entry> const& job) {
                 if (auto const one = main.atomic([&] { return change(job, entry); })) made = one;
             };
-            change_object<job_entry>(main.body(), keys.back(), with_job, next);
+            change_object<job_entry>(main.body(), keys.back(), with_job, next, true);
             keys.pop_back();
         };
-        change_object<job_id_entry>(main.body(), job_id_key(queue, id), with_id, [next](error_code ec) {
+        auto const if_failed = [next](error_code ec) {
             if (ec) next(ec);
-        });
+        };
+        change_object<job_id_entry>(main.body(), job_id_key(queue, id), with_id, if_failed, true);
     }
 };
 
@@ -181,7 +182,9 @@ call_start<receipt> job_queue::reminding(std::string id, time_point due, std::st
 call_start<receipt> job_queue::cancelling(std::string id) const {
     return changing_job(main_, name_, id, {}, [main = main_](auto const& job, auto const& of_id) {
         bool const exists = job->order->serial != 0;
-        if (exists && of_id) note_push(of_id, *job, main.body()->context().now_ms(), true);
+        // On a full disk, the note could take the room that the erase frees.
+        if (exists && of_id && !main.body()->log().is_full())
+            note_push(of_id, *job, main.body()->context().now_ms(), true);
         job.erase();
         return exists;
     });

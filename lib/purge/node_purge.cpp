@@ -113,7 +113,7 @@ awaitable<bool> node_purge::cancel() {
         e.problem = "";
         e.step.raise(step);
     };
-    auto const failed = co_await write(end);
+    auto const failed = co_await write(end, true);
     if (failed) throw boost::system::system_error(failed);
     constexpr std::chrono::seconds patience{3}; // the disk may be full
     co_await node_.file.written(patience);
@@ -277,14 +277,14 @@ awaitable<std::optional<node_purge::records>> node_purge::read() {
 }
 
 /// Changes this node's record.
-awaitable<boost::system::error_code> node_purge::write(std::function<void(purge_entry&)> change) {
-    return node_.context.tasks.call<boost::system::error_code>([this, change](auto done) {
+awaitable<boost::system::error_code> node_purge::write(std::function<void(purge_entry&)> change, bool is_favoured) {
+    return node_.context.tasks.call<boost::system::error_code>([this, change, is_favoured](auto done) {
         auto const roster = node_.spaces.at("dunlin");
         auto const change_and_seal = [change, roster](ref<purge_entry> const& own) {
             change(*own);
             roster->turns().try_seal();
         };
-        change_object<purge_entry>(roster, hex_of(node_.file.id()), change_and_seal, done);
+        change_object<purge_entry>(roster, hex_of(node_.file.id()), change_and_seal, done, is_favoured);
     });
 }
 

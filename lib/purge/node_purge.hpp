@@ -44,7 +44,7 @@ private:
     purge_report report(purge_round const& round, records const& all, cluster_view const& members) const;
     purge_round round_of(records const& all) const;
     awaitable<std::optional<records>> read();
-    awaitable<boost::system::error_code> write(std::function<void(purge_entry&)> change);
+    awaitable<boost::system::error_code> write(std::function<void(purge_entry&)> change, bool is_favoured = false);
     awaitable<void> work();
     awaitable<void> pause(std::chrono::nanoseconds time, std::uint64_t round);
     awaitable<void> require_round(std::uint64_t round);

@@ -44,15 +44,18 @@ awaitable<node_records<T>> read_by_node(procedures& tasks, std::shared_ptr<space
 using after_change = std::function<void(boost::system::error_code)>;
 
 /// Opens the object, and calls `how` with a ref to it, if the space takes changes now.
-template <class Struct, class How>
-void change_object(std::shared_ptr<space_body> const& in, std::string key, How how, after_change then = {}) {
+/// `is_favoured` is for small changes that must be possible on a full disk.
+template <class Struct, class How> void change_object(std::shared_ptr<space_body> const& in, std::string key, How how,
+                                                      after_change then = {}, bool is_favoured = false) {
     in->open(in->type_of(struct_of<Struct>(), true), std::move(key), [=](boost::system::error_code ec, object* o) {
         ref<Struct> const opened(in, o);
+        bool const was_favoured = in->turns().favour(is_favoured);
         if (!ec && in->stopped()) ec = node_errc::stopped;
         if (!ec && in->overloaded()) ec = node_errc::overloaded;
         try {
             if (!ec) how(opened);
         } catch (boost::system::system_error const& e) { ec = e.code(); }
+        in->turns().favour(was_favoured);
         if (then) then(ec);
     });
 }

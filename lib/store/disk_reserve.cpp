@@ -11,7 +11,9 @@ std::uint64_t left_after(std::uint64_t all, std::uint64_t taken) { return all - 
 
 void disk_reserve::measured(std::optional<disk_usage> const& usage, std::uint64_t queued) {
     usage_ = usage.value_or(disk_usage());
-    bytes_ = usage_.capacity() < capacity_least ? 0 : std::min(usage_.capacity() / 8, bytes_max);
+    // A file that has grown without a reserve must not lose all its room to it.
+    affordable_ = std::max({affordable_, recorded_, usage ? usage_.room() / 2 : bytes_max});
+    bytes_ = usage_.capacity() < capacity_least ? 0 : std::min({usage_.capacity() / 8, bytes_max, affordable_});
     auto const room = applies() ? usage_.room() : no_limit;
     if (!kept_) kept_ = left_after(room, small_commits_bytes); // a node must be able to start on a full disk
     // Room that has come back refills the reserve. A part is left for the checkpoint that frees more.

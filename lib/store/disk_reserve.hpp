@@ -29,6 +29,9 @@ public:
 
     /// `usage` is empty if the disk has plenty of room, or does not say. `queued` is the size of the store's queue.
     void measured(std::optional<disk_usage> const& usage, std::uint64_t queued);
+    /// The file has recorded this size of its reserve, or 0.
+    void recorded(std::uint64_t bytes) { recorded_ = bytes; }
+    bool wants_record() const { return bytes_ > recorded_ + recorded_ / 8; }
     bool applies() const { return bytes_ != 0; }
     std::uint64_t bytes() const { return bytes_; }
     bool is_near() const { return applies() && usage_.room() < 2 * bytes_; }
@@ -47,9 +50,10 @@ public:
 
 private:
     disk_usage usage_;
-    std::uint64_t bytes_ = 0;
-    std::optional<std::uint64_t> kept_; // the part that is not lent; none before the first measurement
-    std::uint64_t credit_ = 0;          // erased bytes for which nothing was lent yet
+    std::uint64_t bytes_ = 0, recorded_ = 0;
+    std::uint64_t affordable_ = capacity_least / 8; // half of the most room that the file has had
+    std::optional<std::uint64_t> kept_;             // the part that is not lent; none before the first measurement
+    std::uint64_t credit_ = 0;                      // erased bytes for which nothing was lent yet
 };
 
 } // namespace dunlin

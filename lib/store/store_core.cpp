@@ -1,5 +1,6 @@
 // Store core: the work of the storage thread. Each step reads, commits, checkpoints or closes the file.
 #include "store_core.hpp"
+#include "store_format.hpp"
 #include <algorithm>
 
 namespace dunlin {
@@ -204,13 +205,19 @@ bool store::core::commit_from_queue() {
     std::size_t bytes = 0, entries = 0, rows = 0;
     auto const begun = clock_.steady_now();
     file_.begin(clock_.wall_now().count());
+    auto& reserve = file_.reserve();
+    if (reserve.wants_record()) {
+        encoder size;
+        size.u(reserve.bytes());
+        file_.add(meta_write{meta_reserve, size.take()});
+    }
     for (auto& one : waiting_) {
         bytes += one.bytes;
         entries += entries_of(one.write);
         if (!results_.empty() && (bytes > batch_bytes_max || entries > batch_entries_max)) break;
         // Even a small row puts whole pages of the table and its indexes into the WAL.
         rows += !std::holds_alternative<log_write>(one.write);
-        if (!results_.empty() && bytes + rows * 3 * store_file::page_bytes > file_.reserve().wal_bytes_max() / 2) break;
+        if (!results_.empty() && bytes + rows * 3 * store_file::page_bytes > reserve.wal_bytes_max() / 2) break;
         if (results_.size() % 16 == 15 && is_long_enough(clock_.steady_now() - begun)) break;
         results_.push_back(file_.add(one.write));
     }
@@ -223,6 +230,7 @@ bool store::core::commit_from_queue() {
         return true;
     }
     if (result.outcome == commit_outcome::disk_full) return false;
+    if (reserve.wants_record()) reserve.recorded(reserve.bytes());
     committed_ = result;
     unanswered_ = results_.size();
     return true;
@@ -296,7 +304,9 @@ void store::core::measure() {
     if (!reserve.applies() && now < measure_at_) return;
     measure_at_ = now + std::chrono::seconds(1);
     file_.measure(queued_bytes_);
-    queue_room = reserve.queue_bytes_max();
+    // The limit must not shrink between a handler's look at full() and its change.
+    if (auto const room = reserve.queue_bytes_max(); std::exchange(delivered_room_, room) != room)
+        deliver([this, room] { queue_room = room; }, 0);
     is_near_reserve = reserve.is_near();
     wants_checkpoint =
         file_.log_bytes() > reserve.log_bytes_max(file_.log_bytes()) && file_.first_row() > file_.checkpoint_row();

@@ -149,6 +149,7 @@ private:
     /// Set if a write hit a full disk during stop(). All later writes then fail too, because they may depend on it.
     bool gives_up_ = false;
     bool is_stuck_ = false; // the state is disk_full, and no commit has worked since the last that failed
+    std::uint64_t delivered_room_ = disk_reserve::no_limit; // the executor sets queue_room to it
     std::optional<nanoseconds> delayed_until_;
     nanoseconds last_commit_{}, commit_took_{}, retry_at_{}, checkpoint_at_{}, look_at_{}, read_until_{}, measure_at_{};
 };

@@ -16,7 +16,7 @@ class store::core::naming_sink final : public passing_sink {
 
 public:
     store_names::numbers_in_file of_file;
-    std::uint64_t writers_kept = 0;
+    std::uint64_t writers_kept = 0, reserve = 0;
     naming_sink(core& core, store_sink& to) : passing_sink(to), core_(core) {}
     void on_name(name_kind kind, std::uint32_t number, bytes_view bytes) override {
         {
@@ -40,6 +40,7 @@ public:
     }
     void on_meta(std::uint32_t key, bytes_view value) override {
         names_done();
+        if (key == meta_reserve) return void(reserve = decoder(value).u());
         if (key != meta_writers_kept) return to_.on_meta(key, value);
         writers_kept = decoder(value).u();
     }
@@ -86,6 +87,7 @@ bool store::core::run_control() {
         named_ = true;
         scanning_ = false;
     }
+    file_.reserve().recorded(sink.reserve);
     measure_at_ = {};
     note_sizes();
     learnt_ = -1;

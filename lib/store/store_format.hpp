@@ -79,6 +79,7 @@ row_sum sum_of_meta(std::uint64_t k, bytes_view value);
 // Keys of the table `meta`, and what is stored under them:
 constexpr std::uint64_t meta_checkpoint = 1;   // the checkpoint row
 constexpr std::uint32_t meta_writers_kept = 2; // how many writers were left when the unused ones were last deleted
+constexpr std::uint32_t meta_reserve = 3;      // the size of the reserve (disk_reserve.hpp)
 row_sum sum_of_space(std::uint64_t n, std::uint64_t at, bytes_view vector, bytes_view heads);
 
 /// A copy of a damaged row, for the quarantine.

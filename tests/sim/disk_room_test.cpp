@@ -95,11 +95,11 @@ TEST(erased_objects, leave_also_if_they_have_only_texts_and_lists) {
     EXPECT_EQ(rows_with_content(c, 1), 1);
 }
 
-TEST(erased_objects, leave_a_file_of_release_0_3) {
+void search_rows(bool is_old_file) {
     cluster c(2, seed(3));
     for (int k = 0; k < 600; ++k) put(c, k, 10);
     make_cold(c, 1);
-    // That release appended each delta to its row.
+    // Release 0.3 appended each delta to its row.
     auto& space = *c.node(1).body()->parts.spaces.at("main");
     auto& pending = space.objects().cold().received;
     for (int k = 0; k < 100; ++k) erase(c, 0, key_of(k));
@@ -113,12 +113,21 @@ TEST(erased_objects, leave_a_file_of_release_0_3) {
     c.advance(5s);
     ASSERT_EQ(rows_with_content(c, 1), 600) << "a file with the mark is not searched";
     auto const unmark = "DELETE FROM meta WHERE k > " + std::to_string(dunlin::meta_rows_cleaned);
-    ASSERT_GT(change_file(c, 1, unmark), 0);
+    if (is_old_file) {
+        ASSERT_GT(change_file(c, 1, unmark), 0);
+    } else {
+        c.kill(0);
+        c.advance(24h);
+        c.restart(0);
+    }
     c.restart(1);
     c.advance(5s);
     EXPECT_EQ(rows_with_content(c, 1), 500);
     EXPECT_GT(change_file(c, 1, unmark), 0);
 }
+
+TEST(erased_objects, leave_a_file_of_release_0_3) { search_rows(true); }
+TEST(erased_objects, are_searched_daily_in_spite_of_restarts) { search_rows(false); }
 
 TEST(overwritten_values, do_not_pile_up_in_the_row_of_a_cold_object) {
     cluster c(2, seed(4));
@@ -176,6 +185,61 @@ TEST(full_disk, keeps_its_reserve_from_a_program_that_erases_less_than_it_writes
     for (; first < end; ++first) erase(c, 0, key_of(first));
     c.advance(10s);
     EXPECT_FALSE(is_full(c, 0));
+}
+
+TEST(full_disk, leaves_half_of_the_room_to_a_file_that_had_no_reserve) {
+    cluster c(1, seed(9), make_lone);
+    for (int k = 0; k < 60; ++k) put(c, k, 400'000);
+    make_cold(c, 0);
+    c.stop(0);
+    change_file(c, 0, "VACUUM");
+    c.disk(0).set_room(c.disk(0).used_bytes() + 2 * mebibyte);
+    c.restart(0);
+    for (int k = 60; k < 70; ++k) {
+        ASSERT_TRUE(put(c, k, 20'000));
+        c.advance(100ms);
+        ASSERT_FALSE(is_full(c, 0));
+    }
+    c.stop(0);
+    EXPECT_EQ(change_file(c, 0, "UPDATE meta SET v = v WHERE k = 3"), 1);
+}
+
+TEST(full_disk, does_not_halve_its_reserve_at_each_start) {
+    dunlin::disk_reserve first, second;
+    first.measured(dunlin::disk_usage{200 * mebibyte, 1848 * mebibyte, 0, 1848 * mebibyte, 1848 * mebibyte}, 0);
+    EXPECT_EQ(first.bytes(), 100 * mebibyte);
+    second.recorded(first.bytes());
+    second.measured(dunlin::disk_usage{100 * mebibyte, 1948 * mebibyte, 0, 1948 * mebibyte, 1948 * mebibyte}, 0);
+    EXPECT_EQ(second.bytes(), first.bytes());
+}
+
+TEST(full_disk, gets_room_by_cancelling_jobs_with_ids) {
+    cluster c(1, seed(10), make_lone);
+    c.disk(0).set_room(6 * mebibyte);
+    c.advance(2s);
+    for (int k = 0; k < 50; ++k) {
+        c.node(0).queue("mails").push(std::string(50'000, 'x'), dunlin::unique_job_id(key_of(k)));
+        c.advance(200ms);
+    }
+    int const end = fill_up(c, 0, 20'000);
+    for (int k = 0; k < 50; ++k) {
+        auto const cancel = [k](dunlin::node& n, auto done) { n.queue("mails").cancel(key_of(k), done); };
+        ASSERT_TRUE(value_of(call<dunlin::receipt>(c, 0, cancel))) << k;
+    }
+    c.advance(10s);
+    EXPECT_TRUE(put(c, end, 20'000));
+}
+
+TEST(full_disk, lets_a_purge_be_cancelled) {
+    cluster c(2, seed(11));
+    c.disk(0).set_room(6 * mebibyte);
+    c.advance(5s);
+    c.kill(1); // the purge waits for it
+    c.node(0).purge(1s, [](error_code, std::vector<std::string> const&) {});
+    c.advance(5s);
+    fill_up(c, 0, 20'000);
+    for (bool const was_running : {true, false})
+        EXPECT_EQ(value_of(call<bool>(c, 0, [](dunlin::node& n, auto done) { n.cancel_purge(done); })), was_running);
 }
 
 TEST(full_disk, can_be_backed_up_with_all_that_was_saved) {

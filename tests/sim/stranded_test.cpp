@@ -282,7 +282,8 @@ TEST(withheld, rights_of_a_file_without_a_record_are_those_of_all_runs_but_the_l
     c.strand("earlier");
     c.deposit_on_all_disks("p");
     c.kill(0);
-    ASSERT_EQ(change_file(c, 0, "DELETE FROM meta WHERE k > " + std::to_string(dunlin::meta_file_runs)), 1);
+    auto const keys = std::to_string(dunlin::meta_file_runs) + " AND " + std::to_string(dunlin::meta_closed_space);
+    ASSERT_EQ(change_file(c, 0, "DELETE FROM meta WHERE k BETWEEN " + keys), 1);
     c.restart(0);
     c.renew(0);
     c.close();

@@ -23,10 +23,12 @@ void file_content::on_meta(std::uint32_t key, bytes_view value) {
     if (key == meta_clean_stop) clean_stop = value;
     if (key == meta_cluster) cluster = decoder(value).u();
     if (key > meta_file_runs && key < meta_closed_space) spaces_[key - meta_file_runs].file_runs = value;
-    if (key > meta_never_synced && !value.empty()) never_synced.push_back(key - meta_never_synced);
+    if (key > meta_never_synced && key < meta_rows_cleaned && !value.empty())
+        never_synced.push_back(key - meta_never_synced);
     if (key > meta_closed_space && key < meta_never_synced && !value.empty())
         closed_at_[key - meta_closed_space] = decoder(value).u();
-    if (key > meta_rows_cleaned && key - meta_rows_cleaned <= name_number_max) cleaned_.insert(key - meta_rows_cleaned);
+    if (key > meta_rows_cleaned && key - meta_rows_cleaned <= name_number_max)
+        cleaned_ms_[key - meta_rows_cleaned] = decoder(value).u();
     is_removed = is_removed || key == meta_removed;
     is_outdated = is_outdated || key == meta_outdated;
 }
@@ -36,7 +38,7 @@ void file_content::on_space(std::uint32_t space, std::uint64_t at, bytes_view jo
     s.joined = joined;
     s.heads = heads;
     s.as_of = at;
-    s.may_have_erased_rows = !cleaned_.contains(space);
+    s.rows_cleaned_ms = cleaned_ms_[space];
 }
 
 void file_content::on_log_heads(std::uint64_t row, std::vector<entry_span> const& spans, std::size_t) {

@@ -5,7 +5,6 @@
 // Size  It is as large as the log above the checkpoint row. The spaces free each row when they have replayed it.
 #pragma once
 #include "../../space/context/stored_space.hpp"
-#include <set>
 
 namespace dunlin {
 
@@ -43,7 +42,7 @@ private:
     bool with_entries_;
     std::map<std::uint32_t, stored_space> spaces_;
     std::map<std::uint32_t, std::uint64_t> closed_at_;
-    std::set<std::uint32_t> cleaned_; // the spaces with meta_rows_cleaned
+    std::map<std::uint32_t, std::uint64_t> cleaned_ms_;
 
     std::uint64_t last_hole(stored_space const& s) const;
 };

@@ -20,7 +20,7 @@ constexpr std::uint32_t meta_file_runs = 1024;
 constexpr std::uint32_t meta_closed_space = 1u << 21;
 /// This key plus the number of a space is not empty until that space has caught up once (first_syncs.hpp).
 constexpr std::uint32_t meta_never_synced = 1u << 22;
-/// This key plus the number of a space exists once no row has the content of an erased object (row_cleaner.hpp).
+/// This key plus the number of a space says when its rows were searched for erased objects (row_cleaner.hpp).
 constexpr std::uint32_t meta_rows_cleaned = 1u << 23;
 
 struct stored_space {
@@ -47,8 +47,8 @@ struct stored_space {
     /// Nonzero if the stored heads are older than the stored objects. It is then the last log row of the space that the
     /// objects are known to include.
     std::uint64_t objects_hold = 0;
-    std::uint32_t refusals = 0;        // of a space that was closed while the file was open (space_file::is_refused)
-    bool may_have_erased_rows = false; // the space has heads, but not meta_rows_cleaned
+    std::uint32_t refusals = 0; // of a space that was closed while the file was open (space_file::is_refused)
+    std::optional<std::uint64_t> rows_cleaned_ms{}; // if the file has heads: meta_rows_cleaned, or 0
 };
 
 } // namespace dunlin

@@ -29,7 +29,12 @@ void row_cleaner::object_erased(object& o, std::size_t bytes) {
 /// Without stored heads, the log has all entries of the space. A start replays them, and writes their objects anew.
 void row_cleaner::file_found(stored_space const& held) {
     is_new_ = held.heads.empty();
-    if (held.may_have_erased_rows) searched_ = -1;
+    if (!held.rows_cleaned_ms) return;
+    std::chrono::milliseconds const age(std::int64_t(std::uint64_t(space_.context.now_ms()) - *held.rows_cleaned_ms));
+    if (age >= row_search_pause || age <= -row_search_pause)
+        searched_ = -1;
+    else
+        search_at_ = space_.context.now() + row_search_pause - age;
 }
 
 void row_cleaner::row_queued(std::int64_t) {
@@ -135,7 +140,9 @@ void row_cleaner::take(list_page const& rows) {
 }
 
 void row_cleaner::mark_file() {
-    space_.file.write(meta_write{meta_rows_cleaned + space_.file.number(), {}}, [](write_result const&) {});
+    encoder now;
+    now.u(std::uint64_t(space_.context.now_ms()));
+    space_.file.write(meta_write{meta_rows_cleaned + space_.file.number(), now.take()}, [](write_result const&) {});
 }
 
 } // namespace dunlin

@@ -37,7 +37,7 @@ void space_turns::own() {
 
 void space_turns::touched(object& o) {
     thread_check::scope inside(context_.threads());
-    bool const is_full = std::exchange(is_erase_, false) ? log_.is_full_for_erases() : log_.is_full();
+    bool const is_full = lacks_room(std::exchange(is_erase_, false) || is_favoured_);
     require(!turn_.is_applying(), "a struct was changed while an entry was being applied");
     if (turn_.empty() && context_.setup.keep && context_.is_forked()) refuse_change(node_errc::forked, o);
     if (!context_.state.allows(activity::change))

@@ -25,7 +25,9 @@ public:
 
     // ---- whether a change is possible
     /// True if the program's next change would be refused.
-    bool overloaded() const { return !context_.state.allows(activity::change) || log_.is_full(); }
+    bool overloaded() const { return !context_.state.allows(activity::change) || lacks_room(is_favoured_); }
+    /// While this is set, changes get the room of erases on a full disk. Returns the value before.
+    bool favour(bool is) { return std::exchange(is_favoured_, is); }
     bool in_atomic() const { return turn_.is_atomic(); }
     /// False inside an atomic, and while changes of a peer are applied.
     bool may_seal() const { return !turn_.is_atomic() && !turn_.is_applying(); }
@@ -80,7 +82,9 @@ private:
     std::size_t tombstones_ = 0;
     bool holds_entry_ = false; // inside of seal_and_hold()
     bool is_erase_ = false;    // erase() causes the next call of touched()
+    bool is_favoured_ = false;
 
+    bool lacks_room(bool as_erase) const { return as_erase ? log_.is_full_for_erases() : log_.is_full(); }
     void require_own_atomic() const;
     void end_turn();
     void describe_types();
