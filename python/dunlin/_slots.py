@@ -106,6 +106,7 @@ class Slot:
         self.number = number
         self._folder = folder
         self._lock: IO[str] | None = None
+        self._opened: os.stat_result | None = None  # the data file of its node
 
     def path(self, kind: Literal["db", "slot", "home", "new", "wanted", "leaving"]) -> Path:
         return self._folder / f"{self.number}.{kind}"
@@ -129,6 +130,8 @@ class Slot:
     def erase(self) -> None:
         """For a member that has left. The mark goes last, so that a stand-in completes this after a crash."""
         file = self.file()
+        if not (self._opened and file.exists() and os.path.samestat(self._opened, file.stat())):
+            return  # somebody has replaced it, perhaps with a backup
         for suffix in (".identity", "-wal", "-shm", ""):
             Path(f"{file}{suffix}").unlink(missing_ok=True)
         if self.file().exists():  # it was hidden so far, and may be of another cluster
@@ -140,6 +143,8 @@ class Slot:
 
     def holder(self) -> Holder | None:
         """None if the slot is free. The lock is shared, so that two who look do not take each other for holders."""
+        if not self.path("slot").exists():
+            return None
         file = self.path("slot").open()
         try:
             return None if try_lock(file, fcntl.LOCK_SH) else self._last_holder()
@@ -158,6 +163,7 @@ class Slot:
 
     def publish(self, address: str, *, is_stand_in: bool = False) -> None:
         assert self._lock
+        self._opened = self.file().stat()
         host, _, port = address.rpartition(":")
         parent = _STAND_IN if is_stand_in else os.getppid()
         holder = Holder(f"{_LOOPBACK.get(host, host)}:{port}", parent, process_start(), os.getpid())
@@ -196,6 +202,21 @@ class Slot:
             return False
         original = Path(folder, self.path("slot").name)
         return lock == self._lock_id() and (not os.path.exists(original) or original.samefile(self.path("slot")))
+
+    def has_original(self) -> bool:
+        """True if its member is still in its home too. So this folder was not just moved."""
+        try:
+            _, folder = json.loads(_text_of(self.path("home")))
+            original = Slot(Path(folder), self.number)
+            return original.identity() == self.identity() and not original.file().samefile(self.file())
+        except (ValueError, TypeError, OSError):
+            return False
+
+    def copy_warning(self) -> str:
+        return (
+            f"'{self.file()}' is a copy, so its member stays in the cluster; if the original never runs again, "
+            "delete the files *.home beside the copy before the next start"
+        )
 
     def has_living_holder(self) -> bool:
         holder = self._last_holder()

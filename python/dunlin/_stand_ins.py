@@ -2,6 +2,7 @@
 
 Such a member may have the folder's vote, shards, rights and changes. Its stand-in keeps them available, and gives the
 slot up as soon as a new worker wants it. If none comes, the member leaves the cluster, and its file is deleted.
+Slot 0 stays: it has the port that others are given, and release 0.3 would take a folder without it for empty.
 
 Nothing here blocks. Each stand-in is a generator, which the dispatcher's thread advances now and then.
 """
@@ -35,13 +36,13 @@ def leave_stage(node: _native.Node) -> str:
 
 
 class _StandIn:
-    def __init__(self, slot: Slot, make: Callable[[], tuple[_native.Node, Dispatcher]], *, is_seed: bool) -> None:
+    def __init__(self, slot: Slot, make: Callable[[], tuple[_native.Node, Dispatcher]]) -> None:
         self.slot = slot
         self.node: _native.Node | None = None  # while it runs
         self.must_end = False
         self.must_leave = False
+        self.failure: Exception | None = None
         self.steps = self._live(make)
-        self._is_seed = is_seed
         self._mailbox = _native.Mailbox()
 
     def _live(self, make: Callable[[], tuple[_native.Node, Dispatcher]]) -> _Polled:
@@ -79,11 +80,7 @@ class _StandIn:
                 due = steady_time() + _RETRY_AFTER
                 if not is_home:
                     due = float("inf")
-                    log.warning(
-                        "'%s' is a copy, so its member stays although no worker needs it; if the original never runs "
-                        "again, delete the files *.home beside it before the next start",
-                        self.slot.file(),
-                    )
+                    log.warning("%s", self.slot.copy_warning())
                 elif self.must_leave or self._may_leave(node):
                     yield from self._leave(node)
                     if leave_stage(node) == "left":
@@ -96,14 +93,15 @@ class _StandIn:
         if leave_stage(node) in ("unconfirmed", "left"):
             return True
         has_twin = any("dunlin.net.copied" in alarm["text"] for alarm in json.loads(node.status())["alarms"])
-        return not (self._is_seed or has_twin or node.must_keep_rights())
+        return not (self.slot.number == 0 or has_twin or node.must_keep_rights())
 
     def _leave(self, node: _native.Node) -> _Polled:
+        was_told = self.must_leave
         self.slot.path("leaving").touch(0o600)
         leaving = node.leave(_LEAVE_WITHIN)
         warn_at = steady_time() + _WARN_AFTER
         while not leaving.has_ended(self._mailbox, 0):
-            if self._is_recalled():
+            if self._is_recalled() or (was_told and not self.must_leave):
                 leaving = node.leave(0)
                 break
             if steady_time() > warn_at:
@@ -168,17 +166,39 @@ class StandIns:
                 except StopIteration:
                     self._all.remove(one)
                 except (Error, OSError) as failure:
+                    one.failure = failure
                     self._all.remove(one)
                     self._open_at[one.slot.number] = steady_time() + _RETRY_AFTER
                     log.warning("'%s' has no worker, and its stand-in has failed: %s", one.slot.file(), failure)
 
     def leave(self, until: float) -> Steps[None]:
-        """Lets all idle members leave now, because no worker may be left to run them."""
-        self.open_all()
-        while (own := [one for one in self._all if one.slot.is_home()]) and steady_time() < until:
-            for one in own:
-                one.must_leave = True
-            yield Pause(_ADVANCE_EVERY)
+        """Lets all idle members leave now, because no worker may be left to run them. Raises if one stays."""
+        if not (own := self._folder.slot):
+            return
+        told: set[_StandIn] = set()
+        try:
+            while True:
+                with self._lock:
+                    if self._is_closed:
+                        raise error("stopped", "this node has not left: it was stopped")
+                    if failed := next((one for one in told if one.failure), None):
+                        code = failed.failure.code if isinstance(failed.failure, Error) else "bad_call"
+                        raise error(code, f"'{failed.slot.file()}' cannot leave, so this node stays: {failed.failure}")
+                    self._look(0)
+                    idle = [one.slot for one in self._all] + [s for s in self._folder.survey()[0] if s.has_data()]
+                    if copies := [s for s in (own, *idle) if s.path("home").exists() and not s.is_home()]:
+                        raise error("bad_call", f"this node has not left: {copies[0].copy_warning()}")
+                    if not idle:
+                        return
+                    if steady_time() >= until:
+                        raise error("timed_out", f"this node has not left: it has waited for '{idle[0].file()}'")
+                    told.update(self._all)
+                    for one in told:
+                        one.must_leave = True
+                yield Pause(_ADVANCE_EVERY)
+        finally:
+            for one in told:
+                one.must_leave = False
 
     def recall(self) -> None:
         """Ends all stand-ins. Later looks open them anew."""
@@ -227,5 +247,5 @@ class StandIns:
         def make() -> tuple[_native.Node, Dispatcher]:
             return self._make_node(self._folder.options(slot, held))
 
-        self._all.append(_StandIn(slot, make, is_seed=self._folder.is_seed(slot)))
+        self._all.append(_StandIn(slot, make))
         self.advance()

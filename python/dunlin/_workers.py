@@ -27,6 +27,7 @@ from ._slots import (
 _SAME_START = 2  # seconds between the starts of workers that a server has started together
 # A new slot must fetch all data, so a worker first waits for one that is about to be free.
 _WAIT_FOR_OLD_WORKERS = 0.5
+_WAIT_FOR_OLD_PORTS = 10  # the port of a new slot may be taken, or closed by a firewall
 _WAIT_FOR_STAND_IN = 10
 _WAIT_FOR_SLOT = 30
 _OF_A_SLOT = re.compile(r"\d+\.db|.*\.removed-\d+")
@@ -53,6 +54,7 @@ class Folder:
         self._disk = ""
         self._starting: IO[str] | None = None
         self._wanted: int | None = None
+        self._has_warned_of_copy = False
 
     def enter(self, waited: float) -> dict[str, str] | None:
         """Returns the options of this worker, or None if it has to try again later."""
@@ -97,11 +99,12 @@ class Folder:
     def survey(self) -> tuple[list[Slot], dict[Slot, Holder]]:
         """The free slots, and who has the others."""
         slots = (Slot(self._path, number) for number in itertools.count())
-        found = {slot: slot.holder() for slot in itertools.takewhile(lambda s: s.path("slot").exists(), slots)}
+        used = itertools.takewhile(lambda s: s.path("slot").exists() or s.has_data(), slots)
+        found = {slot: slot.holder() for slot in used}
         return [s for s, holder in found.items() if not holder], {s: holder for s, holder in found.items() if holder}
 
     def take_idle(self, slot: Slot) -> bool:
-        """For a stand-in. False if another process was first, or if the member runs in the original of this folder."""
+        """For a stand-in. False if another process was first, or if the original of this folder has the member."""
         lock = None if self._starting else open_private(self._path / "folder")
         try:
             if (lock and not try_lock(lock)) or slot.holder() or not slot.has_data():
@@ -109,15 +112,15 @@ class Folder:
             slot.note_home()
             if not slot.is_home() and slot.has_living_holder():
                 return False
+            if self._texts.get("join", "").strip() and slot.has_original():
+                if not self._has_warned_of_copy:
+                    log.warning("%s", slot.copy_warning())
+                self._has_warned_of_copy = True
+                return False
             slot.take()
             return True
         finally:
             release(lock)
-
-    def is_seed(self, slot: Slot) -> bool:
-        """True if the slot has the port that other machines and tools are given."""
-        listen = self._texts.get("listen", "")
-        return slot.number == 0 and _with_later_port(listen, 1) != listen
 
     def options(self, slot: Slot | None, held: dict[Slot, Holder]) -> dict[str, str]:
         texts = self._texts
@@ -133,24 +136,37 @@ class Folder:
         own["data"] = str(slot.file())
         own["listen"] = _with_later_port(texts.get("listen", "127.0.0.1:0"), slot.number)
         own["announce"] = _with_later_port(texts.get("announce", ""), slot.number)
+        if self._names_port() and not self._is_for_workers(slot):  # that port is not this program's
+            own |= {"listen": own["listen"].rpartition(":")[0] + ":0", "announce": ""}
         if slot.number and "name" in texts:
             own["name"] += f"-{slot.number}"
         return own
+
+    def _names_port(self) -> bool:
+        listen = self._texts.get("listen", "")
+        return _with_later_port(listen, 1) != listen
+
+    def _is_for_workers(self, slot: Slot) -> bool:
+        return self._workers is None or slot.number < self._workers
 
     def _choose(self, free: list[Slot], held: dict[Slot, Holder], waited: float) -> Slot | None:
         workers = _workers_in(held)
         if (held and not workers) or (self._workers is not None and len(workers) >= self._workers):
             return None
         free = [*free, Slot(self._path, len(free) + len(held))]
+        allowed = [slot for slot in free if self._is_for_workers(slot)]
         # The first worker has nobody to get data from, so any file is better than none.
+        if workers or any(slot.has_data() for slot in allowed):
+            free = allowed
         if filled := [s for s in free if s.has_data() and not (workers and s.path("leaving").exists())]:
             return min(filled, key=lambda s: (s.path("leaving").exists(), s.path("new").exists()))
-        stand_ins = [slot for slot, holder in held.items() if holder not in workers]
+        stand_ins = [slot for slot, holder in held.items() if holder not in workers and self._is_for_workers(slot)]
         if stand_ins and waited < _WAIT_FOR_STAND_IN:
             self._ask_for_one(stand_ins)
             return None
         is_reload = any(h.parent == os.getppid() and h.start < process_start() - _SAME_START for h in workers)
-        if is_reload and self._workers is None and waited < _WAIT_FOR_OLD_WORKERS:
+        patience = _WAIT_FOR_OLD_PORTS if self._names_port() else _WAIT_FOR_OLD_WORKERS
+        if is_reload and self._workers is None and waited < patience:
             return None
         return next((slot for slot in free if not slot.has_data()), None)
 
@@ -171,12 +187,11 @@ class Folder:
 
     def _warn_of_unused_files(self) -> None:
         files = {identity.with_suffix("") for identity in self._path.glob("*.identity")} | {self._path / "data.db"}
-        slots = max(self._workers or len(files), len(list(self._path.glob("*.slot"))))
-        files -= {Slot(self._path, number).file() for number in range(slots)}
+        files -= {slot.file() for slot in itertools.chain(*self.survey())}
         if unused := sorted(f.name for f in files if f.exists() and not _OF_A_SLOT.fullmatch(f.name)):
             log.warning(
                 "no worker uses the data files %s of '%s'; to start from a backup, give `dunlin restore` an empty "
-                "folder, and run one worker for each file that it makes",
+                "folder",
                 unused,
                 self._path,
             )

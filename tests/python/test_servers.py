@@ -51,7 +51,7 @@ def test_the_readme_runs_on_two_nodes_and_the_server_joins_them(server, start):
 
 
 def survive_a_kill_and_a_reload(process, write, count_after):
-    """Each confirmed write counts once, and no file stays without a worker."""
+    """Each confirmed write counts once, and only the first file may stay without a worker."""
     written = []
 
     def write_until(is_done):
@@ -73,7 +73,12 @@ def survive_a_kill_and_a_reload(process, write, count_after):
     process.send_signal(signal.SIGHUP)
     eventually(lambda: not any(Path(f"/proc/{one}").exists() for one in old))
     write_until(lambda: not old & set(workers()))
-    eventually(lambda: len(list(Path("state").glob("*.db"))) == 3)
+
+    def has_worker(file):
+        text = file.with_suffix(".slot").read_text()
+        return text and not Holder(*json.loads(text)).is_stand_in
+
+    eventually(lambda: len(workers()) == 3 and all(map(has_worker, Path("state").glob("[1-9]*.db"))))
 
 
 def test_fastapi_under_uvicorn(server):

@@ -2,12 +2,15 @@
 
 import json
 import shutil
+import socket
 import subprocess
 from pathlib import Path
 
 import dunlin
 import pytest
 from conftest import PROGRAMS, eventually, free_port, listens, run_script
+from dunlin._slots import process_start
+from dunlin._workers import Folder
 
 
 class Till(dunlin.Object):
@@ -90,10 +93,58 @@ def test_a_folder_goes_on_without_its_first_slot(worker):
     old = worker()
     assert old.claim("mail", "a", "old")
     new = worker()
-    old.stop()
-    eventually(lambda: files() == ["1.db"])
+    old.leave(60)
+    assert files() == ["1.db"]
     new.stop()
     assert [worker().holder_of("mail", "a") for _ in range(2)] == ["old", "old"]
+
+
+def test_the_first_slot_stays_for_older_releases(worker):
+    first, _, third = worker(), worker(), worker()
+    first.stop()
+    third.stop()
+    eventually(lambda: files() == ["0.db", "1.db"])
+    assert not Path("state/0.leaving").exists()
+
+
+def test_a_file_that_was_replaced_is_not_erased(worker):
+    node = worker()
+    slot = node._life._folder.slot
+    node.stop()
+    shutil.copy("state/0.db", "backup")
+    Path("backup").replace("state/0.db")
+    slot.erase()
+    assert files() == ["0.db"]
+
+
+def test_each_restored_file_gets_a_stand_in(worker):
+    nodes = [worker(), worker()]
+    nodes[1].space("own").open(Till, "t").sales += 1
+    Path("new").mkdir()
+    for number, name in enumerate(["data.db", "data.db.2"]):
+        nodes[number].stop()
+        for file in Path("state").glob(f"{number}.db*"):
+            file.rename(Path("new", file.name.replace(f"{number}.db", name)))
+    assert worker("new", workers=1).space("own").open(Till, "t").sales == 1
+
+
+def test_a_reload_waits_longer_for_a_named_port(worker, monkeypatch):
+    worker()
+    monkeypatch.setattr("dunlin._workers.process_start", lambda: process_start() + 60)
+    for port, waited, grows in [(7700, 9, False), (7700, 11, True), (0, 1, True)]:
+        folder = Folder(Path("state"), {"listen": f"127.0.0.1:{port}"}, None)
+        assert bool(folder.enter(waited)) == grows
+        folder.leave()
+
+
+def test_the_number_of_workers_bounds_the_named_ports(worker):
+    for node in [worker(), worker()]:
+        node.stop()
+    Path("state/0.new").touch()  # so slot 1 looks better
+    port = eventually(lambda: (p := free_port()) and not listens(p + 1) and p)
+    with socket.create_server(("127.0.0.1", port + 1)):
+        assert worker(listen=f"127.0.0.1:{port}", workers=1).address == f"127.0.0.1:{port}"
+        eventually(lambda: files() == ["0.db"])
 
 
 def test_the_named_port_answers_when_its_worker_has_ended(worker):
@@ -160,6 +211,44 @@ def test_a_machine_leaves_with_its_idle_slots(worker, monkeypatch):
     eventually(lambda: members(stays) == {stays.id})
     with pytest.raises(dunlin.Error, match="last member"):
         stays.leave(60)
+
+
+def test_a_machine_stays_if_an_idle_slot_cannot_leave(worker):
+    stays = worker("a", listen="127.0.0.1:0")
+    goes = worker(join=stays.address)
+    Path("state/1.db.identity").mkdir()
+    Path("state/1.db").write_text("data")
+    with pytest.raises(dunlin.Error, match=r"1\.db' cannot leave"):
+        goes.leave(60)
+    assert files() == ["0.db", "1.db"]
+
+
+def test_a_leave_that_is_given_up_ends_for_the_idle_slots_too(worker):
+    first, second = worker(), worker()
+    first.stop()
+    eventually(lambda: stand_ins(second))
+    idle = second._life._stand_ins
+    with idle._lock:
+        steps = idle.leave(float("inf"))
+        next(steps)
+        steps.close()
+    with pytest.raises(dunlin.TimedOut, match=r"0\.db"):
+        second.leave(0)
+    assert [one.must_leave for one in idle._all] == [False]
+
+
+@pytest.mark.parametrize("is_moved", [False, True])
+def test_a_copy_that_joins_cannot_leave_and_has_stand_ins_only_without_its_original(worker, is_moved):
+    stays = worker("a", listen="127.0.0.1:0")
+    for node in [worker(join=stays.address), worker(join=stays.address)]:
+        node.stop()
+    shutil.copytree("state", "copy")
+    if is_moved:
+        shutil.rmtree("state")
+    copy = worker("copy", join=stays.address)
+    assert len(copy._life._stand_ins.nodes()) == is_moved
+    with pytest.raises(dunlin.BadCall, match="is a copy"):
+        copy.leave(60)
 
 
 def test_the_tool_lets_a_node_leave_and_removes_a_last_holder_only_by_force(worker):
