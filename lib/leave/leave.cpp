@@ -203,13 +203,14 @@ awaitable<void> node_leave::remove_self() {
         s.end_changes();
         s.has_sent_all();
     });
+    if (heir_) removals.remove_self(*heir_);
     // There is no way back, so a deadline that passes just now does not count.
     for (auto const earliest = node_.context.now() + 5s; !removals.has_left();) {
-        if (heir_) removals.remove_self(*heir_);
         if (node_.context.now() >= std::max(deadline_, earliest))
             refuse_leave(node_errc::timed_out, "it has handed everything over, but no member has confirmed its "
-                                               "removal; let it run until it reaches one");
-        co_await wait_for("a member to confirm its removal");
+                                               "removal; let it run on, or stop it and use `dunlin remove`");
+        std::string const obstacle = node_.file.can_save() ? "a member to confirm its removal" : "its own disk";
+        co_await wait_for(obstacle);
     }
     co_await node_.file.written(5s);
 }

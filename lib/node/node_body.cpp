@@ -102,6 +102,7 @@ void node_body::finish_start(boost::system::error_code ec) {
         if (file.order()) context.tasks.spawn(repair.refill());
         if (members.links()) context.tasks.spawn(leave.follow_requests());
         members_changed();
+        if (auto const& heir = file.heir(); heir && members.links()) members.links()->departures.remove_self(*heir);
     }
     for (auto& handler : std::exchange(starting_, {})) answer(std::move(handler), ec);
 }

@@ -91,6 +91,21 @@ TEST(jobs, run_once_without_faults_and_leave_nothing) {
     EXPECT_SETTLES(c);
 }
 
+TEST(jobs, go_on_when_their_worker_leaves) {
+    mailers c(3, seed(90), dunlin::job_options().concurrency(1));
+    c.takes = 100ms;
+    auto const leaver = c.worker();
+    for (int k = 0; k < 100; ++k) c.mails(leaver).push(std::to_string(k));
+    c.advance(1s);
+    value_of(call<bool>(c, leaver, [](dunlin::node& n, auto done) { n.leave(1min, done); }));
+    c.crash(leaver);
+    c.advance(20s);
+    for (int k = 0; k < 100; ++k) ASSERT_TRUE(c.payloads().contains(std::to_string(k))) << k;
+    EXPECT_LE(c.runs.size(), 101U);
+    EXPECT_NE(c.runs.back().node, leaver);
+    EXPECT_EQ(c.most_running, 1);
+}
+
 TEST(jobs, run_in_the_order_of_their_pushes_on_a_lone_node) {
     mailers c(1, seed(2), dunlin::job_options().concurrency(1),
               [](std::size_t, dunlin::options& o) { o.listen("").data(":memory:"); });

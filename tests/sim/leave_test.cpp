@@ -167,6 +167,86 @@ TEST(leave, can_be_repeated_after_a_failure_at_any_moment) {
     }
 }
 
+TEST(leave, works_without_a_file) {
+    for (bool const heir_has_file : {true, false}) {
+        cluster c(2, seed(11), [=](std::size_t i, dunlin::options& o) {
+            if (i == 1 || !heir_has_file) o.data(":memory:");
+        });
+        c.advance(2s);
+        c.run(1, [](dunlin::node& n) -> awaitable<void> {
+            auto const s = n.space("own");
+            auto b = co_await s.open<board>("b");
+            b->points += 7;
+        });
+        ASSERT_EQ(leave(c, 1), "");
+        c.crash(1);
+        c.advance(2s);
+        EXPECT_EQ(points(c, 0, "own"), 7);
+        EXPECT_EQ(roster(c, 0), 1U);
+    }
+}
+
+bool reaches_last_step(cluster& c, std::size_t i) {
+    return c.time().run_until([&] { return c.node(i).readiness() == dunlin::readiness::left; }, 1min);
+}
+
+TEST(leave, is_confirmed_only_by_a_member_that_stays_and_has_saved_it) {
+    cluster c(3, seed(12));
+    c.advance(2s);
+    auto const first = begin_leave(c, 1, 3min);
+    auto const second = begin_leave(c, 2, 3min);
+    ASSERT_TRUE(reaches_last_step(c, 1) && reaches_last_step(c, 2));
+    c.disk(0).timing.sync = 20s;
+    c.advance(15s);
+    EXPECT_FALSE(first->has_value() && second->has_value());
+    c.disk(0).timing.sync = 1ms;
+    EXPECT_FALSE(end_of(c, first));
+    EXPECT_FALSE(end_of(c, second));
+}
+
+TEST(leave, goes_on_after_a_crash_that_loses_the_own_record) {
+    cluster c(2, seed(13));
+    c.advance(2s);
+    begin_leave(c, 1);
+    ASSERT_TRUE(reaches_last_step(c, 1));
+    c.disk(1).timing.sync = 1s;
+    ASSERT_TRUE(c.time().run_until([&] { return matches::status(c, 0).at("removed") == 1; }, 1min));
+    c.crash(1);
+    c.crash(0);
+    c.disk(1).timing.sync = 1ms;
+    c.restart(1);
+    EXPECT_EQ(c.node(1).readiness(), dunlin::readiness::left);
+    c.restart(0);
+    EXPECT_EQ(leave(c, 1), "");
+}
+
+TEST(last_holder, is_replaced_by_the_heir_of_another_holder) {
+    cluster c(3, seed(14));
+    add_points(c, 2, "own", 1);
+    c.advance(2s);
+    EXPECT_EQ(points(c, 1, "own"), 1);
+    c.advance(2s);
+    auto const id = c.node(2).id();
+    c.stop(2);
+    c.advance(1min);
+    ASSERT_EQ(leave(c, 1), "");
+    c.advance(2s);
+    EXPECT_FALSE(remove(c, 0, id));
+}
+
+TEST(last_holder, is_not_replaced_by_empty_holders_after_a_restart) {
+    cluster c(3, seed(15));
+    add_points(c, 2, "own", 1);
+    c.advance(2s);
+    auto const id = c.node(2).id();
+    c.stop(2);
+    for (std::size_t i = 0; i < 2; ++i) EXPECT_EQ(points(c, i, "own"), 0);
+    c.stop(1);
+    c.restart(1);
+    c.advance(5s);
+    EXPECT_SAYS(remove(c, 1, id), "last holder");
+}
+
 TEST(last_holder, of_a_shard_is_not_removed) {
     fleet c(3, seed(9), shards(16, 2));
     ASSERT_RESTS(c);

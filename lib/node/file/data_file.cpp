@@ -1,5 +1,6 @@
 #include "data_file.hpp"
 #include "../../backup/backup_file.hpp"
+#include "../../space/core/members/member_names.hpp"
 #include "../../store/store_aside.hpp"
 #include "../context/settings_check.hpp"
 #include <filesystem>
@@ -109,6 +110,11 @@ void data_file::note_run(std::uint32_t run) {
     write_number(meta_run, run);
 }
 
+/// The mark names this node too, because a backup of the file may be restored as another one.
+void data_file::note_heir(node_id const& heir) {
+    if (store_) store_->write(meta_write{meta_leaving, hex_of(id()) + hex_of(heir)});
+}
+
 /// The id is queued before any entry of that cluster.
 void data_file::join_cluster(std::uint64_t id) {
     cluster_ = id;
@@ -151,6 +157,8 @@ awaitable<std::shared_ptr<file_content>> data_file::open() {
     if (order_) take_order(found->run);
     enter(stage::open);
     began_empty_ = !found->run;
+    auto const own = hex_of(id());
+    if (node_id n; found->leaving.starts_with(own) && read_hex(found->leaving.substr(own.size()), n)) heir_ = n;
     if (found->cluster) cluster_ = found->cluster;
     auto run = number_after(std::max(found->run, run_before_), node_.seams.clock.wall_now());
     if (node_.outside && node_.outside->run) run = node_.outside->run;

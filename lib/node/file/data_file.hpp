@@ -38,6 +38,8 @@ public:
     std::optional<std::uint64_t> cluster() const { return cluster_; }
     /// The repair that this run completes.
     std::optional<repair_order> const& order() const { return order_; }
+    /// Set if an earlier run has begun to remove this node.
+    std::optional<node_id> const& heir() const { return heir_; }
     bool began_empty() const { return began_empty_; }
     /// True if the node expects no peer that fills its file.
     bool is_alone() const;
@@ -56,6 +58,7 @@ public:
     /// The same for a procedure. Returns timed_out after `patience`.
     awaitable<error_code> written(std::optional<std::chrono::seconds> patience = {});
     void note_run(std::uint32_t run);
+    void note_heir(node_id const& heir);
     void join_cluster(std::uint64_t id);
     [[nodiscard]] bool write_order(repair_order const& order);
     [[nodiscard]] bool erase_order();
@@ -85,6 +88,7 @@ private:
     std::uint32_t run_noted_ = 0;  // the latest run that spaces have written to the file
     std::optional<std::uint64_t> cluster_;
     std::optional<repair_order> order_;
+    std::optional<node_id> heir_;
     bool began_empty_ = true; // no earlier run has used the file
     std::unique_ptr<timer> reopen_timer_;
     std::chrono::seconds reopen_delay_{1};

@@ -77,17 +77,20 @@ awaitable<void> departures::follow_records(std::function<void()> then) {
             found = co_await read_by_node<removed_entry>(node_.tasks, roster_space_, record_of);
         }
         auto const is_leaving = [this](auto const& one) {
-            return one.second.answers.contains(one.first) && !is_removed(one.first);
+            return one.first != file_.id() && one.second.answers.contains(one.first) && !is_removed(one.first);
         };
+        // read() turns such a node away, which tells it that a member that stays has saved its record.
+        boost::system::error_code unsaved;
         if (!then && std::ranges::any_of(found.all, is_leaving)) {
             roster_space_->log().hurry();
-            co_await file_.written(5s);
+            unsaved = co_await file_.written(5s);
         }
+        if (unsaved || is_removing_self()) std::erase_if(found.all, is_leaving);
         for (auto& [n, r] : found.all)
             if (r.heir != node_id()) read(n, std::move(r));
         if (then) std::exchange(then, nullptr)();
         advance();
-        if (found.error) { // the space may wait for the state of a peer
+        if (found.error || unsaved) { // the space may wait for the state of a peer
             key.clear();
             co_await node_.tasks.sleep(retry);
             continue;
@@ -290,15 +293,28 @@ awaitable<member_match> departures::remove(std::string member, bool is_forced) {
 }
 
 void departures::remove_self(node_id const& heir) {
+    if (is_removing_self()) return;
     begin_own_removal();
+    node_.tasks.spawn(write_own_removal(heir));
+}
+
+/// Peers may get the record before it is saved here. Without the mark, a crash would then bring back a node that takes
+/// changes which they reject.
+awaitable<void> departures::write_own_removal(node_id heir) {
     auto const key = hex_of(file_.id());
-    change_object<removed_entry>(roster_space_, key, [in = roster_space_, key, heir](ref<removed_entry> const& e) {
+    auto const write = [in = roster_space_, key, heir](ref<removed_entry> const& e) {
         if (e.exists()) return;
         e->heir = hex_of(heir);
         e->answers[key] = std::string(removals::known);
         in->seal();
         in->log().hurry();
-    });
+    };
+    while (!stopped_ && !has_left() && !is_removed(file_.id())) {
+        file_.note_heir(heir);
+        auto const unsaved = co_await file_.written(5s);
+        if (!unsaved && !stopped_) change_object<removed_entry>(roster_space_, key, write);
+        co_await node_.tasks.sleep(retry);
+    }
 }
 
 void departures::begin_own_removal() {
@@ -308,7 +324,8 @@ void departures::begin_own_removal() {
 }
 
 bool departures::confirm_leaving(node_id const& by) {
-    if (has_left() || (ids_.contains(by) && !members_.empty() && !members_.contains(by))) return false;
+    if (has_left() || is_removed(by)) return false;
+    if (ids_.contains(by) && !members_.empty() && !members_.contains(by)) return false;
     own_ = own_removal::confirmed;
     return true;
 }

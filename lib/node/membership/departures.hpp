@@ -10,7 +10,7 @@
 //     the removed node it may still accept (removed_nodes.hpp, departures_spaces.cpp).
 //
 // A node that leaves writes its own record, with an answer of its own. It keeps its links until a member turns it away,
-// and members do that only when they have saved the record.
+// and members do that only when they have saved the record, and are not removing themselves.
 //
 // attendance.hpp and removals.hpp contain only the rules, and do no I/O. This class applies the rules to the roster,
 // the links and the spaces of the node.
@@ -64,7 +64,7 @@ public:
     /// Removes a member from the cluster. `member` is a prefix of its id in hex. A problem is a whole sentence.
     /// Unless it is forced, it refuses the last holder of a space or a shard.
     awaitable<member_match> remove(std::string member, bool is_forced);
-    /// Writes the record of this node. That may fail, so call it until has_left().
+    /// Saves a mark with the heir in the file, and then writes the record of this node. It retries both.
     void remove_self(node_id const& heir);
     /// True from then on, also after a restart.
     bool is_removing_self() const { return own_ != own_removal::none; }
@@ -103,6 +103,7 @@ private:
     void remove_silent();
     awaitable<void> remove_unasked(node_id n);
     void begin_own_removal();
+    awaitable<void> write_own_removal(node_id heir);
     awaitable<std::string> loss_without(node_id n, std::set<node_id> others);
     awaitable<std::string> write_removal(node_id n);
     std::string problem_with(std::string const& member, node_id& found) const;

@@ -33,10 +33,9 @@ awaitable<std::string> departures::loss_without(node_id n, std::set<node_id> oth
             kept.insert(space);
     };
     // The directory also lists the nodes that have only begun to take a shard. The records have the whole copies.
-    auto const last_heard = attendance_.last_heard(n, now()).count();
     for (auto const& [key, one] : spaces.second) {
         auto const& [space, since] = one;
-        if (last_heard && since > last_heard && !key.starts_with(hex_of(n))) continue; // it may have got nothing
+        if (since && !key.starts_with(hex_of(n))) continue; // it may have got nothing
         bool const is_shard = shards.second.contains("/" + space.substr(0, space.rfind('#')));
         if (!space.empty() && !space.starts_with("dunlin") && !is_shard) count(key, space);
     }

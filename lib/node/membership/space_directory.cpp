@@ -68,6 +68,7 @@ void space_directory::read_everything() {
                                    return read_again_->expires_after(directory_retry, [this] { read_everything(); });
                                for (auto& [space, nodes] : std::exchange(holders_, {})) changed_.insert(space);
                                entries_.clear();
+                               unfilled_.clear();
                                for (auto& [key, one] : rows) read(key, one);
                                for (auto& [space, what] : wanted_) unwritten_.insert(space);
                                has_read();
@@ -96,6 +97,7 @@ void space_directory::read(std::string const& key, row const& content) {
     if (!content.stay || key != holder_key(n, space)) return;
     entries_[n][key] = space;
     holders_[space][n] = content.stay;
+    if (!content.is_filled) unfilled_.emplace(n, space);
     changed_.insert(space);
     if (n == self() && is_pending(space)) unwritten_.insert(space);
 }
@@ -108,6 +110,7 @@ void space_directory::erase(node_id const& n, std::string const& key) {
     if (!entry) return;
     auto& space = entry.mapped();
     holders_[space].erase(n);
+    unfilled_.erase({n, space});
     if (holders_[space].empty()) holders_.erase(space);
     changed_.insert(space);
     if (n == self() && is_pending(space)) unwritten_.insert(space);
@@ -132,6 +135,18 @@ void space_directory::hold(std::string const& space, bool is_new_stay) {
 }
 
 void space_directory::release(std::string const& space) { want(space, {}); }
+
+void space_directory::mark_filled(std::string const& space, std::uint64_t stay) {
+    change(type_, holder_key(self(), space), [this, space, stay](object* o) {
+        if (!o || !may_write_) {
+            changed_.insert(space);
+            return write_again_->expires_after(directory_retry, [this] { write_soon(); });
+        }
+        if (!o->live()) return;
+        auto const now = row_of(*static_cast<holder_entry const*>(std::as_const(*o).value()));
+        if (now.stay == stay && !now.is_filled) static_cast<holder_entry*>(o->value())->since_ms = 0;
+    });
+}
 
 void space_directory::want(std::string const& space, wish what) {
     auto [it, is_new] = wanted_.try_emplace(space, what);

@@ -27,6 +27,8 @@ public:
     bool is_current() const { return watch_ && !is_reading_ && !watch_->has_answer(); }
     stays const& holders(std::string const& space) const;
     std::map<std::string, stays> const& all() const { return holders_; }
+    /// False if that holder took the space after others, and has not got their data yet.
+    bool is_filled(node_id const& n, std::string const& space) const { return !unfilled_.contains({n, space}); }
     bool has_listed_all(node_id const& n) const { return holders({}).contains(n); }
     /// The spaces whose holders have changed since the last call. An empty name means that has_listed_all() has.
     std::set<std::string> take_changed() { return std::exchange(changed_, {}); }
@@ -38,6 +40,8 @@ public:
     /// Lists this node as a holder. If `is_new_stay` is false, an existing entry is kept.
     void hold(std::string const& space, bool is_new_stay);
     void release(std::string const& space);
+    /// Makes is_filled() true for this node, unless that stay has ended. If it fails, the space counts as changed.
+    void mark_filled(std::string const& space, std::uint64_t stay);
     /// True until the last hold() or release() of the space has been written and read back.
     bool is_pending(std::string const& space) const { return wanted_.contains(space); }
     /// Nothing is written before this call. Call it when this node is in the roster, and has caught up with it.
@@ -49,6 +53,7 @@ private:
     struct row {
         std::string space;
         std::uint64_t stay = 0; // 0: the object is absent
+        bool is_filled = false;
     };
     struct wish {
         std::uint64_t stay = 0; // 0: no entry
@@ -61,6 +66,7 @@ private:
     std::unique_ptr<timer> read_again_, write_again_;
     std::map<node_id, std::map<std::string, std::string>> entries_; // for each node: the space of each object key
     std::map<std::string, stays> holders_;
+    std::set<std::pair<node_id, std::string>> unfilled_;
     std::set<std::string> changed_;
     std::map<std::string, wish> wanted_; // what the entries of this node must become
     std::set<std::string> unwritten_;    // the wishes that write() has to look at
@@ -72,7 +78,7 @@ private:
     template <class F> auto while_running(F f) { return while_alive(std::weak_ptr(alive_), std::move(f)); }
     void read_everything();
     void read_next_change();
-    static row row_of(holder_entry const& e) { return {e.space.value(), e.stay.value()}; }
+    static row row_of(holder_entry const& e) { return {e.space.value(), e.stay.value(), e.since_ms.value() == 0}; }
     void read(std::string const& key, row const& content);
     void erase(node_id const& n, std::string const& key);
     void has_read();

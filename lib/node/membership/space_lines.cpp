@@ -8,6 +8,17 @@ namespace dunlin {
 class space_peers final : public space_side, public std::enable_shared_from_this<space_peers> {
     std::shared_ptr<space_body> space_;
     std::set<node_id> counted_;
+    std::map<node_id, bool> sources_; // the other holders, and whether each is filled
+    std::function<void()> on_filled_;
+
+    /// To be synced is not enough, because two empty holders sync with each other.
+    void check_filled() {
+        if (!on_filled_ || space_->stopped() || !space_->gossip().is_level()) return;
+        auto const is_linked = [this](auto const& one) { return space_->gossip().contact().is_linked(one.first); };
+        auto const fills = [&](auto const& one) { return one.second && is_linked(one); };
+        if (std::ranges::any_of(sources_, fills) || std::ranges::all_of(sources_, is_linked))
+            std::exchange(on_filled_, nullptr)();
+    }
 
 public:
     explicit space_peers(std::shared_ptr<space_body> s) : space_(std::move(s)) {}
@@ -15,10 +26,21 @@ public:
         space_->gossip().peer_up(p, node, counted_.contains(node));
     }
     void peer_down(peer_number p) override { space_->gossip().peer_down(p); }
-    void receive(peer_number from, space_message&& content) override { space_->receive(from, std::move(content)); }
+    void receive(peer_number from, space_message&& content) override {
+        space_->receive(from, std::move(content));
+        check_filled();
+    }
     void congested(peer_number p, bool is) override { space_->gossip().congested(p, is); }
     void idle(peer_number p) override { space_->features().ephemerals.idle(p); }
     void suspected(peer_number p, bool is) override { space_->gossip().suspected(p, is); }
+    /// Calls `then` once the space has all entries of a filled holder, or of all holders.
+    void when_filled(std::map<node_id, bool> const& sources, std::function<void()> const& then) {
+        boost::asio::post(space_->executor(), [this, sources, then, alive = shared_from_this()] {
+            sources_ = sources;
+            on_filled_ = then;
+            check_filled();
+        });
+    }
     /// Posts who the other members are. `guests`: how many other nodes have no file. `awaited`: whom a sync needs.
     void tell(cluster_view view, std::set<node_id> members, std::size_t guests,
               std::optional<std::set<node_id>> awaited) {
@@ -200,6 +222,20 @@ void space_lines::tell_holders(std::string const& name) {
     }
     bool const may_sync = view.is_known && of_space->second.is_listed;
     of_space->second.side->tell(view, members, guests, may_sync ? std::optional(awaited) : std::nullopt);
+    if (may_sync) await_filling(name, *of_space->second.side);
+}
+
+/// Removals count only filled holders (departures_holders.cpp). Shards have records of their own for that.
+void space_lines::await_filling(std::string const& name, space_peers& side) {
+    if (directory_.is_filled(file_.id(), name) || name.starts_with("dunlin") || spaces_.is_shard(name)) return;
+    std::map<node_id, bool> sources;
+    for (auto const& [n, stay] : directory_.holders(name))
+        if (n != file_.id()) sources[n] = directory_.is_filled(n, name);
+    auto const own_stay = directory_.holders(name).at(file_.id());
+    std::function<void()> const mark = while_alive(std::weak_ptr(alive_), [this, name, own_stay] {
+        if (!roster_.has_left()) directory_.mark_filled(name, own_stay);
+    });
+    side.when_filled(sources, [mark, to = node_.executor] { boost::asio::post(to, mark); });
 }
 
 void space_lines::admit_holders() {

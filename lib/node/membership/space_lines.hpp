@@ -61,6 +61,7 @@ private:
     std::set<node_id> unlisted_nodes() const;
     void tell_holders();
     void tell_holders(std::string const& name);
+    void await_filling(std::string const& name, space_peers& side);
     void match_own_entry(std::string const& name);
     void take_unless_shard(std::string const& name);
     void admit_holders();
