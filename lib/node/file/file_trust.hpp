@@ -1,6 +1,7 @@
 // File trust: marks in the data file that let the next run rely on it. Each has a fingerprint of the node and of the
 // file's inode. So a copy or a restored file has no valid mark. A disk that is rolled back as a whole has.
 #pragma once
+#include "../../../crdt/causal/writer.hpp"
 #include "../../store/store.hpp"
 #include "file_content.hpp"
 
