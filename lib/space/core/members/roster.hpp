@@ -60,7 +60,7 @@ DUNLIN_OBJECT_AS("dunlin.disk", disk_entry, name, zone)
 struct holder_entry {              // object key: the node id, and a hash of the space's name, both in hex
     latest<std::string> space;     // empty in the entry that says that the node has listed all its spaces
     latest<std::uint64_t> stay;    // random, and never 0; new each time that the node takes the space
-    latest<std::int64_t> since_ms; // when it did that, if the space had other holders
+    latest<std::int64_t> since_ms; // when it did that, if the space had other holders; 0 once it has their data
 };
 DUNLIN_OBJECT_AS("dunlin.holder", holder_entry, space, stay, since_ms)
 
