@@ -249,7 +249,7 @@ dunlin_test(sanitized points points_tests)
 set_tests_properties(points PROPERTIES COST 1000) # it runs for minutes, so it starts first
 
 dunlin_test(long each_file_compiles_alone
-  bash ${PROJECT_SOURCE_DIR}/tests/each_file_alone.sh ${CMAKE_CXX_COMPILER} ${dunlin_include} crdt net lib cli)
+  bash ${PROJECT_SOURCE_DIR}/tests/each_file_alone.sh ${dunlin_include} crdt net lib cli)
 set_tests_properties(each_file_compiles_alone PROPERTIES COST 1000 TIMEOUT 3600)
 
 dunlin_files(histories tests/histories/*_main.cpp)

@@ -9,11 +9,18 @@ new_files() { # REGEX
     { git diff --name-only --find-renames --diff-filter=A $release && git ls-files --others --exclude-standard; } | grep -E "$1" || true
 }
 
-# The files of a folder are read as one unit, because most of the time goes into the headers of Boost. A program is read alone.
+# Most of the time goes into the headers of Boost. So the files of a library, or else of a folder, are read as one unit.
+# A program is read alone.
 units_of() { # FILES...
     local file
     for file; do
-        if grep -q '^int main(' "$file"; then echo "$file $file"; else echo "$(dirname "$file") $file"; fi
+        if grep -q '^int main(' "$file"; then
+            echo "$file $file"
+        elif [[ $file =~ ^(crdt|net|lib/gateway|lib/space|lib)/ ]]; then
+            echo "${BASH_REMATCH[1]} $file"
+        else
+            echo "$(dirname "$file") $file"
+        fi
     done | awk '{ unit[$1] = unit[$1] " " $2 } END { for (name in unit) print unit[name] }'
 }
 
