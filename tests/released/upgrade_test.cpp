@@ -430,6 +430,16 @@ TEST_P(upgrade_with_services, each_decision_has_one_winner) {
         restart(m, today_);
         decide("after-" + m.name);
     }
+
+    auto const tool = built() / "dunlin";
+    auto const at = members_[0].port.address();
+    EXPECT_NE(run(tool, "decisions " + at).find(R"("trusts_files":false)"), std::string::npos);
+    run(tool, "decisions trust " + at + " on");
+    decide("trusting");
+    for (auto& m : members_) m.runs->quit();
+    members_.pop_back();
+    for (auto& m : members_) start(m, today_);
+    decide("two-of-three");
 }
 
 TEST_P(upgrade_with_services, each_version_runs_the_jobs_of_the_other) {

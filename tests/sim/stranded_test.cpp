@@ -154,6 +154,17 @@ TEST(stranded, rights_are_not_spent_twice_after_a_restore) {
     }
 }
 
+TEST(stranded, rights_that_are_withheld_go_to_no_heir) {
+    closing_soon c(seed(3333));
+    c.spend_and_restore();
+    c.close();
+    std::optional<boost::system::error_code> result;
+    c.node(0).leave(1min, [&](boost::system::error_code ec) { result = ec; });
+    ASSERT_TRUE(c.time().run_until([&] { return result.has_value(); }, 2min));
+    EXPECT_NE(result->message().find("dunlin release"), std::string::npos) << result->message();
+    EXPECT_EQ(spend(c, 1, 1, 5s), answer::timed_out);
+}
+
 TEST(stranded, rights_in_memory_are_shown_as_free_everywhere_after_the_closing) {
     closing_soon c(seed(3303));
     c.strand();
