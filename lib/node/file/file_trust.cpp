@@ -6,9 +6,9 @@ namespace dunlin {
 
 /// The number of the device may change with each boot. That of an inode may be used again, so its time of birth counts.
 std::string file_trust::fingerprint() const {
+    std::string owner(view_of(owner_));
+    if (path_.empty()) return owner;
     encoder out;
-    out.raw(view_of(owner_));
-    if (path_.empty()) return out.take();
     if (struct stat s{}; ::stat(path_.c_str(), &s) == 0) out.u(s.st_ino);
 #ifdef STATX_BTIME
     if (struct statx s{}; ::statx(AT_FDCWD, path_.c_str(), 0, STATX_BTIME, &s) == 0 && (s.stx_mask & STATX_BTIME)) {
@@ -16,7 +16,7 @@ std::string file_trust::fingerprint() const {
         out.u(s.stx_btime.tv_nsec);
     }
 #endif
-    return out.take();
+    return owner + out.take();
 }
 
 void file_trust::opened(file_content const& found, node_id const& owner, std::string path) {
