@@ -276,7 +276,8 @@ obstacles group::trouble() const {
     bool const could_answer = votes_.has_round() && now() >= round_began_ + consensus::heartbeat;
     for (auto const& n : votes_.needed()) {
         auto const it = votes_.votes().find(n);
-        bool const has_answered = it != votes_.votes().end();
+        // The last round of a follower may be as old as its start.
+        bool const has_answered = it != votes_.votes().end() && (votes_.has_round() || votes_.leads());
         if (n == self() ? !votes_.own_vote(now()).is_ready : has_answered && !it->second.is_ready)
             found.recovering.insert(n);
         if (n != self() && (!peer_of(n) || (could_answer && !has_answered))) found.missing.insert(n);

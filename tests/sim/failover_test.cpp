@@ -301,6 +301,24 @@ TEST(a_node_without_decisions, is_not_ready_while_a_peer_gets_them) {
     EXPECT_EQ(c.node(cut).readiness(), readiness::ready);
 }
 
+TEST(a_member_without_a_vote, is_ready_although_it_has_started_before_the_voters_were) {
+    cluster c(4, seed(23), [](std::size_t, dunlin::options& o) { o.voters(3); });
+    c.advance(5s);
+    std::size_t other = 0;
+    while (votes(c, other)) ++other;
+    distrust_files(c);
+    for (std::size_t i = 0; i < 4; ++i) c.stop(i);
+    for (std::size_t i = 0; i < 4; ++i) c.disk(i).timing.sync = i == other ? 5ms : 200ms;
+    for (std::size_t i = 0; i < 4; ++i) c.restart((other + 1 + i) % 4);
+    c.advance(20s);
+    for (std::size_t i = 0; i < 4; ++i) EXPECT_EQ(c.node(i).readiness(), readiness::ready);
+    std::size_t follower = 0;
+    while (follower == other || follower == decider(c)) ++follower;
+    c.kill(follower);
+    c.advance(10s);
+    EXPECT_EQ(c.node(other).readiness(), readiness::ready);
+}
+
 TEST(a_lone_member, waits_for_its_cluster_once) {
     cluster c(1, seed(18), join_three);
     auto const began = c.time().now();
