@@ -1,6 +1,7 @@
 // Health report: the answer to `dunlin health`. It lists what is wrong with the node and its cluster, and what to do.
 #include "../../crdt/json/json_text.hpp"
 #include "../../net/explain.hpp"
+#include "../call/awaited.hpp"
 #include "../metrics.hpp"
 #include "../node/node_status.hpp"
 #include "commands.hpp"
@@ -19,13 +20,17 @@ struct problem_list {
     }
 };
 
-void add_own_problems(problem_list& out, node_stats const& s) {
+void add_own_problems(problem_list& out, node_stats const& s, bool is_only_member) {
     if (s.readiness != readiness::ready) {
         std::string const why = ready_answer(s.readiness).text;
         out.add("node", "it is not ready", why.substr(0, why.find('\n')));
     }
     if (!s.health.can_save) out.add("node", "it cannot save: its disk is full, hangs or has failed", disk_advice);
-    if (!s.health.has_caught_up)
+    if (s.health.has_caught_up) return;
+    if (is_only_member)
+        out.add("node", "no member can confirm its file, so bounded counters wait",
+                "if it is the last member, start it without DUNLIN_JOIN and DUNLIN_FOUNDERS");
+    else
         out.add("node", "it has not caught up with its cluster", "wait, or check its links with `dunlin members`");
 }
 
@@ -58,20 +63,40 @@ void add_shard_problems(problem_list& out, sharded_stats const& one, std::size_t
     auto const of_space = " shards of '" + printable(one.name) + "' have ";
     constexpr char const* advice = "start their holders, or wait until they have moved; `dunlin shards` shows them";
     auto const unreachable = below(1), scarce = below(std::min(one.copies, nodes)) - unreachable;
-    if (unreachable) out.add("cluster", std::to_string(unreachable) + of_space + "no holder that answers", advice);
+    if (unreachable)
+        out.add("cluster", std::to_string(unreachable) + of_space + "no holder that answers",
+                "start their holders; if these are gone for good, see `dunlin shards refound --help`");
     if (scarce) out.add("cluster", std::to_string(scarce) + of_space + "too few copies", advice);
+}
+
+/// The link to a paused peer stays for minutes. This waits until each peer has sent something, or is suspected.
+awaitable<void> check_peers(node_body& node, std::string asker) {
+    auto const& net = node.members.links()->mesh;
+    auto const before = net.links();
+    auto const is_unclear = [&](link_status const& l) {
+        auto const it = std::ranges::find(before, l.number, &link_status::number);
+        return !l.tool && !l.suspected && it != before.end() && it->messages_in == l.messages_in;
+    };
+    node.spaces.use_detector(asker, true);
+    for (int k = 0; k < 60 && std::ranges::any_of(net.links(), is_unclear); ++k)
+        co_await node.context.tasks.sleep(std::chrono::milliseconds(50));
 }
 } // namespace
 
 awaitable<std::string> health(request const& r) {
+    auto const asker = "dunlin.tool " + std::to_string(r.from);
+    co_await awaited([&](auto done) { r.node().context.tasks.spawn(check_peers(r.node(), asker), done); });
     auto& node = r.node();
     auto const s = stats_of(node);
+    node.spaces.use_detector(asker, false);
     problem_list found;
-    add_own_problems(found, s);
-    add_peer_problems(found, s, node.members);
+    add_own_problems(found, s,
+                     s.health.is_founded && node.members.links()->roster.members() == std::set{node.file.id()});
+    bool const belongs = !node.context.state.is(node_health::removed);
+    if (belongs) add_peer_problems(found, s, node.members);
     if (!s.health.is_founded) {
         found.add("cluster", "it is not founded", node.members.links()->roster.founding().obstacle());
-    } else {
+    } else if (belongs) {
         if (s.decisions) add_decision_problems(found, *s.decisions, s.health.gets_decisions);
         auto const members = std::max<std::size_t>(node.members.links()->roster.members().size(), 1);
         for (auto const& one : s.sharded) add_shard_problems(found, one, members);

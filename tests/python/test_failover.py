@@ -3,7 +3,9 @@
 import contextlib
 import json
 import shutil
+import signal
 import subprocess
+import sys
 
 import dunlin
 import pytest
@@ -58,3 +60,19 @@ def test_health_reports_a_trouble_of_the_cluster_while_the_node_stays_ready(vote
     status, report = tool("health", a.address)
     assert (status, report["ready"]) == (3, True)
     assert any(missing in one["problem"] and "start it" in one["advice"] for one in report["problems"])
+
+
+def test_health_names_a_member_that_is_paused(start):
+    with dunlin.Node(data="a", listen="127.0.0.1:0", voters=1) as a:
+        script = f"""import dunlin, signal
+with dunlin.Node(data="b", name="paused", listen="127.0.0.1:0", join="{a.address}") as b:
+    print(b.claim("email", "ada", "1", 60), flush=True)
+    signal.pause()"""
+        b = start(sys.executable, "-c", script, DUNLIN_VOTERS="1")
+        assert b.stdout.readline() == "True\n"
+        eventually(lambda: tool("health", a.address)[0] == 0)
+        b.send_signal(signal.SIGSTOP)
+        try:
+            eventually(lambda: any("member" in one["problem"] for one in tool("health", a.address)[1]["problems"]))
+        finally:
+            b.kill()
