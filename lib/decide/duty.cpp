@@ -26,6 +26,10 @@ void duty::begin() {
     is_idle_ = stands_down_;
     if (!alive || is_halted_ || is_idle_) return;
     auto ended = while_alive(weak_from_this(), [this](boost::system::error_code) {
+        if (is_busy() && !is_resigning_ && !is_halted_)
+            context().setup.alarm({alarm_kind::job, "this node has lost '" + printable(key_) +
+                                                        "', because it was paused or cut off for some seconds; the "
+                                                        "work that was running will run again"});
         tenure_.reset();
         is_resigning_ = false;
         release_soon_.reset();
