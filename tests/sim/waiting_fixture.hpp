@@ -132,7 +132,7 @@ struct alone {
 
     alone()
         : c(
-              2, seed(31), [](std::size_t, dunlin::options& o) { o.log_budget(64 << 10); }, false) {
+              2, seed(31), [](std::size_t, dunlin::options& o) { o.log_budget(64 << 10).sync_deadline(8s); }, false) {
         c.partition({0}, {1});
         c.restart(0);
         c.restart(1);
