@@ -18,7 +18,8 @@ int leave(call const& c) {
     auto report = boost::json::parse(begun.text);
     for (std::string shown; report.at("stage") == "leaving"; report = node.json({"leave"})) {
         auto const obstacle = plain_text(report.at("waits_for"));
-        if (std::exchange(shown, obstacle) != obstacle) std::cerr << "waiting for " << shown_text(obstacle) << "\n";
+        if (!cancels && std::exchange(shown, obstacle) != obstacle)
+            std::cerr << "waiting for " << shown_text(obstacle) << "\n";
         std::this_thread::sleep_for(std::chrono::milliseconds(100));
     }
     if (cancels && report.at("stage") != "failed") throw std::runtime_error("it is too late: the node is removed");

@@ -18,15 +18,19 @@ job_worker::job_worker(std::weak_ptr<deciding::decisions_body> body, std::shared
       type_(this->main()->type_of(struct_of<job_entry>(), true)), timer_(context().make_timer()),
       read_again_(context().make_timer()) {}
 
-/// A node that has not caught up would run jobs that are long done.
+/// A node that has not caught up would run jobs that are long done. But the last member has nobody to catch up with.
 void job_worker::begin() {
-    main()->waits().for_sync(std::chrono::hours(1), while_alive(weak_from_this(), [this](boost::system::error_code ec) {
-                                 if (ec == node_errc::timed_out) return begin();
-                                 if (ec) return;
-                                 main()->features().attach(std::shared_ptr<space_observer>(shared_from_this(), this));
-                                 if (main()->file().exists()) announce_worker(main());
-                                 duty::begin();
-                             }));
+    auto const go_on = [this](boost::system::error_code ec) {
+        auto const decisions = body();
+        if (!decisions || (ec && ec != node_errc::timed_out)) return;
+        bool const is_last = decisions->voters() == std::set{context().setup.node} && decisions->hears_decider() &&
+                             !main()->gossip().contact().links();
+        if (ec && !is_last) return begin();
+        main()->features().attach(std::shared_ptr<space_observer>(shared_from_this(), this));
+        if (main()->file().exists()) announce_worker(main());
+        duty::begin();
+    };
+    main()->waits().for_sync(std::chrono::seconds(3), while_alive(weak_from_this(), go_on));
 }
 
 void job_worker::took_over() {

@@ -71,6 +71,10 @@ awaitable<void> node_leave::attempt() {
 
 awaitable<void> node_leave::wait_for(std::string what) {
     waits_for_ = std::move(what);
+    if (!node_.file.can_save()) waits_for_ += "; it cannot save, so check its disk";
+    if (auto const& absent = node_.members.view().absent; !absent.empty() && !links().departures.is_removing_self())
+        waits_for_ += "; member " + node_.members.name_of(*absent.begin()) +
+                      " is away: start it, or `dunlin remove` it if it is gone for good";
     if (auto const now = node_.context.now(); now >= next_report_) {
         next_report_ = now + 5s;
         node_.context.alarm({alarm_kind::event, "the node is leaving, and waits for " + waits_for_, severity::note});
@@ -147,6 +151,10 @@ void node_leave::choose_heir() {
     // A linked node may not have said yet that it has a file.
     if (others.empty() && links().roster.linked().empty())
         refuse_leave(node_errc::last_copy, "it is the last member, so nobody can take its data; add a member first");
+    // If all members leave at once, one of them has to give way.
+    auto const leaves = [&](node_id const& n) { return requests_.contains(n) && links().roster.linked().contains(n); };
+    if (!others.empty() && std::ranges::all_of(others, leaves) && (!requests_.contains(self) || self < *others.begin()))
+        refuse_leave(node_errc::last_copy, "all other members are leaving too, so it stays and takes their data");
     std::erase_if(others, [&](node_id const& n) {
         return requests_.contains(n) || !links().roster.linked().contains(n) || view.older_nodes.contains(n) ||
                (needs_file && !node_.members.is_member(n));

@@ -45,6 +45,8 @@ options options_of(std::map<std::string, std::string> const& texts, std::map<std
             o.save_delay(in_ms(number));
         else if (name == "trust_clean_stop")
             o.trust_clean_stop(number != 0);
+        else if (name == "release_after_crash")
+            o.release_after_crash(number != 0);
         else if (name == "sync_deadline")
             o.sync_deadline(in_ms(number));
         else if (name == "stop_grace")

@@ -86,6 +86,46 @@ TEST(leave, passes_the_vote_on_down_to_the_last_member) {
     EXPECT_FALSE(claim(c, 2, "first", "other"));
 }
 
+TEST(leave, lets_the_last_member_restart_with_its_join_addresses) {
+    for (bool const trusts : {false, true}) {
+        int jobs = 0;
+        voting_cluster c(2, seed(20),
+                         [=](std::size_t, dunlin::options& o) { o.founders("n0:1 n1:1").trust_clean_stop(trusts); });
+        matches::edit(c, 1, "main", [](board& b) { b.coins.deposit(10); });
+        ASSERT_EQ(leave(c, 0), "");
+        c.stop(0);
+        c.stop(1);
+        c.restart(1);
+        c.node(1).queue("mails").work([&](dunlin::queued_job) -> awaitable<void> {
+            ++jobs;
+            co_return;
+        });
+        c.node(1).queue("mails").push("first");
+        c.advance(10s);
+        EXPECT_EQ(jobs, 1);
+        EXPECT_EQ(c.node(1).stats().health.has_caught_up, trusts);
+        EXPECT_TRUE(!trusts || spends(c, 1, "main", 10));
+    }
+}
+
+TEST(leave, makes_no_second_cluster_of_nodes_that_start_again) {
+    for (auto const* const founders : {"", "n0:1", "n0:1 n1:1 n2:1"}) {
+        SCOPED_TRACE(founders);
+        voting_cluster c(3, seed(21), [=](std::size_t, dunlin::options& o) { o.founders(founders); });
+        for (std::size_t const i : {0, 1}) ASSERT_EQ(leave(c, i), "");
+        c.stop(2);
+        for (std::size_t const i : {0, 1, 0, 1}) {
+            c.stop(i);
+            c.restart(i);
+        }
+        EXPECT_SAYS(try_claim(c, 0, "first", "other", 2min).first, "has left a cluster");
+        c.restart(2);
+        EXPECT_FALSE(value_of(try_claim(c, 0, "first", "other", 2min)));
+        c.advance(1s);
+        EXPECT_TRUE(c.node(0).body()->file.former_peers().empty());
+    }
+}
+
 TEST(leave, moves_shards_also_to_fewer_nodes_than_copies) {
     fleet c(3, seed(4), shards(8, 2));
     ASSERT_RESTS(c);
@@ -135,13 +175,15 @@ TEST(leave, of_all_nodes_at_once_keeps_one_with_all_data) {
         for (std::size_t i = 0; i < 3; ++i) add_points(c, i, std::to_string(i), 1);
         c.advance(1s);
         for (std::size_t i = 0; i < 3; ++i) {
-            results[i] = begin_leave(c, i, 3s);
+            results[i] = begin_leave(c, i);
             c.advance(apart);
         }
         std::optional<std::size_t> stays;
         for (std::size_t i = 0; i < 3; ++i)
             if (end_of(c, results[i])) stays = i;
         ASSERT_TRUE(stays);
+        for (std::size_t i = 0; i < 3; ++i)
+            EXPECT_EQ(**results[i], i == stays ? error_code(node_errc::last_copy) : error_code()) << apart.count();
         for (std::size_t i = 0; i < 3; ++i) EXPECT_EQ(points(c, *stays, std::to_string(i)), 1);
     }
 }

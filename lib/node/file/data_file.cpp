@@ -1,4 +1,5 @@
 #include "data_file.hpp"
+#include "../../../net/system/address.hpp"
 #include "../../backup/backup_file.hpp"
 #include "../../space/core/members/member_names.hpp"
 #include "../../store/store_aside.hpp"
@@ -8,7 +9,16 @@
 namespace dunlin {
 
 namespace {
-constexpr char order_note[] = "repair";
+constexpr char order_note[] = "repair", peers_note[] = "peers";
+
+/// A note may have any content after a power loss.
+std::vector<std::string> addresses_in(std::string const& note) {
+    auto all = options().join(note.substr(0, 4096)).join();
+    try {
+        for (auto const& address : all) (void)parse_address(address);
+    } catch (boost::system::system_error const&) { return {}; }
+    return all;
+}
 
 /// Returns the number for a new run; `run` is the latest number in the file. Runs are closed in the order of their
 /// numbers (closing.hpp), so a new run needs the greatest number so far. But a file that is new, or an old copy, lacks
@@ -43,7 +53,8 @@ void data_file::enter(stage next) {
 bool data_file::is_alone() const {
     auto const& o = node_.settings;
     auto const is_own = [&](auto const& address) { return address == o.listen() || address == o.announce(); };
-    return !run_before_ && (o.join().empty() || (!o.founders().empty() && std::ranges::all_of(o.founders(), is_own)));
+    if (run_before_ || !former_peers_.empty()) return false;
+    return o.join().empty() || (!o.founders().empty() && std::ranges::all_of(o.founders(), is_own));
 }
 
 bool data_file::can_save() const {
@@ -115,6 +126,25 @@ void data_file::note_heir(node_id const& heir) {
     if (store_) store_->write(meta_write{meta_leaving, hex_of(id()) + hex_of(heir)});
 }
 
+void data_file::note_removal(std::vector<std::string> const& peers) {
+    constexpr std::size_t peers_max = 8;
+    if (!store_) return;
+    std::string text;
+    for (std::size_t k = 0; k < std::min(peers.size(), peers_max); ++k) text += peers[k] + "\n";
+    if (!text.empty() && !write_note(file_options(), peers_note, text))
+        node_.alarm({"the addresses of the cluster could not be saved; start this node only with join addresses"});
+    store_->write(meta_write{meta_removed, std::string(1, '\1')});
+}
+
+/// The roster must be on disk before the note goes.
+void data_file::forget_former_peers() {
+    if (former_peers_.empty()) return;
+    when_written([this](error_code failed) {
+        if (!failed && !node_.state.is(node_health::removed) && erase_note(file_options(), peers_note))
+            former_peers_.clear();
+    });
+}
+
 /// The id is queued before any entry of that cluster.
 void data_file::join_cluster(std::uint64_t id) {
     cluster_ = id;
@@ -143,11 +173,16 @@ void data_file::check_path() const {
     if (is_no_place_for_a_file(given)) throw boost::system::system_error(about(store_errc::unwritable));
 }
 
+std::string data_file::note(char const* name) const {
+    auto text = read_note(file_options(), name);
+    if (!text) throw boost::system::system_error(about(store_errc::unwritable));
+    return std::move(*text);
+}
+
 awaitable<std::shared_ptr<file_content>> data_file::open() {
     store_->on_state(node_.guarded([this](store_state s, error_code ec) { store_is(s, ec); }));
-    auto const note = read_note(file_options(), order_note);
-    if (!note) throw boost::system::system_error(about(store_errc::unwritable));
-    order_ = repair_order::read(*note);
+    order_ = repair_order::read(note(order_note));
+    if (!node_.is_unlinked()) former_peers_ = addresses_in(note(peers_note));
     auto found = co_await read();
     for (auto& d : found->damage)
         node_.alarm({"a row of the file " + node_.settings.data() + " is damaged: place " +

@@ -40,6 +40,8 @@ public:
     std::optional<repair_order> const& order() const { return order_; }
     /// Set if an earlier run has begun to remove this node.
     std::optional<node_id> const& heir() const { return heir_; }
+    /// Addresses of the cluster that has removed the node of this path, until its successor has found a cluster.
+    std::vector<std::string> const& former_peers() const { return former_peers_; }
     bool began_empty() const { return began_empty_; }
     /// True if the node expects no peer that fills its file.
     bool is_alone() const;
@@ -59,6 +61,10 @@ public:
     awaitable<error_code> written(std::optional<std::chrono::seconds> patience = {});
     void note_run(std::uint32_t run);
     void note_heir(node_id const& heir);
+    /// The next start moves the file aside, and joins these addresses.
+    void note_removal(std::vector<std::string> const& peers);
+    /// Call it when the node has found a cluster.
+    void forget_former_peers();
     void join_cluster(std::uint64_t id);
     [[nodiscard]] bool write_order(repair_order const& order);
     [[nodiscard]] bool erase_order();
@@ -89,6 +95,7 @@ private:
     std::optional<std::uint64_t> cluster_;
     std::optional<repair_order> order_;
     std::optional<node_id> heir_;
+    std::vector<std::string> former_peers_;
     bool began_empty_ = true; // no earlier run has used the file
     std::unique_ptr<timer> reopen_timer_;
     std::chrono::seconds reopen_delay_{1};
@@ -99,6 +106,7 @@ private:
     void write_number(std::uint32_t key, std::uint64_t number);
     awaitable<std::shared_ptr<file_content>> read();
     void was_moved_aside(file_content const& old, std::string const& to);
+    std::string note(char const* name) const;
     void take_order(std::uint32_t run);
     void store_is(store_state s, error_code ec);
     void failed(error_code ec);

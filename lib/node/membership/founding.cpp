@@ -43,6 +43,7 @@ void founding::take(records found, std::set<node_id> const& declared, std::map<n
     is_founded_ = is_founded_ || found.all.size() < declared.size() || (is_restored_ && !saved_);
     facts_.newcomers = std::move(found.all);
     facts_.disks = disks;
+    if (is_founded_) file_.forget_former_peers();
 }
 
 /// An answer holds although its node is away now.
@@ -72,7 +73,14 @@ founding_verdict founding::verdict() const {
 std::string founding::obstacle() const {
     if (is_founded_) return {};
     if (file_.cluster().value_or(0)) return "this cluster was restored, and waits for the node that has the first file";
+    if (auto const& former = file_.former_peers(); !former.empty())
+        return "this node has left a cluster, and has not found it again at " +
+               address_list({former.begin(), former.end()}) + ". Start those nodes. For a new cluster, delete '" +
+               printable(file_.path()) + ".peers' and restart";
     auto const missing = verdict().missing;
+    if (missing.empty() && node_.settings.founders().size() == 1)
+        return "this node has not reached a member. If it is the only founder, write DUNLIN_FOUNDERS exactly like its "
+               "listen or announce address";
     if (missing.empty())
         return "this node has join addresses, and has not reached another member. If it is the only one, start it "
                "without them";
@@ -83,7 +91,8 @@ std::string founding::obstacle() const {
 void founding::write(after_change const& next) {
     auto const key = hex_of(file_.id());
     // In a restored cluster, only the node with the first part of the backup has the decisions.
-    auto const now = is_newcomer() && is_declared_ && !file_.cluster().value_or(0) ? verdict() : founding_verdict();
+    bool const knows_of_cluster = file_.cluster().value_or(0) || !file_.former_peers().empty();
+    auto const now = is_newcomer() && is_declared_ && !knows_of_cluster ? verdict() : founding_verdict();
     if (now.founds && !now.missing.empty() && node_.settings.founders().empty())
         node_.alarm(
             {alarm_kind::membership,

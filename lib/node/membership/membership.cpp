@@ -1,4 +1,5 @@
 #include "membership.hpp"
+#include "../../../net/system/address.hpp"
 #include "../../space/own_objects.hpp"
 #include "../context/settings_check.hpp"
 
@@ -56,6 +57,9 @@ mesh_options membership::link_options() const {
     o.listen = node_.settings.listen();
     o.announce = node_.settings.announce();
     o.join = node_.settings.join();
+    if (o.join.empty() || !node_.settings.founders().empty())
+        for (auto const& address : file_.former_peers())
+            if (std::ranges::find(o.join, address) == o.join.end()) o.join.push_back(address);
     o.busy_entries = node_.thresholds().busy_entries;
     o.gathered_bytes = node_.thresholds().gathered_bytes;
     return o;
@@ -152,7 +156,11 @@ void membership::was_removed(node_id const& by) {
                  " have removed each other from the cluster, and no longer exchange anything; decide which part of "
                  "the cluster goes on, and start the nodes of the other with new data files",
              severity::error});
-    if (file_.store()) file_.store()->write(meta_write{meta_removed, std::string(1, '\1')});
+    std::vector<std::string> peers;
+    for (auto const& p : links_->roster.nodes())
+        if (p.node != file_.id() && !p.addresses.empty() && !is_everywhere(p.addresses.front()))
+            peers.insert(p.node == by ? peers.begin() : peers.end(), p.addresses.front());
+    file_.note_removal(peers);
     links_->lines.fall_silent();
     if (leaves) return node_.alarm({alarm_kind::event, "the node has left its cluster", severity::note});
     shut_out();

@@ -210,8 +210,15 @@ void node_roster::read_roster(std::map<node_id, roster_row> const& rows) {
     departures_.look(roster_, members_);
     bool is_new = roster_.empty() && !linked_.empty();
     if (!whole_) refresh_when_synced(is_new ? new_cluster_pause : std::chrono::seconds(1));
-    if (roster_.size() == 1 && roster_.front().node == file_.id() && linked_.empty())
-        spaces_.tell([](space_body& s) { s.recovery().nobody_else(); });
+    if (roster_.size() == 1 && roster_.front().node == file_.id() && linked_.empty()) {
+        // Otherwise the file may be an old copy, from before the cluster has grown.
+        bool const is_last =
+            founding_.is_founded() && node_.settings.trust_clean_stop() && file_.trust().has_stopped_cleanly();
+        spaces_.tell([is_last](space_body& s) {
+            s.recovery().nobody_else();
+            if (is_last && (s.name() == "dunlin" || s.name() == "main")) s.gossip().await_only({});
+        });
+    }
     tell_cluster();
     register_nodes();
 }
