@@ -212,6 +212,18 @@ class Slot:
         except (ValueError, TypeError, OSError):
             return False
 
+    def shares_key_with_original(self) -> bool:
+        """For a free slot."""
+        if self.is_home():
+            return False
+        if self.has_living_holder():
+            return True
+        try:
+            _, folder = json.loads(_text_of(self.path("home")))
+        except (ValueError, TypeError):
+            return False
+        return self.has_original() and _text_of(Path(folder, "cluster.key")) == _text_of(self._folder / "cluster.key")
+
     def copy_warning(self) -> str:
         return (
             f"'{self.file()}' is a copy, so its member stays in the cluster; if the original never runs again, "

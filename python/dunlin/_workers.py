@@ -1,7 +1,7 @@
 """Workers: lets several processes use one data folder. Each is a node of its own, and takes a slot (_slots.py).
 
     folder        locked while a worker starts, so that the next one finds its address; it has the disk's name
-    cluster.key   keeps other users of the machine out, if the nodes link to nobody else
+    cluster.key   keeps other users of the machine and copies of the folder out, if the nodes link to nobody else
 """
 
 import itertools
@@ -69,6 +69,9 @@ class Folder:
             if self._workers == 0 and (self._texts.get("join", "").strip() or _workers_in(held)):
                 return self.options(None, held)
             if slot := self._choose(free, held, waited):
+                if not held and self._is_private() and any(one.shares_key_with_original() for one in free):
+                    log.warning("'%s' is a copy, so it gets a new cluster.key, and is a cluster of its own", self._path)
+                    (self._path / "cluster.key").unlink(missing_ok=True)
                 self._take(slot, is_first=not held)
                 return self.options(slot, held)
         self.leave()
@@ -110,7 +113,7 @@ class Folder:
             if (lock and not try_lock(lock)) or slot.holder() or not slot.has_data():
                 return False
             slot.note_home()
-            if not slot.is_home() and slot.has_living_holder():
+            if not self._is_private() and not slot.is_home() and slot.has_living_holder():
                 return False
             if self._texts.get("join", "").strip() and slot.has_original():
                 if not self._has_warned_of_copy:
@@ -126,7 +129,7 @@ class Folder:
         texts = self._texts
         own = {"disk": self._disk, "zone": self._disk, **texts}
         server_has_no_key = slot is None and not (self._path / "cluster.key").exists()
-        if not {"listen", "join", "key_file"} & texts.keys() and not server_has_no_key:
+        if self._is_private() and not server_has_no_key:
             own["key_file"] = str(self._path / "cluster.key")
             with open_private(self._path / "cluster.key") as file:
                 text_made_once(file, _native.new_key() + "\n")
@@ -141,6 +144,9 @@ class Folder:
         if slot.number and "name" in texts:
             own["name"] += f"-{slot.number}"
         return own
+
+    def _is_private(self) -> bool:
+        return not {"listen", "join", "key_file"} & self._texts.keys()
 
     def _names_port(self) -> bool:
         listen = self._texts.get("listen", "")

@@ -199,6 +199,31 @@ def test_a_copy_of_a_folder_decides_but_retires_nobody(worker, caplog):
     eventually(lambda: files("copy") == ["0.db"])
 
 
+@pytest.mark.parametrize(("count", "has_homes"), [(1, True), (2, True), (2, False)])
+def test_a_copy_of_a_running_folder_is_a_cluster_of_its_own(worker, count, has_homes):
+    live = [worker(copies=3) for _ in range(count)]
+    assert live[-1].claim("mail", "a", "live")
+    live[0].sell("a", 1)
+    for node in live:
+        node.receipt().saved()
+    subprocess.run(["cp", "-a", "state", "copy"], check=True)  # closing a file here would drop SQLite's locks
+    for home in [] if has_homes else Path("copy").glob("*.home"):
+        home.unlink()
+    copy = worker("copy", copies=3)
+    key = Path("copy/cluster.key").read_text()
+    assert key != Path("state/cluster.key").read_text()
+    copy.open(Till, "t").sales += 1
+    assert copy.holder_of("mail", "a", 60) == "live"
+    assert copy.claim("mail", "b", "copy")
+    assert copy.sell("b", 5) == 5
+    eventually(lambda: copy.is_ready)
+    assert live[-1].claim("mail", "b", "live")
+    assert live[-1].open(Till, "t").sales == live[-1].sell("b", 0) == 0
+    copy.stop()
+    copy.start()
+    assert Path("copy/cluster.key").read_text() == key
+
+
 def test_a_machine_leaves_with_its_idle_slots(worker, monkeypatch):
     monkeypatch.setattr("dunlin._stand_ins._LEAVE_AFTER", 3600)
     stays = worker("a", listen="127.0.0.1:0")
