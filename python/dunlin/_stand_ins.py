@@ -20,6 +20,7 @@ from ._waiting import Pause, Steps, steady_time
 from ._workers import Folder
 
 _LOOK_EVERY = 0.2
+_NOTE_COMPANY_EVERY = 5
 _ADVANCE_EVERY = 0.02
 _OPEN_AFTER = 0.3  # a server replaces a worker, or ends all of them
 _LEAVE_AFTER = 10
@@ -137,7 +138,7 @@ class StandIns:
         self._all: list[_StandIn] = []
         self._open_at: dict[int, float] = {}  # by the number of an idle slot
         self._met: set[Holder] = set()
-        self._next_look = 0.0
+        self._next_look = self._next_note = 0.0
         self._is_closed = False
         self._lock = threading.RLock()
 
@@ -236,6 +237,10 @@ class StandIns:
             if (not delay or now >= self._open_at[slot.number]) and self._folder.take_idle(slot):
                 del self._open_at[slot.number]
                 self._open(slot, held)
+        if now >= self._next_note:
+            self._next_note = now + _NOTE_COMPANY_EVERY
+            with contextlib.suppress(OSError):  # the disk may be full
+                self._folder.note_company(self._node)
 
     def _meet(self, held: dict[Slot, Holder]) -> None:
         for slot, holder in held.items():

@@ -2,9 +2,11 @@
 
     folder        locked while a worker starts, so that the next one finds its address; it has the disk's name
     cluster.key   keeps other users of the machine and copies of the folder out, if the nodes link to nobody else
+    alone         the workers have a port that other machines could use, but know only each other
 """
 
 import itertools
+import json
 import os
 import re
 import secrets
@@ -27,7 +29,7 @@ from ._slots import (
 _SAME_START = 2  # seconds between the starts of workers that a server has started together
 # A new slot must fetch all data, so a worker first waits for one that is about to be free.
 _WAIT_FOR_OLD_WORKERS = 0.5
-_WAIT_FOR_OLD_PORTS = 10  # the port of a new slot may be taken, or closed by a firewall
+_WAIT_FOR_OLD_PORTS = 10  # a firewall may keep other machines from the port of a new slot
 _WAIT_FOR_STAND_IN = 10
 _WAIT_FOR_SLOT = 30
 _OF_A_SLOT = re.compile(r"\d+\.db|.*\.removed-\d+")
@@ -40,6 +42,10 @@ def _with_later_port(address: str, by: int) -> str:
 
 def _workers_in(held: dict[Slot, Holder]) -> list[Holder]:
     return [holder for holder in held.values() if holder.address and not holder.is_stand_in]
+
+
+def _is_reload(workers: list[Holder]) -> bool:
+    return any(h.parent == os.getppid() and h.start < process_start() - _SAME_START for h in workers)
 
 
 class Folder:
@@ -72,6 +78,7 @@ class Folder:
                 if not held and self._is_private() and any(one.shares_key_with_original() for one in free):
                     log.warning("'%s' is a copy, so it gets a new cluster.key, and is a cluster of its own", self._path)
                     (self._path / "cluster.key").unlink(missing_ok=True)
+                self._choose_port(slot, _workers_in(held))
                 self._take(slot, is_first=not held)
                 return self.options(slot, held)
         self.leave()
@@ -139,11 +146,41 @@ class Folder:
         own["data"] = str(slot.file())
         own["listen"] = _with_later_port(texts.get("listen", "127.0.0.1:0"), slot.number)
         own["announce"] = _with_later_port(texts.get("announce", ""), slot.number)
-        if self._names_port() and not self._is_for_workers(slot):  # that port is not this program's
+        if self._is_spare(slot) or (self._names_port() and not self._is_for_workers(slot)):  # not this program's port
             own |= {"listen": own["listen"].rpartition(":")[0] + ":0", "announce": ""}
         if slot.number and "name" in texts:
             own["name"] += f"-{slot.number}"
         return own
+
+    def note_company(self, node: _native.Node) -> None:
+        """Tells the workers of the next reload whether any other node depends on the ports."""
+        if not self._is_exposed() or self._workers is not None or "join" in self._texts:
+            return
+        status = json.loads(node.status())
+        known = {peer["node"] for peer in status["roster"] if peer["member"]} | {one["node"] for one in status["links"]}
+        if known <= {slot.identity() for slot in itertools.chain(*self.survey())}:
+            open_private(self._path / "alone").close()
+        else:
+            (self._path / "alone").unlink(missing_ok=True)
+
+    def _is_exposed(self) -> bool:
+        is_local = self._texts.get("listen", "").startswith(("127.", "[::1]:", "localhost:"))
+        return self._names_port() and ("announce" in self._texts or not is_local)
+
+    def _needs_named_ports(self) -> bool:
+        return self._is_exposed() and ("join" in self._texts or not (self._path / "alone").exists())
+
+    def _is_spare(self, slot: Slot) -> bool:
+        return self._names_port() and self._workers is None and slot.path("spare").exists()
+
+    def _choose_port(self, slot: Slot, workers: list[Holder]) -> None:
+        if not _is_reload(workers):
+            if slot.number <= len(workers):
+                slot.path("spare").unlink(missing_ok=True)
+        elif self._needs_named_ports():
+            slot.path("spare").unlink(missing_ok=True)
+        elif self._names_port() and self._workers is None and not slot.path("slot").exists():
+            slot.path("spare").touch(0o600)
 
     def _is_private(self) -> bool:
         return not {"listen", "join", "key_file"} & self._texts.keys()
@@ -160,18 +197,23 @@ class Folder:
         if (held and not workers) or (self._workers is not None and len(workers) >= self._workers):
             return None
         free = [*free, Slot(self._path, len(free) + len(held))]
-        allowed = [slot for slot in free if self._is_for_workers(slot)]
+        is_reload = _is_reload(workers)
+
+        def suits(slot: Slot) -> bool:
+            """A server that starts anew returns to its named ports."""
+            return self._is_for_workers(slot) and (is_reload or slot.number <= len(workers) or not self._is_spare(slot))
+
+        allowed = [slot for slot in free if suits(slot)]
         # The first worker has nobody to get data from, so any file is better than none.
         if workers or any(slot.has_data() for slot in allowed):
             free = allowed
         if filled := [s for s in free if s.has_data() and not (workers and s.path("leaving").exists())]:
             return min(filled, key=lambda s: (s.path("leaving").exists(), s.path("new").exists()))
-        stand_ins = [slot for slot, holder in held.items() if holder not in workers and self._is_for_workers(slot)]
+        stand_ins = [slot for slot, holder in held.items() if holder not in workers and suits(slot)]
         if stand_ins and waited < _WAIT_FOR_STAND_IN:
             self._ask_for_one(stand_ins)
             return None
-        is_reload = any(h.parent == os.getppid() and h.start < process_start() - _SAME_START for h in workers)
-        patience = _WAIT_FOR_OLD_PORTS if self._names_port() else _WAIT_FOR_OLD_WORKERS
+        patience = _WAIT_FOR_OLD_PORTS if self._needs_named_ports() else _WAIT_FOR_OLD_WORKERS
         if is_reload and self._workers is None and waited < patience:
             return None
         return next((slot for slot in free if not slot.has_data()), None)

@@ -128,13 +128,40 @@ def test_each_restored_file_gets_a_stand_in(worker):
     assert worker("new", workers=1).space("own").open(Till, "t").sales == 1
 
 
-def test_a_reload_waits_longer_for_a_named_port(worker, monkeypatch):
-    worker()
-    monkeypatch.setattr("dunlin._workers.process_start", lambda: process_start() + 60)
-    for port, waited, grows in [(7700, 9, False), (7700, 11, True), (0, 1, True)]:
-        folder = Folder(Path("state"), {"listen": f"127.0.0.1:{port}"}, None)
-        assert bool(folder.enter(waited)) == grows
+def test_a_reload_waits_longer_only_for_ports_that_other_machines_need(worker, monkeypatch):
+    def listen_after(waited, **texts):
+        folder = Folder(Path("state"), {"listen": "0.0.0.0:7700", **texts}, None)
+        folder.note_company(node._life.node)
+        options = folder.enter(waited)
         folder.leave()
+        return options and options["listen"]
+
+    node = worker(listen="127.0.0.1:0")
+    monkeypatch.setattr("dunlin._workers.process_start", lambda: process_start() + 60)
+    assert listen_after(1) == "0.0.0.0:0"
+    assert listen_after(9, join=node.address) is None
+    worker("other", join=node.address)
+    eventually(lambda: len(members(node)) == 2)
+    assert listen_after(1, listen="127.0.0.1:7700") == "127.0.0.1:0"
+    assert listen_after(9) is None
+    assert listen_after(11) == "0.0.0.0:7701"
+
+
+def test_a_reload_needs_no_further_port_and_a_restart_returns_to_the_named_ones(worker, monkeypatch):
+    port = eventually(lambda: (p := free_port()) and not listens(p + 1) and not listens(p + 2) and p)
+    listen = f"127.0.0.1:{port}"
+    with socket.create_server(("127.0.0.1", port + 2)):
+        old = [worker(listen=listen) for _ in range(2)]
+        with monkeypatch.context() as later:
+            later.setattr("dunlin._workers.process_start", lambda: process_start() + 60)
+            new = worker(listen=listen)
+        assert new.claim("mail", "a", "new")
+        for node in old:
+            node.stop()
+        eventually(lambda: files() == ["0.db", "2.db"])
+        new.stop()
+        assert [worker(listen=listen).address for _ in range(2)] == [listen, f"127.0.0.1:{port + 1}"]
+        eventually(lambda: files() == ["0.db", "1.db"])
 
 
 def test_the_number_of_workers_bounds_the_named_ports(worker):
