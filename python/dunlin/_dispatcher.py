@@ -2,6 +2,7 @@
 
 import asyncio
 import concurrent.futures
+import contextlib
 import contextvars
 import dataclasses
 import functools
@@ -24,6 +25,9 @@ _LEVELS = (logging.INFO, logging.WARNING, logging.ERROR)
 _GIVEN_UP_MAX = 1000  # calls of one function that hang, and have lost their place
 _TIME_TO_END = 5
 _IDLE_THREAD_LIVES = 60
+_TICK = 0.05
+_BLOCKED_MAX = 600  # seconds that a job gets back because others have blocked its loop
+_TOO_LONG = b"it was cancelled, because it took longer than its time limit"
 
 
 class Handler(NamedTuple):
@@ -32,6 +36,11 @@ class Handler(NamedTuple):
     result: Callable[[Any], bytes] = lambda _: b""
     threads: int = 64
     time_limit: float = math.inf
+
+    def limit_for_node(self) -> float:
+        """The dispatcher times coroutines, because the node cannot see who blocks a loop."""
+        is_timed_here = inspect.iscoroutinefunction(self.function) and self.time_limit > 0
+        return self.time_limit + (_BLOCKED_MAX if is_timed_here else 0)
 
 
 class _Pool:
@@ -89,14 +98,22 @@ class _Call:
     pool: _Pool
     began: float
     outcome: concurrent.futures.Future[Any]  # done when the function has ended, or will never begin
-    task: concurrent.futures.Future[None] | None = None  # of a coroutine
+    request: _native.Request
+    # Of a coroutine:
+    task: concurrent.futures.Future[None] | None = None
+    loop: asyncio.AbstractEventLoop | None = None
+    task_on_loop: asyncio.Task[Any] | None = None
+    deadline: float = math.inf
+    is_late: bool = False
 
     def cancel(self) -> None:
         if not self.outcome.cancel() and self.task:
             self.task.cancel()
 
 
-async def _run_coroutine(future: concurrent.futures.Future[Any], call: Callable[[], Any]) -> None:
+async def _run_coroutine(running: _Call, call: Callable[[], Any]) -> None:
+    future = running.outcome
+    running.task_on_loop = asyncio.current_task()
     if future.set_running_or_notify_cancel():
         try:
             future.set_result(await call())
@@ -144,6 +161,7 @@ class Dispatcher:
         self._running: dict[int, _Call] = {}
         self._own_loop: asyncio.AbstractEventLoop | None = None
         self._timers: list[tuple[float, Callable[[], object]]] = []
+        self._timed_loops: set[asyncio.AbstractEventLoop] = set()
         self._is_closed = False
         self._thread = threading.Thread(target=self._run, name="dunlin", daemon=True)
         self._thread.start()
@@ -204,6 +222,7 @@ class Dispatcher:
     def _cancel(self, serial: int, awaits_end: _native.Request | None) -> None:
         """A job keeps its place in the concurrency of its queue until `awaits_end` is answered."""
         if call := self._running.get(serial):
+            call.deadline = math.inf
             _survive(call.cancel)  # its loop may be closed
         if not awaits_end:
             return
@@ -216,7 +235,30 @@ class Dispatcher:
         if left < math.inf:
             self.call_later(max(left, _TIME_TO_END), functools.partial(self._give_up, serial, awaits_end))
 
-    def _give_up(self, serial: int, awaits_end: _native.Request) -> None:
+    def _time(self, loop: asyncio.AbstractEventLoop, since: float, has_turned: threading.Event | None) -> None:
+        """Cancels the late jobs of a loop. While it is blocked, time passes only for the one that blocks it."""
+        now = steady_time()
+        calls = {n: call for n, call in self._running.copy().items() if call.loop is loop and call.deadline < math.inf}
+        is_blocked = has_turned and not has_turned.is_set() and loop.is_running()
+        blocker = asyncio.current_task(loop)
+        for serial, call in calls.items():
+            if is_blocked and not (blocker and blocker is call.task_on_loop):
+                call.deadline += now - max(since, call.began)
+            elif now >= call.deadline:
+                call.deadline, call.is_late = math.inf, True
+                _survive(call.cancel)
+                self.call_later(_TIME_TO_END, functools.partial(self._give_up, serial, call.request, _TOO_LONG))
+        if not calls:
+            self._timed_loops.discard(loop)
+            return
+        if not is_blocked:
+            has_turned = threading.Event()
+            with contextlib.suppress(RuntimeError):  # it is closed
+                loop.call_soon_threadsafe(has_turned.set)
+        self._timed_loops.add(loop)
+        self.call_later(_TICK, functools.partial(self._time, loop, now, has_turned))
+
+    def _give_up(self, serial: int, awaits_end: _native.Request, failure: bytes = b"") -> None:
         """Nothing can end a thread safely. But one that hangs must not block its queue for ever."""
         if not (call := self._running.get(serial)):
             return
@@ -227,7 +269,7 @@ class Dispatcher:
         log.warning("a call of %r hangs, so its work goes on without it; give its waits a timeout", function)
         hanging.add(call.outcome)
         call.outcome.add_done_callback(hanging.discard)
-        awaits_end.answer(False, b"")
+        awaits_end.answer(bool(failure), failure)
 
     def _loop(self) -> asyncio.AbstractEventLoop:
         if self._program_loop and self._program_loop.is_running():
@@ -237,13 +279,16 @@ class Dispatcher:
 
     def _begin(self, handler: Handler, pool: _Pool, serial: int, request: _native.Request, sent: object) -> None:
         future: concurrent.futures.Future[Any] = concurrent.futures.Future()
-        running = self._running[serial] = _Call(handler, pool, steady_time(), future)
+        running = self._running[serial] = _Call(handler, pool, steady_time(), future, request)
         try:
             call = functools.partial(handler.function, *handler.arguments(sent))
             if inspect.iscoroutinefunction(handler.function):
-                loop = self._loop()
-                running.task = asyncio.run_coroutine_threadsafe(_run_coroutine(future, call), loop)
+                loop = running.loop = self._loop()
+                running.task = asyncio.run_coroutine_threadsafe(_run_coroutine(running, call), loop)
                 running.task.add_done_callback(lambda _: future.cancel())  # a loop that ends may never begin it
+                running.deadline = running.began + handler.time_limit
+                if running.deadline < math.inf and loop not in self._timed_loops:
+                    self._time(loop, running.began, None)
             else:
                 pool.submit(future, call)
         except Exception as failure:  # noqa: BLE001
@@ -253,7 +298,7 @@ class Dispatcher:
     def _end(
         self, handler: Handler, serial: int, request: _native.Request, future: concurrent.futures.Future[Any]
     ) -> None:
-        del self._running[serial]
+        is_late = self._running.pop(serial).is_late
         try:
             result = future.result()
             if inspect.iscoroutine(result):
@@ -262,7 +307,7 @@ class Dispatcher:
             request.answer(False, handler.result(result))
         except BaseException as failure:
             log.debug("%r has failed", handler.function, exc_info=True)
-            request.answer(True, f"{type(failure).__name__}: {failure}".encode(errors="replace"))
+            request.answer(True, _TOO_LONG if is_late else f"{type(failure).__name__}: {failure}".encode(errors="replace"))
 
 
 def _survive(call: Callable[..., object], *arguments: object) -> None:

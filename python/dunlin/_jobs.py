@@ -64,11 +64,12 @@ class Queue:
         def offer(function: F) -> F:
             def setup(_: _native.Node, dispatcher: Dispatcher) -> None:
                 limit = seconds(time_limit)
-                handler = dispatcher.add(
-                    Handler(function, lambda sent: (_job_of(sent),), threads=concurrency, time_limit=limit)
-                )
+                handler = Handler(function, lambda sent: (_job_of(sent),), threads=concurrency, time_limit=limit)
+                number = dispatcher.add(handler)
                 between = (seconds(pauses[0]), seconds(pauses[1]))
-                self._part.native.work(dispatcher.mailbox, handler, concurrency, attempts, between, limit)
+                self._part.native.work(
+                    dispatcher.mailbox, number, concurrency, attempts, between, handler.limit_for_node()
+                )
 
             self._part.life.set_up(setup)
             return function

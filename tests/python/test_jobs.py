@@ -6,6 +6,7 @@ import threading
 
 import dunlin
 import pytest
+from conftest import eventually
 from dunlin import _dispatcher
 
 
@@ -35,6 +36,7 @@ def test_a_late_job_fails_and_keeps_its_place_unless_it_hangs(
     monkeypatch: pytest.MonkeyPatch, is_async: bool, hangs: bool
 ) -> None:
     monkeypatch.setattr(_dispatcher, "_TIME_TO_END", 0 if hangs else 600)
+    monkeypatch.setattr(_dispatcher, "_BLOCKED_MAX", 600 if hangs else 0.5)
     node, may_end, next_has_run = dunlin.Node(), threading.Event(), threading.Event()
     hooks = node.queue("hooks")
 
@@ -92,3 +94,32 @@ def test_a_job_can_use_the_node_during_the_grace_of_a_stop() -> None:
         node.queue("slow").push("")
         assert has_begun.wait(60)
     assert seen == [("b", True)]
+
+
+def test_only_the_job_that_blocks_the_loop_fails(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(_dispatcher, "_TIME_TO_END", 0)
+    node, blocks, may_end, shared = dunlin.Node(), threading.Event(), threading.Event(), asyncio.Event()
+    bad, good, seen = node.queue("bad"), node.queue("good"), set()
+
+    @bad.work(attempts=1, time_limit=2.5)
+    async def block(job: dunlin.Job) -> None:
+        blocks.set()
+        may_end.wait(120)
+        shared.set()
+
+    @good.work(attempts=1, time_limit=1.5)
+    async def wait(job: dunlin.Job) -> None:
+        if job.payload == "before":
+            bad.push("")
+        await (asyncio.Event() if job.payload == "endless" else shared).wait()
+        seen.add(job.payload)
+
+    with node:
+        good.push("before")
+        assert blocks.wait(60)
+        good.push("during")
+        good.push("endless")
+        assert "time limit" in eventually(bad.failed)[0].error
+        may_end.set()
+        assert [(job.payload, "time limit" in job.error) for job in eventually(good.failed)] == [("endless", True)]
+        assert seen == {"before", "during"}
