@@ -5,7 +5,7 @@ import contextlib
 import json
 import os
 from collections.abc import AsyncIterator, Callable
-from typing import Any, Self, TypeVar
+from typing import Any, Self, SupportsFloat, TypeVar
 
 from . import _native
 from ._caller import warn
@@ -16,7 +16,7 @@ from ._jobs import Queue
 from ._life import Life, Part
 from ._sharded import Sharded
 from ._space import Space
-from ._values import Duration, require, seconds
+from ._values import Duration, require_argument, seconds
 from ._waiting import Steps, await_, twins, wait
 
 F = TypeVar("F", bound=Callable[[], object])
@@ -62,8 +62,8 @@ class Node(Space, Decisions):
             numbers["trust_clean_stop"] = float(trust_clean_stop)
         if "founders" in texts:
             texts["join"] = f"{texts.get('join', '')} {texts['founders']}"
-        if workers is not None and workers < 0:
-            raise error("bad_option", f"workers={workers}: it is 0 or more")
+        if workers is not None and (not isinstance(workers, SupportsFloat) or workers < 0):
+            raise error("bad_option", f"workers={workers!r}: pass a number that is 0 or more")
         if workers == 0 and texts.get("data", ":memory:") == ":memory:" and not texts.get("join", "").strip():
             warn("workers=0 without `data` or `join` makes an empty cluster; name the folder or address of your server")
         self._life = Life(texts, numbers, workers)
@@ -143,10 +143,12 @@ class Node(Space, Decisions):
 
     def every(self, name: str, period: Duration) -> Callable[[F], F]:
         """Decorates a function that runs once in each period, on one node of the cluster."""
+        require_argument("name", name, str, "a string")
+        each = seconds(period, "period")
 
         def offer(function: F) -> F:
             def setup(node: _native.Node, dispatcher: Dispatcher) -> None:
-                node.every(name, seconds(period), dispatcher.mailbox, dispatcher.add(Handler(function, lambda _: ())))
+                node.every(name, each, dispatcher.mailbox, dispatcher.add(Handler(function, lambda _: ())))
 
             self._life.set_up(setup)
             return function
@@ -154,7 +156,7 @@ class Node(Space, Decisions):
         return offer
 
     def _one(self, make: Callable[[], H], kind: str, name: str, *options: object) -> H:
-        require(name, str)
+        require_argument("name", name, str, "a string")
         named = (kind, name, *options)
         handle: H = self._handles.get(named) or self._handles.setdefault(named, make())
         return handle

@@ -21,17 +21,23 @@ UInt: TypeAlias = Annotated[int, "unsigned"]
 Duration: TypeAlias = float | timedelta
 
 
-def seconds(duration: Duration) -> float:
+def seconds(duration: Duration, argument: str = "") -> float:
     if isinstance(duration, timedelta):
         return duration.total_seconds()
     if not isinstance(duration, int | float):
-        raise TypeError(f"{duration!r} is no time span; pass seconds or a timedelta")
+        named = f"{argument}=" if argument else ""
+        raise TypeError(f"{named}{duration!r} is no time span; pass seconds or a timedelta")
     return duration
 
 
 def require(value: object, kind: type) -> None:
     if not isinstance(value, kind):
         raise TypeError(f"a {kind.__name__} is needed here, not {type(value).__name__}")
+
+
+def require_argument(name: str, value: object, kind: type, advice: str) -> None:
+    if not isinstance(value, kind):
+        raise TypeError(f"{name}={value!r:.80}: pass {advice}")
 
 
 SURELY_FITS = 2**17  # characters; a value has at most 1 MiB

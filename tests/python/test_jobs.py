@@ -3,6 +3,7 @@
 import asyncio
 import queue
 import threading
+from datetime import UTC, datetime
 
 import dunlin
 import pytest
@@ -123,3 +124,33 @@ def test_only_the_job_that_blocks_the_loop_fails(monkeypatch: pytest.MonkeyPatch
         may_end.set()
         assert [(job.payload, "time limit" in job.error) for job in eventually(good.failed)] == [("endless", True)]
         assert seen == {"before", "during"}
+
+
+def test_a_slip_names_its_argument(node: dunlin.Node) -> None:
+    mails = node.queue("mails")
+    for text, slip in [
+        ("unique_for=5", lambda: mails.push("", unique_for=5)),
+        ("id=17", lambda: mails.push("", id=17)),
+        ("id=17", lambda: mails.cancel(17)),
+        ("id=17", lambda: mails.retry(17)),
+        ("payload={}", lambda: mails.push({})),
+        ("delay='1'", lambda: mails.push("", delay="1")),
+        ("due=5", lambda: mails.remind("a", 5)),
+        ("@queue.work()", lambda: mails.work(print)),
+        ("attempts='2'", lambda: mails.work(attempts="2")),
+        ("pauses=1", lambda: mails.work(pauses=1)),
+        ("name=60", lambda: node.every(60, "tick")),
+        ("workers='4'", lambda: dunlin.Node(workers="4")),
+    ]:
+        with pytest.raises((TypeError, dunlin.Error)) as raised:
+            slip()
+        assert text in str(raised.value)
+
+
+def test_cancel_takes_a_reminder_before_a_job_with_its_id(node: dunlin.Node) -> None:
+    mails, seen = node.queue("mails"), []
+    mails.remind("a", datetime.now(UTC), "reminder")
+    mails.push("job", id="a")
+    assert mails.cancel("a")
+    mails.work(concurrency=1)(lambda job: seen.append(job.payload))
+    assert eventually(lambda: seen) == ["job"]
