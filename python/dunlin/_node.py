@@ -48,6 +48,7 @@ class Node(Space, Decisions):
         log_budget: int | None = None,
         voters: int | None = None,
         trust_clean_stop: bool | None = None,
+        release_after_crash: bool | None = None,
         save_delay: Duration | None = None,
         sync_deadline: Duration | None = None,
         stop_grace: Duration | None = None,
@@ -58,8 +59,11 @@ class Node(Space, Decisions):
         counts = {"memory": memory, "node_memory": node_memory, "log_budget": log_budget, "voters": voters}
         amounts = {"save_delay": save_delay, "sync_deadline": sync_deadline, "stop_grace": stop_grace, **counts}
         numbers = {option: _number_of(option, value) for option, value in amounts.items() if value is not None}
-        if trust_clean_stop is not None:
-            numbers["trust_clean_stop"] = float(trust_clean_stop)
+        for option, flag in {"trust_clean_stop": trust_clean_stop, "release_after_crash": release_after_crash}.items():
+            if flag not in (None, False, True):
+                raise error("bad_option", f"{option}={flag!r}: pass True or False")
+            if flag is not None:
+                numbers[option] = float(flag)
         if "founders" in texts:
             texts["join"] = f"{texts.get('join', '')} {texts['founders']}"
         if workers is not None and (not isinstance(workers, SupportsFloat) or workers < 0):

@@ -209,6 +209,20 @@ def test_the_pocket_of_a_crashed_worker_stays_stranded(worker):
     assert files() == ["0.db", "1.db"]
 
 
+def test_release_after_crash_frees_the_pocket(worker):
+    node = worker(release_after_crash=True)
+    run_script("""
+        import os
+        class Purse(dunlin.Object):
+            coins: dunlin.BoundedCounter
+        node = dunlin.Node(data="state")
+        node.open(Purse, "p").coins.deposit(100)
+        node.receipt().saved()
+        os._exit(0)
+    """)
+    assert node.open(Purse, "p").coins.spend(100, timeout=60)
+
+
 def test_a_copy_of_a_folder_decides_but_retires_nobody(worker, caplog):
     nodes = [worker(), worker()]
     assert nodes[1].claim("mail", "a", "first")
