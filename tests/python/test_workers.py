@@ -54,6 +54,15 @@ def files(folder="state"):
     return sorted(file.name for file in Path(folder).glob("*.db"))
 
 
+def first_of_three_free_ports():
+    port = free_port()
+    try:
+        with socket.create_server(("127.0.0.1", port + 1)), socket.create_server(("127.0.0.1", port + 2)):
+            return port
+    except OSError:
+        return None
+
+
 def stand_ins(node):
     return [one for one in node._life._stand_ins.nodes().values() if one]
 
@@ -148,7 +157,7 @@ def test_a_reload_waits_longer_only_for_ports_that_other_machines_need(worker, m
 
 
 def test_a_reload_needs_no_further_port_and_a_restart_returns_to_the_named_ones(worker, monkeypatch):
-    port = eventually(lambda: (p := free_port()) and not listens(p + 1) and not listens(p + 2) and p)
+    port = eventually(first_of_three_free_ports)
     listen = f"127.0.0.1:{port}"
     with socket.create_server(("127.0.0.1", port + 2)):
         old = [worker(listen=listen) for _ in range(2)]
@@ -168,14 +177,14 @@ def test_the_number_of_workers_bounds_the_named_ports(worker):
     for node in [worker(), worker()]:
         node.stop()
     Path("state/0.new").touch()  # so slot 1 looks better
-    port = eventually(lambda: (p := free_port()) and not listens(p + 1) and p)
+    port = eventually(first_of_three_free_ports)
     with socket.create_server(("127.0.0.1", port + 1)):
         assert worker(listen=f"127.0.0.1:{port}", workers=1).address == f"127.0.0.1:{port}"
         eventually(lambda: files() == ["0.db"])
 
 
 def test_the_named_port_answers_when_its_worker_has_ended(worker):
-    port = eventually(lambda: (p := free_port()) and not listens(p + 1) and not listens(p + 2) and p)
+    port = eventually(first_of_three_free_ports)
     nodes = [worker(listen=f"127.0.0.1:{port}") for _ in range(3)]
     nodes[0].stop()
     nodes[2].stop()
