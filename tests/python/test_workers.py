@@ -229,6 +229,7 @@ def test_release_after_crash_frees_the_pocket(worker):
         node.receipt().saved()
         os._exit(0)
     """)
+    eventually(lambda: node.open(Purse, "p").coins == 100)
     assert node.open(Purse, "p").coins.spend(100, timeout=60)
 
 
