@@ -133,7 +133,7 @@ class Slot:
         file = self.file()
         if not (self._opened and file.exists() and os.path.samestat(self._opened, file.stat())):
             return  # somebody has replaced it, perhaps with a backup
-        for suffix in (".identity", "-wal", "-shm", ""):
+        for suffix in (".identity", ".peers", "-wal", "-shm", ""):
             Path(f"{file}{suffix}").unlink(missing_ok=True)
         if self.file().exists():  # it was hidden so far, and may be of another cluster
             self.path("db").touch(0o600)
