@@ -130,6 +130,8 @@ class Life:
         except GeneratorExit:  # it has failed, or the caller has given up
             node.leave(0)
             raise
+        if self._folder and (running := self._folder.other_workers()):
+            log.warning("only this process has left: %s workers of its folder run. Stop them, and leave again", running)
         yield from self.stop()
 
     def stop(self, *, undoes_atomic: bool = False) -> Steps[None]:

@@ -7,6 +7,7 @@
     1.spare     a reload has added it, so its port may be another program's, and it uses a free one
     1.wanted    a new worker waits for the stand-in to end (_stand_ins.py)
     1.leaving   its member may have removed itself, so it is of no use to a worker
+    1.db.peers  addresses of the cluster that the folder has left. With it, a new node joins and founds no other
 """
 
 import contextlib
@@ -133,12 +134,23 @@ class Slot:
         file = self.file()
         if not (self._opened and file.exists() and os.path.samestat(self._opened, file.stat())):
             return  # somebody has replaced it, perhaps with a backup
-        for suffix in (".identity", ".peers", "-wal", "-shm", ""):
+        if all(other == file for other in self._folder.glob("*.db")):  # the last one, so nothing else knows the cluster
+            Slot(self._folder, 0).take_peers_of(self)
+        if file != self._folder / "0.db":
+            Path(f"{file}.peers").unlink(missing_ok=True)
+        for suffix in (".identity", "-wal", "-shm", ""):
             Path(f"{file}{suffix}").unlink(missing_ok=True)
         if self.file().exists():  # it was hidden so far, and may be of another cluster
             self.path("db").touch(0o600)
         for kind in ("ahead", "home", "new", "wanted", "leaving"):  # the first is of release 0.3
             (self._folder / f"{self.number}.{kind}").unlink(missing_ok=True)
+
+    def take_peers_of(self, other: "Slot") -> None:
+        theirs, own = Path(f"{other.file()}.peers"), Path(f"{self.path('db')}.peers")
+        if theirs != own and (addresses := _text_of(theirs)):
+            with open_private(own) as file:
+                _replace_text(file, addresses)
+                os.fsync(file.fileno())
 
     # ---- its lock
 

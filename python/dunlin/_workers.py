@@ -113,6 +113,10 @@ class Folder:
         found = {slot: slot.holder() for slot in used}
         return [s for s, holder in found.items() if not holder], {s: holder for s, holder in found.items() if holder}
 
+    def other_workers(self) -> int:
+        """How many run beside this one."""
+        return len(_workers_in(self.survey()[1])) - bool(self.slot)
+
     def take_idle(self, slot: Slot) -> bool:
         """For a stand-in. False if another process was first, or if the original of this folder has the member."""
         lock = None if self._starting else open_private(self._path / "folder")
@@ -228,6 +232,8 @@ class Folder:
         self.slot, self.is_first = slot, is_first
         slot.take()
         slot.path("leaving").unlink(missing_ok=True)
+        if not slot.has_data():
+            slot.take_peers_of(Slot(self._path, 0))
         if is_first:
             self._warn_of_unused_files()
         elif not slot.has_data():
