@@ -26,7 +26,7 @@ void add_own_problems(problem_list& out, node_stats const& s, bool is_only_membe
         out.add("node", "it is not ready", why.substr(0, why.find('\n')));
     }
     if (!s.health.can_save) out.add("node", "it cannot save: its disk is full, hangs or has failed", disk_advice);
-    if (s.health.has_caught_up) return;
+    if (s.health.has_caught_up || s.readiness == readiness::left || s.readiness == readiness::removed) return;
     if (is_only_member)
         out.add("node", "no member can confirm its file, so bounded counters wait",
                 "if it is the last member, start it without DUNLIN_JOIN and DUNLIN_FOUNDERS");
@@ -92,6 +92,9 @@ awaitable<std::string> health(request const& r) {
     problem_list found;
     add_own_problems(found, s,
                      s.health.is_founded && node.members.links()->roster.members() == std::set{node.file.id()});
+    if (auto const leave = node.leave.status(); leave.at("stage") == "leaving")
+        found.add("node", "it is leaving the cluster, and waits for " + std::string(leave.at("waits_for").as_string()),
+                  "it leaves as soon as it can; `dunlin leave --cancel` lets it stay");
     bool const belongs = !node.context.state.is(node_health::removed);
     if (belongs) add_peer_problems(found, s, node.members);
     if (!s.health.is_founded) {

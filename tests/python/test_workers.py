@@ -289,6 +289,22 @@ def test_a_machine_leaves_with_its_idle_slots(worker, monkeypatch):
         stays.leave(60)
 
 
+def test_a_machine_that_has_left_founds_no_second_cluster(worker):
+    goes, idle = worker(listen="127.0.0.1:0"), worker(listen="127.0.0.1:0")
+    stays = worker("a", listen=f"127.0.0.1:{free_port()}", join=goes.address)
+    assert goes.claim("email", "ada", "first", 60)
+    idle.stop()
+    goes.leave(60)
+    stays.stop()
+    again = [worker(listen="127.0.0.1:0", sync_deadline=0.2) for _ in range(2)]
+    for node in again:
+        with pytest.raises(dunlin.NoMajority, match="has left a cluster"):
+            node.claim("email", "ada", "second", 2)
+    stays.start()
+    assert not any(node.claim("email", "ada", "second", 60) for node in again)
+    eventually(lambda: not list(Path("state").glob("*.peers")))
+
+
 def test_a_machine_stays_if_an_idle_slot_cannot_leave(worker):
     stays = worker("a", listen="127.0.0.1:0")
     goes = worker(join=stays.address)
@@ -325,6 +341,16 @@ def test_a_copy_that_joins_cannot_leave_and_has_stand_ins_only_without_its_origi
     assert len(copy._life._stand_ins.nodes()) == is_moved
     with pytest.raises(dunlin.BadCall, match="is a copy"):
         copy.leave(60)
+
+
+def test_health_shows_a_leave_that_waits(worker, start):
+    stays = worker("a", listen="127.0.0.1:0")
+    goes = worker("b", join=stays.address)
+    eventually(lambda: len(members(goes)) == 2)
+    stays.stop()
+    start(PROGRAMS / "dunlin", "leave", goes.address)
+    command = [PROGRAMS / "dunlin", "health", goes.address]
+    eventually(lambda: "it is leaving" in subprocess.run(command, capture_output=True, text=True, check=False).stdout)
 
 
 def test_the_tool_lets_a_node_leave_and_removes_a_last_holder_only_by_force(worker):
