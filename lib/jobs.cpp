@@ -183,7 +183,7 @@ call_start<receipt> job_queue::cancelling(std::string id) const {
     return changing_job(main_, name_, id, {}, [main = main_](auto const& job, auto const& of_id) {
         bool const exists = job->order->serial != 0;
         // On a full disk, the note could take the room that the erase frees.
-        if (exists && of_id && !main.body()->log().is_full())
+        if (exists && of_id && !main.body()->stopped() && !main.body()->log().is_full())
             note_push(of_id, *job, main.body()->context().now_ms(), true);
         job.erase();
         return exists;

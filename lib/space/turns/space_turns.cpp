@@ -37,14 +37,15 @@ void space_turns::own() {
 
 void space_turns::touched(object& o) {
     thread_check::scope inside(context_.threads());
-    bool const is_full = lacks_room(std::exchange(is_erase_, false) || is_favoured_);
+    bool const as_erase = std::exchange(is_erase_, false) || is_favoured_;
     require(!turn_.is_applying(), "a struct was changed while an entry was being applied");
     if (turn_.empty() && context_.setup.keep && context_.is_forked()) refuse_change(node_errc::forked, o);
     if (!context_.state.allows(activity::change))
         refuse_change(context_.state.is(run_stage::shut_out) ? context_.ended() : context_.stop_reason.code(), o);
     require_own_atomic();
+    // This asks the store, which a stopped node no longer has. So it comes after the check of the state.
     // The schema is changed when a turn ends, which must not fail. That change is small.
-    if (is_full && &o != types_.schema.get()) refuse_change(node_errc::overloaded, o);
+    if (lacks_room(as_erase) && &o != types_.schema.get()) refuse_change(node_errc::overloaded, o);
     take_in_turn(o);
 }
 
