@@ -177,8 +177,9 @@ TEST(points, are_all_co_awaits_of_the_library_and_each_is_suspended_in_some_run)
         bool awaits_one_call =
             line.starts_with("lib/shard") || line.starts_with("lib/service/") || line.starts_with("lib/tool/");
         // These wait only through lib/call/procedures.hpp. tests/sim/interruptions_test.cpp strikes at those waits.
-        auto const procedures = {"lib/call/procedures.", "lib/node",    "lib/backup/",           "lib/purge/",
-                                 "lib/repair/",          "lib/decide/", "lib/space/own_objects."};
+        auto const procedures = {
+            "lib/call/procedures.",   "lib/node",  "lib/backup/", "lib/purge/", "lib/repair/", "lib/decide/",
+            "lib/space/own_objects.", "lib/leave/"};
         if (std::ranges::any_of(procedures, [&](auto const* path) { return line.starts_with(path); })) continue;
         EXPECT_TRUE(found.contains(line) || drives_the_simulator || is_of_another_library || awaits_one_call)
             << line << " is not compiled with a point";

@@ -10,7 +10,7 @@ using namespace clusters;
 using boost::system::error_code;
 namespace fs = std::filesystem;
 
-enum class job { start, stop, backup, purge, removal, handover, refill };
+enum class job { start, stop, backup, purge, removal, handover, refill, leave };
 
 struct scene {
     job const what;
@@ -43,6 +43,7 @@ struct scene {
         if (what == job::backup) return c.node(0).backup((folder / "backup").string(), done);
         if (what == job::purge) return c.node(0).purge(1min, done);
         if (what == job::removal) return c.node(0).remove(other, done);
+        if (what == job::leave) return c.node(0).leave(1min, done);
         if (what == job::handover) body().repair.begin(other);
         c.node(0).start(done);
     }
@@ -84,13 +85,16 @@ void strike(job what, int steps, bool destroys) {
     s.c.kill(0);
     s.c.restart(0);
     s.c.advance(10s);
-    EXPECT_EQ(s.c.node(0).readiness(), dunlin::readiness::ready);
-    EXPECT_EQ(score(s.c, 0, "p"), 7);
-    EXPECT_TRUE(s.c.settle(1min));
+    if (what != job::leave || s.c.node(0).readiness() != dunlin::readiness::left) {
+        EXPECT_EQ(s.c.node(0).readiness(), dunlin::readiness::ready);
+        EXPECT_EQ(score(s.c, 0, "p"), 7);
+        EXPECT_TRUE(s.c.settle(1min));
+    }
     s.run();
     ASSERT_EQ(s.answers.size(), 1u);
     auto const text = s.answers[0].message();
     EXPECT_TRUE(!s.answers[0] || text.ends_with("was removed before")) << text;
+    if (what == job::leave) { EXPECT_EQ(score(s.c, 1, "p"), 7); }
 }
 
 void strike_each_wait(job what) {
@@ -105,6 +109,7 @@ TEST(interruptions, of_a_stop) { strike_each_wait(job::stop); }
 TEST(interruptions, of_a_backup) { strike_each_wait(job::backup); }
 TEST(interruptions, of_a_purge) { strike_each_wait(job::purge); }
 TEST(interruptions, of_a_removal) { strike_each_wait(job::removal); }
+TEST(interruptions, of_a_leave) { strike_each_wait(job::leave); }
 TEST(interruptions, of_the_handover_of_a_repair) { strike_each_wait(job::handover); }
 TEST(interruptions, of_the_refill_of_a_repair) { strike_each_wait(job::refill); }
 
