@@ -289,7 +289,11 @@ def test_a_machine_leaves_with_its_idle_slots(worker, monkeypatch):
         stays.leave(60)
 
 
-def test_a_machine_that_has_left_founds_no_second_cluster(worker):
+@pytest.mark.parametrize("name", ["0.db", "data.db"])  # a restored file has the second
+def test_a_machine_that_has_left_founds_no_second_cluster(worker, name):
+    worker(listen="127.0.0.1:0").stop()
+    for file in list(Path("state").glob("0.db*")):
+        file.rename(file.with_name(file.name.replace("0.db", name)))
     goes, idle = worker(listen="127.0.0.1:0"), worker(listen="127.0.0.1:0")
     stays = worker("a", listen=f"127.0.0.1:{free_port()}", join=goes.address)
     assert goes.claim("email", "ada", "first", 60)
