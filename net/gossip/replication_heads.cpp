@@ -75,6 +75,7 @@ void replication::on(peer& p, word::heads& w, instant now, actions& out) {
     if (is_old) return send_closed(p, out, true);
     if (w.complete) p.offered = p.known;
     confirmed_.hear(p.node, listed, w.complete);
+    confirmed_.hear(p.node, w.durable, known.table()); // the peer sends no `durable` for these any more
     if (copies_.raise(p.node, w.durable, w.complete)) out.emplace_back(event::copies_changed{});
     if (w.reply) send_heads(p, false, false, out, true);
     check_synced(p, out);
