@@ -210,7 +210,9 @@ probe_answer ready_answer(readiness r) {
     case readiness::no_decisions:
         return {false, "the node gets no decisions, and a peer does; check its links to the voters\n"};
     case readiness::stopping:
-        return {false, "the node stops when its running jobs have ended\n"};
+        return {false, "the node stops when its running jobs have ended, and others have its shards\n"};
+    case readiness::wrong_shards:
+        return {false, "the program names a sharded space otherwise than the cluster has it; its alarms say how\n"};
     case readiness::stopped:
         break;
     }

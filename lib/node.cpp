@@ -116,9 +116,9 @@ call_start<std::int64_t> node::releasing() const {
 
 std::string node::id_text(node_id const& n) { return hex_of(n); }
 
-dunlin::space node::space(std::string const& name) const { return body()->spaces.named(name, executor()); }
+dunlin::space node::space(std::string const& name) const { return body()->spaces.named_by_program(name, executor()); }
 dunlin::space node::space(std::string const& name, any_io_executor executor) const {
-    return body()->spaces.named(name, std::move(executor));
+    return body()->spaces.named_by_program(name, std::move(executor));
 }
 
 node_id const& node::id() const { return body()->file.id(); }

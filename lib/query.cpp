@@ -3,6 +3,7 @@
 #include "../net/explain.hpp"
 #include "call/refusal.hpp"
 #include "service/operations.hpp"
+#include "service/page_watch.hpp"
 #include "space/space_body.hpp"
 
 namespace dunlin {

@@ -45,6 +45,12 @@ void sharding::throw_other_types() {
 
 awaitable<std::string> sharding::call(address in, std::uint32_t shard, std::string function, std::string arguments,
                                       std::chrono::nanoseconds deadline) {
+    return call_at(std::nullopt, std::move(in), shard, std::move(function), std::move(arguments), deadline);
+}
+
+awaitable<std::string> sharding::call_at(std::optional<node_id> holder, address in, std::uint32_t shard,
+                                         std::string function, std::string arguments,
+                                         std::chrono::nanoseconds deadline) {
     if (arguments.size() > call_message::payload_max)
         throw_bad_call("the arguments of a call have more than 1 MiB: split them");
     deadline = std::clamp<std::chrono::nanoseconds>(deadline, {}, std::chrono::hours(24));
@@ -61,6 +67,7 @@ awaitable<std::string> sharding::call(address in, std::uint32_t shard, std::stri
                        std::move(function),
                        shard,
                        std::uint32_t(std::chrono::ceil<std::chrono::milliseconds>(deadline).count())};
+    shared->request.only_at = holder;
     any_io_executor const caller = co_await boost::asio::this_coro::executor;
     auto const begin = call_on_node<std::string>(in, caller, [shared](node_body& node, auto const& answer) {
         if (!shared->is_cancelled) shared->id = node.sharded_spaces().calls().begin(std::move(shared->request), answer);
@@ -112,6 +119,7 @@ void sharded::drain(bool drains) const {
 awaitable<space> sharded::visit(sharding::address in, std::uint32_t shard) {
     any_io_executor const caller = co_await boost::asio::this_coro::executor;
     auto const begin = call_on_node<space>(in, caller, [name = in.name, shard](node_body& node, auto const& answer) {
+        node.sharded_spaces().calls().notice_pause();
         node.sharded_spaces().keepers().at(name)->visit(shard, answer);
     });
     co_return co_await wait_for<void(boost::system::error_code, space)>(boost::asio::use_awaitable, begin);

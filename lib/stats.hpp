@@ -26,10 +26,11 @@ enum class readiness : std::uint8_t {
     wrong_key,     // the node has no link, and a node that it dials has another cluster key
     refused,       // the same, but that node belongs to another cluster
     cannot_save,   // its disk is full or hangs, and that of a peer works
-    catching_up,   // it lacks what a linked peer has had since before its start
+    catching_up,   // it lacks what a linked peer has had since before its start, or its share of the shards
     no_decisions,  // it gets no decisions, and a peer does
     left,          // leave() has removed it. It needs no restart, which would make it a new member
-    stopping,      // stop() waits for running jobs
+    stopping,      // stop() waits for running jobs, or hands shards over
+    wrong_shards,  // its program names a sharded space otherwise than the cluster has it
 };
 
 /// Counts events by the time that they took.
@@ -114,10 +115,11 @@ struct decision_stats {
 };
 
 struct shard_stats {
-    std::vector<node_id> holders; // the nodes that say that they have all of it, the best first
-    std::size_t answering = 0;    // how many of them this node reaches
-    bool is_here = false;         // this node has it, or a part of it
-    std::string waits_for;        // empty unless it is moving to this node, or away from it
+    std::vector<node_id> holders;   // the nodes that say that they have all of it, the best first
+    std::size_t answering = 0;      // how many of them take calls now, as far as this node knows
+    bool is_here = false;           // this node has it, or a part of it
+    std::string waits_for;          // empty unless it is moving to this node, or away from it
+    std::vector<node_id> serving{}; // the holders that take calls now
 };
 
 struct sharded_stats {
@@ -125,6 +127,7 @@ struct sharded_stats {
     std::size_t copies = 0; // that each shard should have
     bool is_draining = false;
     std::vector<shard_stats> shards;
+    std::string problem{}; // why this node cannot use the space; empty if it can
 };
 
 /// What a node can do now. Elections, queues, calls of shards and the probes go by it.

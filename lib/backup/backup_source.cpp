@@ -10,15 +10,27 @@ constexpr int looks_between_questions = 10, looks_of_patience = 50;
 constexpr std::chrono::seconds backup_catch_up_max{40}; // a tool waits for a minute
 
 /// The shards that the node has whole. With `before`, only those that it had then too, and so in between.
-backup_contents whole_shards(shard_lister const& list, node_id const& self, backup_contents const* before = nullptr) {
+backup_contents whole_shards(shard_lister const& list, node_parts node, backup_contents const* before = nullptr) {
     backup_contents all;
     for (auto const& one : list()) {
+        if (!one.problem.empty()) continue;
         auto& shards = all[one.name] = {std::uint32_t(one.shards.size()), {}};
-        for (std::uint32_t k = 0; k < shards.count; ++k) {
-            bool const was_whole = !before || (before->contains(one.name) && before->at(one.name).whole.contains(k));
-            if (was_whole && std::ranges::count(one.shards[k].holders, self)) shards.whole.insert(k);
-        }
+        for (std::uint32_t k = 0; k < shards.count; ++k)
+            if (std::ranges::count(one.shards[k].holders, node.file.id())) shards.whole.insert(k);
     }
+    // The program may no longer name a space of which the file has shards.
+    for (auto const& [name, records] : node.members.catalog().all()) {
+        auto const& own = records.of(node.file.id());
+        if (all.contains(name) || own.shards.empty() || own.count != node.members.catalog().count_of(name)) continue;
+        auto& shards = all[name] = {own.count, own.shards};
+        std::erase_if(shards.whole, [&, &of = name](auto k) {
+            return k >= own.count || !node.spaces.all().contains(of + "#" + std::to_string(k));
+        });
+    }
+    for (auto& one : all)
+        std::erase_if(one.second.whole, [&](auto k) {
+            return before && !(before->contains(one.first) && before->at(one.first).whole.contains(k));
+        });
     return all;
 }
 
@@ -186,7 +198,7 @@ awaitable<backup_source> take_snapshot(node_parts node, shard_lister shards, std
     for (holder_survey survey(node, made);;) {
         require_fit_for_backup(node);
         if (is_wanted && !is_wanted()) refuse_backup("the tool has left");
-        whole_before = whole_shards(shards, node.file.id());
+        whole_before = whole_shards(shards, node);
         made.is_disk_full = cannot_save(node);
         bool is_ready = co_await survey.look();
         if (is_ready && !made.is_disk_full) is_ready = co_await save_for_backup(node);
@@ -199,8 +211,7 @@ awaitable<backup_source> take_snapshot(node_parts node, shard_lister shards, std
     if (held.first == store_errc::busy) refuse_backup("another backup or export of this node runs; wait for it");
     if (held.first) refuse_backup(snapshot_problem(held.first));
     made.snapshot = held.second;
-    made.head = {made.snapshot->bytes, node.context.seams.clock.wall_now(),
-                 whole_shards(shards, node.file.id(), &whole_before)};
+    made.head = {made.snapshot->bytes, node.context.seams.clock.wall_now(), whole_shards(shards, node, &whole_before)};
     co_return made;
 }
 

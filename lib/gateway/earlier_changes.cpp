@@ -9,9 +9,12 @@ earlier_changes::earlier_changes(target& t, std::string_view more) {
     if (auto ms = t.take_number("deadline", 1, 600'000)) deadline_ = std::chrono::milliseconds(*ms);
     auto const in_query = t.take("reach").value_or("");
     std::size_t count = 0;
-    for (auto list : {std::string_view(in_query), more})
-        for (auto one : items_of(list)) tokens_.append(count++ ? "," : "").append(one);
+    for (auto one : items_of(in_query)) tokens_.append(count++ ? "," : "").append(one);
     if (count > tokens_max) t.refuse("A request has at most 64 tokens of changes. Send only the latest ones.");
+    // The header of an answer may have one more than its request had.
+    for (auto one : items_of(more)) tokens_.append(count++ ? "," : "").append(one);
+    if (count > 2 * tokens_max)
+        t.refuse("A header has at most 128 tokens of changes. Send only that of the last answer.");
 }
 
 std::string earlier_changes::split_off_others(std::string_view space) {

@@ -1,6 +1,6 @@
 // Earlier changes: the changes that a client has made before, perhaps at other nodes. The client names them by tokens
 // (receipt::token), and its request waits until this node has them.
-// Bounds   A request has at most 64 tokens.
+// Bounds   A request has at most 64 tokens in its query, and 128 with those of its header.
 #pragma once
 #include "../key_query.hpp"
 #include "target.hpp"

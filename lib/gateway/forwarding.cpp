@@ -8,6 +8,7 @@
 #include "../../net/explain.hpp"
 #include "../call/run_on.hpp"
 #include "../node/node_body.hpp"
+#include "../service/shard_tokens.hpp"
 #include "../service/subscription.hpp"
 #include "inspector.hpp"
 #include "objects.hpp"
@@ -20,10 +21,13 @@ constexpr std::chrono::seconds holder_patience{10};
 constexpr std::size_t forwarded_body_max = (1 << 20) - (40 << 10); // the rest of a call is for the header
 
 /// The fields that change what a request for an object does. The first line is left empty.
-std::string header_for_holder(request const& q) {
+std::string header_for_holder(request const& q, std::vector<std::string> const& tokens) {
     std::string header = "\r\n";
-    for (auto const* const name : {"If-Match", "If-None-Match", "Prefer", "Idempotency-Key", "Dunlin-Token"})
+    for (auto const* const name : {"If-Match", "If-None-Match", "Prefer", "Idempotency-Key"})
         if (auto const value = q.field(name)) header.append(name).append(": ").append(*value).append("\r\n");
+    if (tokens.empty()) return header;
+    header.append(token_field).append(": ");
+    for (auto const& one : tokens) header.append(one).append(&one == &tokens.back() ? "\r\n" : ",");
     return header;
 }
 
@@ -89,8 +93,12 @@ awaitable<void> objects::forward(sharding::address to, request const& q, target&
     if (asks && is_write(q)) may_read = co_await ask_for_change(*asks, q, t);
     if (asks && !is_write(q)) co_await asks->require();
     bool const may_wait = t.has_query() || q.has_tokens; // for earlier changes, for a version, and for copies
-    auto const deadline = holder_patience + (may_wait ? 3 : 0) * earlier_changes(t, {}).deadline();
-    auto const arguments = sharding::encoded(unsigned(q.method), std::string(q.target), header_for_holder(q),
+    auto const sent = q.has_tokens ? q.field(token_field).value_or("") : "";
+    auto const deadline = holder_patience + (may_wait ? 3 : 0) * earlier_changes(t, sent).deadline();
+    std::vector<std::string> tokens;
+    for (auto const one : items_of(sent)) tokens.emplace_back(one);
+    if (is_write(q) && !tokens.empty() && !t.why()) tokens = co_await sharding::shortened(to, tokens);
+    auto const arguments = sharding::encoded(unsigned(q.method), std::string(q.target), header_for_holder(q, tokens),
                                              std::string(q.body), asks != nullptr, may_read);
     std::string bytes;
     for (int tries = 1; bytes.empty(); ++tries) try {

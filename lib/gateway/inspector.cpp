@@ -60,6 +60,8 @@ char const* name_of_state(readiness r) {
         return "no_decisions";
     case readiness::stopping:
         return "stopping";
+    case readiness::wrong_shards:
+        return "wrong_shards";
     case readiness::stopped:
         return "stopped";
     }

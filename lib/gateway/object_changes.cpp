@@ -249,6 +249,8 @@ awaitable<void> objects::change(call& c) const {
     if (text && c.q.method == verb::delete_) c.t.refuse("DELETE erases an object, not a text: leave out 'text'.");
     confirmation wanted(c.t);
     if (c.t.why()) co_return c.a.problem(c.t.why());
+    if (auto const why = c.s.all.space().body()->waits().refusal_of_copies(wanted.copies))
+        co_return c.a.problem(400, why.message());
     change_call one(c, text);
     co_await one.prepare();
     if (c.ticket && !c.ticket->may_begin(c.s.all.space().body()->context().now())) co_return; // the disk was slow

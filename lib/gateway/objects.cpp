@@ -45,6 +45,7 @@ std::shared_ptr<permit> permit_for(std::shared_ptr<applicant const> const& who, 
 std::string shard_held_here(node_body& node, target const& t) {
     auto& keeper = *node.sharded_spaces().keepers().at(std::string(t[1]));
     auto const number = sharding::shard_of_key(t[3], keeper.options().shards());
+    node.sharded_spaces().calls().notice_pause();
     auto const shard = keeper.begin_call(number);
     if (shard) keeper.end_call(number);
     return shard ? shard->name() : "";
@@ -87,7 +88,8 @@ std::shared_ptr<objects::served_space> objects::find(std::string_view space) {
 
 std::shared_ptr<objects::served_space> objects::find_for_client(std::string_view space) {
     bool const is_shard = space.find('#') != space.npos && node_->spaces.is_shard(std::string(space));
-    return is_shard ? nullptr : find(space);
+    // An ordinary space of that name is a mistake, and must not hide the shards.
+    return is_shard || node_->names_sharded(space) ? nullptr : find(space);
 }
 
 /// Returns false if the path or the method is invalid, and writes the error to `a`.
@@ -205,7 +207,7 @@ awaitable<void> objects::name_spaces(target& t, std::shared_ptr<permit> asks, re
     if (asks) co_await asks->require();
     std::vector<std::string> names;
     for (auto& [name, s] : node_->spaces.all())
-        if (!node_->spaces.is_shard(name)) names.push_back(name);
+        if (!node_->spaces.is_shard(name) && !node_->names_sharded(name)) names.push_back(name);
     for (auto& one : node_->shard_figures()) names.push_back(std::move(one.name));
     co_await show_names("spaces", std::move(names), asks.get(), a.body);
 }

@@ -48,7 +48,6 @@ awaitable<void> node_leave::run(std::chrono::nanoseconds deadline) {
 awaitable<void> node_leave::attempt() {
     auto const& removals = links().departures;
     try {
-        co_await require_keepers();
         while (!removals.is_removing_self()) {
             if (node_.context.now() >= deadline_)
                 refuse_leave(node_errc::timed_out, "it goes on as a member" +
@@ -85,17 +84,21 @@ awaitable<void> node_leave::wait_for(std::string what) {
 
 // ---- conditions
 
-/// Without its keeper, a shard cannot make another copy whole.
-awaitable<void> node_leave::require_keepers() {
-    auto const has_shards = [](sharding::shards_entry const& e) { return !e.shards.empty(); };
-    auto const list = [&](auto done) { read_all<sharding::shards_entry>(node_.spaces.at("dunlin"), has_shards, done); };
-    auto const found = co_await node_.context.tasks.call<error_and<std::map<std::string, bool>>>(list);
-    if (found.first) throw boost::system::system_error(found.first);
-    auto const own = hex_of(node_.file.id()) + "/";
-    for (auto const& [key, has_some] : found.second)
-        if (has_some && key.starts_with(own) && !(shards_ && shards_->keepers().contains(key.substr(own.size()))))
-            refuse_leave(node_errc::last_copy, "it has shards of '" + printable(key.substr(own.size())) +
-                                                   "'; let its program name that sharded space");
+/// Without its keeper, a shard cannot make another copy whole. Strays have no keeper at all.
+void node_leave::require_keepers() const {
+    for (auto const& [name, records] : node_.members.catalog().all()) {
+        auto const keeper = shards_ && shards_->keepers().contains(name) ? shards_->keepers().at(name) : nullptr;
+        auto const count = node_.members.catalog().count_of(name);
+        if (keeper && keeper->is_misnamed()) refuse_leave(node_errc::last_copy, keeper->refusal().message());
+        if (!keeper && records.has_data() && !records.of(node_.file.id()).shards.empty())
+            refuse_leave(node_errc::last_copy,
+                         "it has shards of '" + printable(name) + "'; let its program name that sharded space");
+        for (auto const& [space, body] : node_.spaces.all())
+            if (auto const shard = read_shard_name(space);
+                count && shard && shard->first == name && shard->second >= count)
+                refuse_leave(node_errc::last_copy, "it has objects of '" + printable(name) +
+                                                       "' outside of its shards; run `dunlin shards adopt`");
+    }
 }
 
 void node_leave::require_sound() const {
@@ -110,7 +113,10 @@ void node_leave::require_sound() const {
 /// Does all that is possible now. Returns what it has to wait for, or an empty text when the heir has everything.
 awaitable<std::string> node_leave::hand_over() {
     require_sound();
-    if (!node_.members.view().is_known || !links().lines.directory().is_current()) co_return "news of its cluster";
+    if (!node_.members.view().is_known || !links().lines.directory().is_current() ||
+        !node_.members.catalog().is_current())
+        co_return "news of its cluster";
+    require_keepers();
     choose_heir();
     if (!heir_) co_return "a link to a member that stays";
     while (!node_.spaces.ended().closed().empty()) {

@@ -53,7 +53,7 @@ private:
     node_links& links() const { return *node_.members.links(); }
     awaitable<void> attempt();
     awaitable<void> wait_for(std::string what);
-    awaitable<void> require_keepers();
+    void require_keepers() const;
     void require_sound() const;
     awaitable<std::string> hand_over();
     void choose_heir();

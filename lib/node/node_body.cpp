@@ -9,6 +9,7 @@ node_body::node_body(any_io_executor executor, options const& o, std::optional<s
     : context(std::move(executor), o, std::move(outside)) {
     file.on_failed = [this](boost::system::error_code ec) { file_failed(ec); };
     members.on_change = [this] { members_changed(); };
+    members.on_shards = [this] { shards_changed(); };
     members.has_decisions = [this] { return !decisions.figures().value_or(decision_stats()).voters.empty(); };
 }
 
@@ -20,7 +21,12 @@ void node_body::answer(done_handler handler, owned_error const& ec) const {
 void node_body::members_changed() {
     decisions.wake();
     purge.wake();
+    shards_changed();
+}
+
+void node_body::shards_changed() {
     if (sharded_) sharded_->wake();
+    shard_cleaner.wake();
 }
 
 health_stats node_body::health() const {
@@ -33,7 +39,8 @@ readiness node_body::probed_readiness() const {
     auto const own = parts.readiness();
     if (own != readiness::ready) return own;
     if (!stopping_.empty()) return readiness::stopping;
-    return members.links() ? members.links()->health.standing() : own;
+    auto const among_peers = members.links() ? members.links()->health.standing() : own;
+    return among_peers == readiness::ready && sharded_ ? sharded_->standing() : among_peers;
 }
 
 // ---- starting
@@ -138,9 +145,15 @@ void node_body::stop(done_handler handler) {
         context.tasks.interrupt(); // ends a start, a backup, a purge, a repair and a removal
         context.tasks.spawn(shut_down(may_have_changes));
     };
-    if (!decisions.begin_stop()) return go_on({});
-    // The node runs until its jobs have ended, because they may open spaces and call shards.
-    context.tasks.spawn(decisions.end_duties(), context.guarded(go_on));
+    bool const has_duties = decisions.begin_stop();
+    if (!has_duties && !(sharded_ && sharded_->must_hand_over())) return go_on({});
+    context.tasks.spawn(end_service(has_duties), context.guarded(go_on));
+}
+
+/// The node runs meanwhile, because jobs may open spaces and call shards.
+awaitable<void> node_body::end_service(bool has_duties) {
+    if (has_duties) co_await decisions.end_duties();
+    if (sharded_) co_await sharded_->hand_over();
 }
 
 /// Each wait for peers or for the program has its own limit. The deadline is for a disk or a thread that hangs.
@@ -186,6 +199,7 @@ void node_body::halt(boost::system::error_code for_stop) {
     tools_.reset();
     context.tasks.close();
     if (sharded_) sharded_->drop();
+    shard_cleaner.stop();
     decisions.drop();
     members.drop();
     spaces.drop();
@@ -212,10 +226,16 @@ std::vector<sharded_stats> node_body::shard_figures() const {
     return all;
 }
 
-std::shared_ptr<sharding::address const> node_body::sharded_address(std::string_view name) {
-    if (!sharded_) return nullptr;
+bool node_body::names_sharded(std::string_view name) const {
+    if (!sharded_) return false;
     auto const it = sharded_->keepers().find(std::string(name));
-    if (it == sharded_->keepers().end()) return nullptr;
+    return it != sharded_->keepers().end() &&
+           !(it->second->refusal() == node_errc::bad_name && spaces.holds(it->first));
+}
+
+std::shared_ptr<sharding::address const> node_body::sharded_address(std::string_view name) {
+    if (!names_sharded(name)) return nullptr;
+    auto const it = sharded_->keepers().find(std::string(name));
     return std::make_shared<sharding::address const>(
         sharding::address{weak_from_this(), context.executor, it->first, it->second->options().shards()});
 }

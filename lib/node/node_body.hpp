@@ -13,6 +13,7 @@
 #include "../leave/leave.hpp"
 #include "../purge/node_purge.hpp"
 #include "../repair/repair.hpp"
+#include "../shards/shard_cleaner.hpp"
 
 namespace dunlin {
 
@@ -33,7 +34,8 @@ public:
     node_decisions decisions{parts, [this](done_handler h) { start(std::move(h)); }};
     node_backup backup{parts, [this] { return shard_figures(); }};
     node_purge purge{parts};
-    node_repair repair{parts};
+    node_repair repair{parts, sharded_};
+    sharding::shard_cleaner shard_cleaner{parts};
     node_leave leave{parts, decisions, sharded_};
     /// A gateway adds its functions here, also before there is a sharded space.
     std::vector<std::weak_ptr<sharding::offers const>> shard_offers;
@@ -55,7 +57,9 @@ public:
     /// Made by the first call.
     sharding::sharded_spaces& sharded_spaces();
     std::vector<sharded_stats> shard_figures() const;
-    /// Null unless the program has named this sharded space.
+    /// True if the program has named this sharded space, and the cluster has no ordinary one instead.
+    bool names_sharded(std::string_view name) const;
+    /// Null unless that is true.
     std::shared_ptr<sharding::address const> sharded_address(std::string_view name);
 
 private:
@@ -68,10 +72,12 @@ private:
     bool is_forked() const { return context.machine && (file.store() || members.links()) && forks() != forks_; }
     void answer(done_handler handler, owned_error const& ec) const;
     void members_changed();
+    void shards_changed();
     awaitable<void> start_from_file();
     void finish_start(boost::system::error_code ec);
     void file_failed(boost::system::error_code ec);
     awaitable<void> give_up_start(boost::system::error_code why);
+    awaitable<void> end_service(bool has_duties);
     awaitable<void> shut_down(bool may_have_changes);
     void halt(boost::system::error_code for_stop);
 };

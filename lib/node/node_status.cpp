@@ -86,15 +86,19 @@ boost::json::object shards_json(std::vector<sharded_stats> const& all) {
     for (auto const& one : all) {
         boost::json::array shards;
         for (auto const& s : one.shards) {
-            boost::json::array holders;
+            boost::json::array holders, serving;
             for (auto const& n : s.holders) holders.emplace_back(hex_of(n).substr(0, 8));
+            for (auto const& n : s.serving) serving.emplace_back(hex_of(n).substr(0, 8));
             shards.push_back(boost::json::object{{"holders", std::move(holders)},
+                                                 {"serving", std::move(serving)},
                                                  {"answering", s.answering},
                                                  {"here", s.is_here},
                                                  {"waits_for", json_name(s.waits_for)}});
         }
-        out[one.name] =
-            boost::json::object{{"copies", one.copies}, {"draining", one.is_draining}, {"shards", std::move(shards)}};
+        out[one.name] = boost::json::object{{"copies", one.copies},
+                                            {"draining", one.is_draining},
+                                            {"shards", std::move(shards)},
+                                            {"problem", json_name(one.problem)}};
     }
     return out;
 }

@@ -1,6 +1,7 @@
 #include "repair.hpp"
 #include "../../crdt/json/json_text.hpp"
 #include "../../net/explain.hpp"
+#include "../shards/sharded_spaces.hpp"
 #include <boost/json/object.hpp>
 
 namespace dunlin {
@@ -90,10 +91,27 @@ awaitable<void> node_repair::run(repair_order order) {
     node_.context.needs_restart(text);
 }
 
+/// For each shard that the source does not serve: another member that does, or zeros.
+std::map<std::string, node_id> node_repair::other_sources(node_id const& source) const {
+    std::map<std::string, node_id> all;
+    if (!shards_) return all;
+    for (auto const& [name, keeper] : shards_->keepers())
+        for (std::uint32_t k = 0; k < keeper->options().shards() && !keeper->refusal(); ++k) {
+            auto holders = keeper->answering(k);
+            auto const is_other = [&](auto const& h) {
+                return h.node != node_.file.id() && node_.members.is_member(h.node) && h.is < sharding::fitness::unable;
+            };
+            if (std::ranges::any_of(holders, [&](auto const& h) { return h.node == source && is_other(h); })) continue;
+            auto const other = std::ranges::find_if(holders, is_other);
+            all[sharding::space_of_shard(name, k)] = other == holders.end() ? node_id() : other->node;
+        }
+    return all;
+}
+
 /// Waits until the source has the entries of all spaces, and names these in `order`. Returns why it gave up, if it did.
 awaitable<std::string> node_repair::hand_over(repair_order& order) {
     bool const is_last = node_.context.state.is(repair_stage::handing_over);
-    auto const send = [source = order.source, is_last](space_body& s) -> std::optional<handover> {
+    auto const send = [is_last](space_body& s, node_id const& source) -> std::optional<handover> {
         if (s.stopped()) return handover{handover::stage::not_ready}; // it has just ended, and is left out next time
         auto const left = s.hand_over(source, is_last);
         bool const is_empty = !s.known().size() && !s.known().closed().closing();
@@ -102,17 +120,25 @@ awaitable<std::string> node_repair::hand_over(repair_order& order) {
     auto const& closed = node_.spaces.ended().closed();
     auto least_left = UINT64_MAX;
     for (auto advanced_at = node_.context.now(); closed.empty();) {
-        auto const all = co_await node_.spaces.each(send);
+        auto const others = other_sources(order.source);
+        auto const send_each = [send, others, source = order.source](space_body& s) {
+            auto const other = others.find(s.name());
+            return send(s, other == others.end() ? source : other->second);
+        };
+        auto const all = co_await node_.spaces.each(send_each);
         std::string obstacle;
         auto worst = handover::stage::complete;
         entries_left_ = spaces_left_ = 0;
         order.spaces.clear();
         for (auto const& [name, left] : all) {
             if (!left) continue;
-            order.spaces.insert(name);
+            if (!others.contains(name)) order.spaces.insert(name);
             entries_left_ += left->missing;
             spaces_left_ += left->is != handover::stage::complete;
             if (left->is > worst) obstacle = obstacle_text(*left, name);
+            if (others.contains(name) && others.at(name) == node_id())
+                obstacle = "no other member serves the shard '" + printable(name) +
+                           "'; start its holders, or add one with `dunlin shards copies`";
             worst = std::max(worst, left->is);
         }
         // The program may have opened another space meanwhile.
@@ -145,6 +171,8 @@ awaitable<void> node_repair::refill() {
             spaces_left_ += one.first;
             bytes_received_ += one.second;
         }
+        auto const awaits_share = [](auto const& one) { return one.second->awaits_share(); };
+        if (shards_) spaces_left_ += std::size_t(std::ranges::count_if(shards_->keepers(), awaits_share));
         if (!spaces_left_) {
             auto const unsaved = co_await node_.file.written();
             if (!unsaved && node_.file.erase_order()) break;

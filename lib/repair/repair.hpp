@@ -9,6 +9,9 @@
 //   refilling      The start has moved the old file aside. Each space takes the state of the source as the first state
 //                  of an empty file. When all these states are on disk, the order is erased.
 //
+// A shard that the source does not serve is handed over to another of its holders. It is not in the order: its keeper
+// fetches it again, as for a new node.
+//
 // Only the order carries a repair across a start. Without it the node goes on with its old file. With it, each start
 // moves the old file aside if it is still there, and refills all spaces. So the power may fail at any moment.
 //
@@ -18,9 +21,15 @@
 
 namespace dunlin {
 
+namespace sharding {
+class sharded_spaces;
+}
+
 class node_repair {
 public:
-    explicit node_repair(node_parts node) : node_(node) {}
+    /// `shards` is null until the program names a sharded space.
+    node_repair(node_parts node, std::shared_ptr<sharding::sharded_spaces> const& shards)
+        : node_(node), shards_(shards) {}
 
     /// Begins a repair from the node with this id in hex. Returns why it cannot, or an empty text.
     std::string begin(std::string const& source);
@@ -31,10 +40,12 @@ public:
 
 private:
     node_parts const node_;
+    std::shared_ptr<sharding::sharded_spaces> const& shards_;
     std::string problem_; // why the last repair was given up
     std::uint64_t entries_left_ = 0, spaces_left_ = 0, bytes_received_ = 0;
 
     awaitable<void> run(repair_order order);
+    std::map<std::string, node_id> other_sources(node_id const& source) const;
     awaitable<std::string> hand_over(repair_order& order);
 };
 

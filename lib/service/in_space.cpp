@@ -18,6 +18,12 @@ using boost::system::system_error;
 namespace {
 constexpr std::size_t step_objects_max = 512;
 
+/// A query of a sharded space visits hundreds of shards, so a warm one must not wait for the executor.
+bool answers_at_once(space const& in) {
+    auto const& context = in.body()->context();
+    return context.state.is(start_stage::done) && !context.ended() && in.synced();
+}
+
 /// Fills a page of keys from the steps of the lister.
 struct key_walk {
     keys_request left;
@@ -197,15 +203,16 @@ awaitable<key_page> keys(space in, keys_request r) {
 
 /// An index without fields counts a whole type, as long as it fits into the memory.
 awaitable<std::size_t> count(space in, keys_request r) {
-    co_await ready(in);
+    if (!answers_at_once(in)) co_await ready(in);
     if (r.prefix.empty() && r.after.empty()) try {
             auto& indexes = in.body()->features().indexes;
             auto& all = indexes.of(type_named(in, r.type), {});
             index_range none;
             none.limit = 0;
-            auto const page = co_await awaited<index_page>([&](auto done) { indexes.read(all, none, 0, done); });
-            if (!page.exact) throw system_error(node_errc::object_unknown);
-            co_return page.total;
+            auto page = answers_at_once(in) ? indexes.page(all, none) : std::nullopt;
+            if (!page) page = co_await awaited<index_page>([&](auto done) { indexes.read(all, none, 0, done); });
+            if (!page->exact) throw system_error(node_errc::object_unknown);
+            co_return page->total;
         } catch (system_error const& e) {
             if (e.code() != node_errc::memory_full) throw;
         }
@@ -219,7 +226,10 @@ awaitable<std::size_t> count(space in, keys_request r) {
 }
 
 awaitable<index_page> query(space in, sharding::index_query r) {
-    return wait_for<void(error_code, index_page)>(use_awaitable, query_named(in, std::move(r)).reading());
+    auto const asked = query_named(in, std::move(r));
+    if (auto page = answers_at_once(in) ? asked.local() : std::nullopt) co_return std::move(*page);
+    auto reading = wait_for<void(error_code, index_page)>(use_awaitable, asked.reading());
+    co_return co_await std::move(reading);
 }
 
 awaitable<std::string> get(space in, object_request r) {

@@ -7,10 +7,9 @@
 #include "../../net/explain.hpp"
 #include "../../net/mesh/tool.hpp"
 #include "../call/awaited.hpp"
-#include "../call/change_token.hpp"
-#include "../shards/placement.hpp"
 #include "../space/space_body.hpp"
 #include "in_space.hpp"
+#include "shard_tokens.hpp"
 #include <boost/asio/co_spawn.hpp>
 #include <boost/json/parse.hpp>
 #include <set>
@@ -302,15 +301,7 @@ awaitable<void> reach(query_scope in, std::vector<std::string> tokens, std::chro
         for (auto const& token : tokens) co_await in.in().reach(token, end - context.now(), boost::asio::use_awaitable);
         co_return;
     }
-    auto const& all = *in.shards();
-    for (auto const& token : tokens) {
-        std::uint32_t shard = 0;
-        while (shard < all.shards && !change_token::read(token, sharding::space_of_shard(all.name, shard))) ++shard;
-        if (shard == all.shards) throw system_error(node_errc::bad_token);
-        auto asking = sharding::call(all, shard, "dunlin.reach", encoded(token, deadline.count()),
-                                     deadline + sharding::query_time);
-        co_await std::move(asking);
-    }
+    co_await sharding::reach_in_shards(*in.shards(), tokens, deadline);
 }
 
 std::string text_of(std::exception const& thrown) {

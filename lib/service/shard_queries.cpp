@@ -1,44 +1,13 @@
 #include "shard_queries.hpp"
 #include "../../net/explain.hpp"
-#include "../call/awaited.hpp"
 #include "../call/refusal.hpp"
 #include "../call/while_alive.hpp"
-#include <boost/asio/co_spawn.hpp>
 #include <set>
 
 namespace dunlin::sharding {
 
 namespace {
-constexpr std::size_t skip_max = 100'000, asked_at_once = 32, batch_rows_max = 10'000;
-
-/// The rows that a page skips or returns.
-std::size_t rows_needed(index_range const& range) { return range.skip + std::min(range.limit, SIZE_MAX - range.skip); }
-
-/// What the coroutines of one ask_each() share.
-struct survey {
-    address in;
-    std::string function;
-    shard_texts unasked;
-    bool reads;
-    shard_texts found{};
-    std::size_t running = std::min(asked_at_once, unasked.size());
-    std::exception_ptr failure{}, unknown_type{};
-};
-
-awaitable<void> keep_asking(std::shared_ptr<survey> s) {
-    while (!s->failure && !s->unasked.empty()) {
-        auto q = s->unasked.extract(s->unasked.begin());
-        auto asking = s->reads ? read_shard(s->in, q.key(), s->function, std::move(q.mapped()))
-                               : call(s->in, q.key(), s->function, std::move(q.mapped()), std::chrono::minutes(1));
-        try {
-            q.mapped() = co_await std::move(asking);
-            s->found.insert(std::move(q));
-        } catch (boost::system::system_error const& e) {
-            if (e.code() != node_errc::unknown_type) throw;
-            s->unknown_type = std::current_exception();
-        }
-    }
-}
+constexpr std::size_t batch_rows_max = 10'000;
 
 /// The rows of one shard that a merge has fetched.
 struct merge_source {
@@ -47,18 +16,14 @@ struct merge_source {
     std::size_t asked, taken = 0;
 };
 
-auto index_order(bool descending) {
-    return [descending](index_row const& a, index_row const& b) {
-        return descending ? std::tie(b.value, b.key) < std::tie(a.value, a.key)
-                          : std::tie(a.value, a.key) < std::tie(b.value, b.key);
-    };
-}
+} // namespace
+
+std::size_t rows_needed(index_range const& range) { return range.skip + std::min(range.limit, SIZE_MAX - range.skip); }
 
 void check_skip(index_range const& range) {
     if (range.skip > skip_max)
         throw_bad_call("a query of a sharded space skips at most 100,000 rows: go on with after() instead");
 }
-} // namespace
 
 std::string index_query::bytes() const {
     auto const after_key = range.after ? std::optional(range.after->key) : std::nullopt;
@@ -99,40 +64,6 @@ batch batch::read(bytes_view bytes) {
     return found;
 }
 
-awaitable<std::string> read_shard(address in, std::uint32_t shard, std::string function, std::string arguments) {
-    constexpr int tries_max = 3;
-    for (int tries = 1;; ++tries) try {
-            co_return co_await call(in, shard, function, arguments, query_time);
-        } catch (boost::system::system_error const& e) {
-            if (tries < tries_max && (e.code() == node_errc::unknown_outcome || e.code() == node_errc::closed))
-                continue;
-            throw boost::system::system_error(with_details(code_of(e), subject_of(e)));
-        }
-}
-
-awaitable<shard_texts> ask_each(address in, std::string function, shard_texts arguments, bool reads) {
-    if (arguments.empty()) co_return shard_texts();
-    auto const s = std::make_shared<survey>(survey{std::move(in), std::move(function), std::move(arguments), reads});
-    auto const asking = [s](auto done) {
-        for (auto left = s->running; left; --left)
-            boost::asio::co_spawn(s->in.executor, keep_asking(s), [s, done](std::exception_ptr const& thrown) {
-                if (!s->failure) s->failure = thrown;
-                if (--s->running == 0) done(boost::system::error_code());
-            });
-    };
-    auto waiting = awaited(asking);
-    co_await std::move(waiting);
-    if (s->failure) std::rethrow_exception(s->failure);
-    if (s->found.empty()) std::rethrow_exception(s->unknown_type);
-    co_return std::move(s->found);
-}
-
-awaitable<shard_texts> ask_all(address const& in, std::string function, std::string const& arguments) {
-    shard_texts all;
-    for (std::uint32_t k = 0; k < in.shards; ++k) all[k] = arguments;
-    return ask_each(in, std::move(function), std::move(all), true);
-}
-
 awaitable<batch> merge_rows(address in, std::string function, row_merge how) {
     constexpr std::size_t spare = 4;
     check_skip(how.range);
@@ -153,7 +84,7 @@ awaitable<batch> merge_rows(address in, std::string function, row_merge how) {
     }
     auto const is_later = [&](merge_source const& a, merge_source const& b) {
         auto const &of_a = a.fetched.page.rows[a.taken], &of_b = b.fetched.page.rows[b.taken];
-        return how.is_by_key ? of_b.key < of_a.key : index_order(how.range.descending)(of_b, of_a);
+        return how.is_by_key ? of_b.key < of_a.key : index_order{how.range.descending}(of_b, of_a);
     };
     std::ranges::make_heap(heap, is_later);
 
@@ -182,51 +113,6 @@ awaitable<batch> merge_rows(address in, std::string function, row_merge how) {
 }
 
 // ---- watches
-
-page_watch::page_watch(address const& in, index_name const& index, index_range range)
-    : executor_(in.executor), range_(std::move(range)), pages_(in.shards) {
-    auto of_shard = range_;
-    of_shard.skip = std::min(range_.skip, skip_max);
-    of_shard.limit = rows_needed(of_shard);
-    from_ = subscription::begin(in, std::nullopt, "dunlin.pages", index_query{index, of_shard}.bytes(), query_time);
-}
-
-index_page page_watch::merged() const {
-    index_page all;
-    for (auto const& one : pages_) {
-        all.first += one->first;
-        all.total += one->total;
-        all.exact = all.exact && one->exact;
-        all.rows.insert(all.rows.end(), one->rows.begin(), one->rows.end());
-    }
-    auto const skip = std::min(range_.skip, all.rows.size()), end = std::min(rows_needed(range_), all.rows.size());
-    std::ranges::partial_sort(all.rows, all.rows.begin() + std::ptrdiff_t(end), index_order(range_.descending));
-    all.rows.resize(end);
-    all.rows.erase(all.rows.begin(), all.rows.begin() + std::ptrdiff_t(skip));
-    all.first += skip;
-    all.version = 1;
-    return all;
-}
-
-void page_watch::await_other(index_page last, answer done) {
-    auto look = [this, last = std::move(last), done = std::move(done)]() mutable {
-        try {
-            check_skip(range_);
-            while (auto const part = from_->take()) pages_.at(part->shard) = batch::read(part->bytes).page;
-        } catch (boost::system::system_error const& e) { return done(e.code(), {}); }
-        if (from_->error()) return done(from_->error(), {});
-        if (std::ranges::all_of(pages_, &std::optional<index_page>::has_value)) {
-            auto now = merged();
-            if (!last.version || now.rows != last.rows || now.first != last.first || now.exact != last.exact)
-                return done({}, std::move(now));
-        }
-        from_->when_ready([this, weak = weak_from_this(), last, done] {
-            if (auto const alive = weak.lock()) await_other(last, done);
-        });
-    };
-    from_->when_ready(nullptr);
-    boost::asio::post(executor_, while_alive(weak_from_this(), std::move(look)));
-}
 
 struct change_watch::waiting {
     any_handler_of<std::optional<changed_object>>::type handler; // empty after a cancellation

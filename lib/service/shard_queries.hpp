@@ -1,18 +1,17 @@
 // Shard queries: reads and watches all shards of a sharded space from one node, and merges what their holders answer
 // (lib/service/operations.cpp). Each shard answers at its own moment. A read is repeated if its holder fails.
-// Cost     A read asks each shard once, 32 at a time, for a little more than its share of the page. It asks again only
-//          where that was too few.
+// Cost     A read asks each shard once for a little more than its share of the page (shard_survey.hpp). It asks
+//          again only where that was too few.
 // Bounds   A query skips at most 100,000 rows.
 // Threads  Used only on the executor of the node.
 #pragma once
 #include "../space/core/index/index_page.hpp"
+#include "shard_survey.hpp"
 #include "subscription.hpp"
 
 namespace dunlin::sharding {
 
 void declare(address const& in, struct_ops const& type);
-
-constexpr std::chrono::seconds query_time{10}; // so long a query waits for a shard without a holder
 
 /// Names an index on all nodes.
 struct index_name {
@@ -36,14 +35,19 @@ struct batch {
     static batch read(bytes_view bytes);
 };
 
-/// Calls a function that changes nothing.
-awaitable<std::string> read_shard(address in, std::uint32_t shard, std::string function, std::string arguments);
+constexpr std::size_t skip_max = 100'000;
+/// Throws bad_call if the range skips more.
+void check_skip(index_range const& range);
+/// The rows that a page skips or returns.
+std::size_t rows_needed(index_range const& range);
 
-using shard_texts = std::map<std::uint32_t, std::string>;
-/// Calls the function in these shards. A shard that does not know the type has no answer. Throws unknown_type if that
-/// holds for all. `reads`: the function changes nothing, so it may run twice.
-awaitable<shard_texts> ask_each(address in, std::string function, shard_texts arguments, bool reads);
-awaitable<shard_texts> ask_all(address const& in, std::string function, std::string const& arguments);
+struct index_order {
+    bool descending;
+    bool operator()(index_row const& a, index_row const& b) const {
+        return descending ? std::tie(b.value, b.key) < std::tie(a.value, a.key)
+                          : std::tie(a.value, a.key) < std::tie(b.value, b.key);
+    }
+};
 
 /// How to read the batches of all shards as one.
 struct row_merge {
@@ -54,24 +58,6 @@ struct row_merge {
     std::size_t bytes_max = SIZE_MAX; // of the values
 };
 awaitable<batch> merge_rows(address in, std::string function, row_merge how);
-
-/// Keeps the latest page of each shard.
-class page_watch : public std::enable_shared_from_this<page_watch> {
-public:
-    using answer = std::function<void(boost::system::error_code, index_page)>;
-
-    page_watch(address const& in, index_name const& index, index_range range);
-    /// Answers when the merged page differs from `last`. It replaces an answer that still waits.
-    void await_other(index_page last, answer done);
-
-private:
-    any_io_executor const executor_;
-    index_range const range_;
-    std::vector<std::optional<index_page>> pages_;
-    std::shared_ptr<subscription> from_;
-
-    index_page merged() const;
-};
 
 class change_watch : public std::enable_shared_from_this<change_watch> {
 public:

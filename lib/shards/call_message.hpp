@@ -2,9 +2,10 @@
 // notation of crdt/bytes/codec.hpp:
 //
 //   message := u8 kind, and then by kind:
-//     0 hello, 1 hello_back   nothing: "I answer calls on this link." A hello gets a hello_back
+//     0 hello, 1 hello_back   [u8 1: I send reports]: "I answer calls on this link." A hello gets a hello_back
 //     2 call                  u id, bytes sharded, u shard, bytes function, u deadline in ms, bytes arguments,
-//                             [u microseconds since the caller has answered a probe]
+//                             [u microseconds since the caller has answered a probe,
+//                             [u8 the worst fitness that it takes]]
 //     3 cancel                u id
 //     4 done                  u id, bytes result
 //     5 failed                u id, u category, i code, bytes text
@@ -14,12 +15,14 @@
 //     9 more                  u id
 //     10 piece                u id, bytes: they belong in front of the next `done` or `part` (result_queue.hpp)
 //     11 piece_taken          u id
+//     12 report               u 0, bytes sharded, bytes report (fitness.hpp)
 //
 // A probe (call_age.hpp) is a call whose id has the highest bit, and whose names are empty. So every release answers it
-// with not_here. Release 0.3 leaves out the last number of a call. Such a call gets no pieces.
+// with not_here. Release 0.3 leaves out what is in brackets. It gets no pieces, ignores reports, and counts as fit.
 // Threads  These functions only compute.
 #pragma once
-#include "../../crdt/bytes/codec.hpp"
+#include "../../crdt/causal/writer.hpp"
+#include "fitness.hpp"
 #include <boost/system/error_code.hpp>
 #include <chrono>
 #include <optional>
@@ -39,7 +42,8 @@ struct call_message {
         part,
         more,
         piece,
-        piece_taken
+        piece_taken,
+        report
     };
     static constexpr std::size_t payload_max = (1 << 20) - 2048; // the rest of a frame's text is for the names
     static constexpr std::size_t result_max = 1 << 30;
@@ -52,6 +56,9 @@ struct call_message {
     std::uint32_t shard = 0, deadline_ms = 0;
     boost::system::error_code error{}; // a category that cannot travel becomes node_errc::call_failed
     std::optional<std::chrono::microseconds> since_probe{};
+    std::optional<fitness> accepted{};
+    bool sends_reports = false;
+    std::optional<node_id> only_at{}; // it is not sent. If that node does not take the call, it fails with no_holder
 
     bool has_payload() const {
         return kind >= call && kind != cancel && kind != busy && kind != more && kind != piece_taken;

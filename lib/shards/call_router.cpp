@@ -87,7 +87,7 @@ void call_router::peer_up(peer p, node_id const& n) {
     peers_[n] = p;
     probe(p);
     beat();
-    send(p, {call_message::hello});
+    send(p, {.kind = call_message::hello, .sends_reports = true});
 }
 
 void call_router::peer_down(peer p) {
@@ -100,7 +100,7 @@ void call_router::peer_down(peer p) {
     std::erase_if(peers_, [&](auto const& one) { return one.second == p; });
     links_.erase(was);
     for (auto const& [other, l] : links_) peers_.emplace(l.node, other);
-    host_.reach_has_changed();
+    host_.reports_have_changed();
 }
 
 void call_router::peer_suspected(peer p, bool is) {
@@ -112,7 +112,7 @@ void call_router::peer_suspected(peer p, bool is) {
         probe(p);
     }
     drop_queued(p);
-    host_.reach_has_changed();
+    host_.reports_have_changed();
 }
 
 /// Probes are repeated because clocks drift.
@@ -137,7 +137,8 @@ void call_router::notice_pause() {
     bool const was_paused = steady - awake_at_ >= long_pause || wall - awake_at_wall_ >= long_pause;
     awake_at_ = steady;
     awake_at_wall_ = wall;
-    if (!was_paused) return;
+    if (!was_paused || links_.empty()) return; // without links, there were no beats
+    host_.was_paused();
     for (auto& [p, l] : links_) {
         l.age.doubt(steady);
         probe(p);
@@ -165,11 +166,29 @@ void call_router::take_probe(peer from, call_message const& m) {
     send(from, {call_message::not_here, m.id});
 }
 
-std::set<node_id> call_router::reached() const {
-    std::set<node_id> all{node_.file.id()};
-    for (auto const& [p, l] : links_)
-        if (l.answers && !l.is_suspected) all.insert(l.node);
+peer_reports call_router::reports_about(std::string const& sharded) const {
+    static auto const of_older = std::make_shared<fitness_report const>(fitness_report{fitness::fit});
+    peer_reports all;
+    for (auto const& [n, p] : peers_) {
+        auto const& l = links_.at(p);
+        auto const told = l.reports.find(sharded);
+        auto const& report = !l.sends_reports ? of_older : told == l.reports.end() ? nullptr : told->second;
+        if (l.answers && !l.is_suspected && report && report->usual != fitness::absent) all.emplace(n, report);
+    }
     return all;
+}
+
+void call_router::tell(std::string const& sharded, fitness_report report) {
+    auto& told = told_[sharded];
+    if (told == report) return;
+    told = std::move(report);
+    call_message const m{call_message::report, 0, told.bytes(), sharded};
+    for (auto const& [p, l] : links_)
+        if (l.sends_reports) send(p, m);
+}
+
+bool call_router::takes_group_calls(node_id const& n) const {
+    return n == node_.file.id() || (peers_.contains(n) && links_.at(peers_.at(n)).sends_reports);
 }
 
 void call_router::send(peer to, call_message m) {
@@ -188,12 +207,10 @@ void call_router::take(peer from, call_message m) {
     if (m.id & call_message::probe_bit) return take_probe(from, m);
     switch (m.kind) {
     case call_message::hello:
-        probe(from); // the peer may not have listened for the first one
-        send(from, {call_message::hello_back});
-        [[fallthrough]];
     case call_message::hello_back:
-        links_.at(from).answers = true;
-        return host_.reach_has_changed();
+        return take_hello(from, m);
+    case call_message::report:
+        return take_report(from, m);
     case call_message::call:
         return run(from, std::move(m));
     case call_message::cancel:
@@ -205,6 +222,28 @@ void call_router::take(peer from, call_message m) {
     default:
         return take_answer(from, std::move(m));
     }
+}
+
+void call_router::take_hello(peer from, call_message const& m) {
+    if (m.kind == call_message::hello) {
+        probe(from); // the peer may not have listened for the first one
+        send(from, {.kind = call_message::hello_back, .sends_reports = true});
+    }
+    auto& l = links_.at(from);
+    l.answers = true;
+    l.sends_reports = m.sends_reports;
+    for (auto const& [name, report] : told_)
+        if (l.sends_reports) send(from, {call_message::report, 0, report.bytes(), name});
+    host_.reports_have_changed();
+}
+
+void call_router::take_report(peer from, call_message const& m) {
+    constexpr std::size_t names_max = 4096;
+    auto report = fitness_report::read(m.payload);
+    auto& all = links_.at(from).reports;
+    if (!report || (all.size() == names_max && !all.contains(m.sharded))) return;
+    all[m.sharded] = std::make_shared<fitness_report const>(std::move(*report));
+    host_.reports_have_changed();
 }
 
 void call_router::take_wish(peer from, call_message const& m) {
@@ -251,16 +290,19 @@ void call_router::take_answer(peer from, call_message m) {
 
 std::uint64_t call_router::begin(call_message request, handler done) {
     constexpr std::size_t calls_max = 100'000;
+    constexpr std::chrono::milliseconds choosy_max{2000};
     if (is_stopped_ || calls_.size() >= calls_max)
         return done(is_stopped_ ? node_errc::stopped : node_errc::shard_busy, {}), 0;
     auto const id = request.id = ++last_id_;
-    auto const deadline = now() + std::chrono::milliseconds(request.deadline_ms);
-    calls_.emplace(id, open_call{std::move(request), std::move(done), deadline, node_.context.make_timer()});
+    notice_pause();
+    std::chrono::milliseconds const span(request.deadline_ms);
+    auto const choosy_until = awake_at_ + std::min(span / 2, choosy_max);
+    calls_.emplace(
+        id, open_call{std::move(request), std::move(done), awake_at_ + span, choosy_until, node_.context.make_timer()});
     route(id);
     return id;
 }
 
-/// This node comes first if it is a holder that can save, so that a caller reads its own writes.
 void call_router::route(std::uint64_t id) {
     constexpr std::size_t bytes_max = 2 << 20;
     constexpr std::chrono::milliseconds pause{50};
@@ -274,18 +316,18 @@ void call_router::route(std::uint64_t id) {
     if (now() >= c.deadline)
         return finish(id, node_errc::no_holder,
                       space_of_shard(c.request.sharded, c.request.shard) + (c.reason.empty() ? "" : ": " + c.reason));
-    auto const& holders = keeper.holders(c.request.shard);
-    bool const is_here =
-        !c.refused.contains(here) && (!node_.members.links() || std::ranges::count(holders, node_.file.id()));
-    if (is_here && !keeper.is_unable_here()) return hand_over(c, here);
-    for (auto const& n : holders) {
-        if (is_here && n == node_.file.id()) return hand_over(c, here);
+    if (!node_.members.links() && !c.refused.contains(here)) return hand_over(c, here);
+    auto const holders = keeper.answering(c.request.shard);
+    for (auto const& [n, is] : holders) {
+        if (is != holders.front().is && now() < c.choosy_until) break;
         auto const p = peers_.find(n);
-        if (p == peers_.end() || c.refused.contains(p->second)) continue;
-        auto const& l = links_.at(p->second);
-        if (!l.answers || l.is_suspected) continue;
-        return l.bytes > bytes_max ? finish(id, node_errc::shard_busy, {}) : hand_over(c, p->second);
+        if (n != c.request.only_at.value_or(n) || (n != node_.file.id() && p == peers_.end())) continue;
+        auto const to = n == node_.file.id() ? here : p->second;
+        if (c.refused.contains(to)) continue;
+        c.request.accepted = is;
+        return to != here && links_.at(to).bytes > bytes_max ? finish(id, node_errc::shard_busy, {}) : hand_over(c, to);
     }
+    if (c.request.only_at) return finish(id, node_errc::no_holder, {});
     c.refused.clear();
     waiting_.insert(id);
     c.next->expires_after(std::min<std::chrono::nanoseconds>(pause, c.deadline - now()), [this, id] { route(id); });
@@ -391,7 +433,6 @@ std::optional<call_age::bounds> call_router::deadline_of(peer from, call_message
         if (it == calls_.end()) return std::nullopt;
         return call_age::bounds{it->second.deadline, it->second.deadline};
     }
-    notice_pause();
     auto const& l = links_.at(from);
     std::chrono::milliseconds const span(m.deadline_ms);
     if (auto const sent = l.age.sent(m.since_probe, awake_at_); sent && awake_at_ < sent->earliest + span)
@@ -406,6 +447,7 @@ void call_router::run(peer from, call_message m) {
     call_name const name{from, m.id};
     auto* const keeper = is_stopped_ ? nullptr : host_.keeper(m.sharded);
     if (!keeper || running_.contains(name)) return refuse({});
+    notice_pause();
     auto const deadline = deadline_of(from, m);
     if (!deadline) return refuse("the call has reached a holder too late");
     auto const executor = keeper->executor_of(m.shard);
@@ -413,8 +455,15 @@ void call_router::run(peer from, call_message m) {
     if (!code) return refuse("a holder has no function '" + printable(m.function) + "'");
     if (running_.size() - streams_ >= calls_max || streams_ >= streams_max)
         return send(from, {call_message::busy, m.id});
-    auto const shard = keeper->begin_call(m.shard);
-    if (!shard) return refuse({});
+    auto const shard = keeper->begin_call(m.shard, m.accepted);
+    if (!shard) {
+        // The caller must learn at once that this copy has got worse.
+        auto const told = told_.find(m.sharded);
+        auto const own = m.shard < keeper->options().shards() ? keeper->own_fitness(m.shard) : fitness::absent;
+        if (own != fitness::absent && told != told_.end() && told->second.of(m.shard) != own)
+            tell(m.sharded, keeper->report());
+        return refuse({});
+    }
 
     auto const signal = std::make_shared<stop_signal>(shard->executor());
     auto const result_max = from == here || m.since_probe ? result_max_of(m) : call_message::payload_max;
@@ -452,7 +501,7 @@ void call_router::send_result(peer to, call_ticket const& ticket, call_message m
     auto const l = links_.find(to);
     if (l == links_.end()) return to == here ? send(to, std::move(m)) : void();
     bool const takes_pieces = ticket.result_max() > call_message::payload_max;
-    if (!takes_pieces || !result_queue::is_large(m)) return send(to, std::move(m));
+    if (!takes_pieces) return send(to, std::move(m));
     auto const id = m.id;
     if (l->second.results.add(std::move(m))) return send_pieces(to);
     send(to, {.kind = call_message::failed,

@@ -1,4 +1,4 @@
-// Call router: sends each call to a node that holds its shard, and runs the calls that come to this node.
+// Call router: sends each call to the fittest holder of its shard, and runs the calls that come to this node.
 //
 // A call is sent again only after the answer `not_here`, so its function runs at most once. If the link ends, the peer
 // is suspected, or the deadline passes while a node has the call, its outcome is unknown.
@@ -27,7 +27,8 @@ public:
     struct host {
         std::function<shard_keeper*(std::string const& name)> keeper;
         std::function<void(peer, std::string)> send;
-        std::function<void()> reach_has_changed;
+        std::function<void()> reports_have_changed;
+        std::function<void()> was_paused;
         offer_list const& common_offers;
     };
 
@@ -47,8 +48,14 @@ public:
     void peer_down(peer p);
     void peer_suspected(peer p, bool is);
     void receive(peer from, bytes_view bytes);
-    /// This node, and those that answer calls now.
-    std::set<node_id> reached() const;
+    /// Call it before this node serves a call by another way.
+    void notice_pause();
+
+    peer_reports reports_about(std::string const& sharded) const;
+    /// Sends the report of this node to all peers, if it has changed.
+    void tell(std::string const& sharded, fitness_report report);
+    /// False for a node of 0.3.
+    bool takes_group_calls(node_id const& n) const;
 
     /// True if only streams are open.
     bool is_idle() const;
@@ -64,11 +71,14 @@ private:
         call_age age{};                                          // of the peer's calls
         std::chrono::nanoseconds probe_sent{}, probe_answered{}; // when this node last did that
         result_queue results{};
+        bool sends_reports = false;
+        std::map<std::string, std::shared_ptr<fitness_report const>> reports{};
     };
     struct open_call {
         call_message request;
         handler done;
         std::chrono::nanoseconds deadline;
+        std::chrono::nanoseconds choosy_until; // so long it waits for the fittest holders, if they refuse it
         std::unique_ptr<timer> next;
         std::optional<peer> at{}; // who has the call
         std::set<peer> refused{};
@@ -93,6 +103,7 @@ private:
     host const host_;
     std::map<peer, link> links_;
     std::map<node_id, peer> peers_; // the newest link to each node
+    std::map<std::string, fitness_report> told_;
     std::map<std::uint64_t, open_call> calls_;
     std::set<std::uint64_t> waiting_;
     std::map<call_name, running_call> running_;
@@ -105,9 +116,10 @@ private:
 
     std::chrono::nanoseconds now() const;
     void beat();
-    void notice_pause();
     void drop_queued(peer p);
     void probe(peer p);
+    void take_hello(peer from, call_message const& m);
+    void take_report(peer from, call_message const& m);
     void take_probe(peer from, call_message const& m);
     void take_answer(peer from, call_message m);
     void take_wish(peer from, call_message const& m);

@@ -43,6 +43,10 @@ using ticket_code =
 /// Like sharded::function_of_bytes(), for code with a queue of its own.
 void offer_with_ticket(address const& in, std::string const& name, ticket_code code);
 
+/// Like call(), but only this node may run it. Otherwise it fails at once with no_holder.
+awaitable<std::string> call_at(std::optional<node_id> holder, address in, std::uint32_t shard, std::string function,
+                               std::string arguments, std::chrono::nanoseconds deadline);
+
 /// A function, which may take the ticket of its call.
 struct offered_function {
     ticket_code code;

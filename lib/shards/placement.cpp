@@ -21,12 +21,14 @@ std::vector<node_id> wanted_holders(std::vector<candidate> const& all, std::stri
     for (auto const& c : all) ranked.emplace_back(hash64(std::string(view_of(c.node)) + space), &c);
     std::ranges::sort(ranked, {}, [](auto const& one) { return std::pair(one.first, one.second->node); });
     std::vector<node_id> chosen;
-    std::map<std::string, std::size_t> in_zone;
+    std::map<std::string, std::size_t> on_disk, in_zone;
     while (chosen.size() < copies && !ranked.empty()) {
-        auto const next =
-            std::ranges::min_element(ranked, {}, [&](auto const& one) { return in_zone[one.second->zone]; });
+        auto const next = std::ranges::min_element(ranked, {}, [&](auto const& one) {
+            return std::pair(on_disk[one.second->disk], in_zone[one.second->zone]);
+        });
         chosen.push_back(next->second->node);
         if (!next->second->zone.empty()) ++in_zone[next->second->zone];
+        if (!next->second->disk.empty()) ++on_disk[next->second->disk];
         ranked.erase(next);
     }
     return chosen;

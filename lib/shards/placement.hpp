@@ -13,7 +13,8 @@ namespace dunlin::sharding {
 
 struct candidate {
     node_id node{};
-    std::string zone; // empty: a zone of its own
+    std::string zone;   // empty: a zone of its own
+    std::string disk{}; // empty: a disk of its own
     bool operator==(candidate const&) const = default;
 };
 
@@ -21,7 +22,7 @@ struct candidate {
 std::uint32_t shard_of_key(std::string_view key, std::uint32_t shards);
 /// The name of the space that is this shard: "devices#17".
 std::string space_of_shard(std::string const& sharded, std::uint32_t shard);
-/// The first `copies` candidates by rendezvous hash, spread as evenly as possible over the zones.
+/// The first `copies` candidates by rendezvous hash, spread as evenly as possible over disks, and then over zones.
 std::vector<node_id> wanted_holders(std::vector<candidate> const& all, std::string const& space, std::size_t copies);
 
 } // namespace dunlin::sharding

@@ -1,19 +1,22 @@
 #include "shard_keeper.hpp"
 #include "../../net/explain.hpp"
 #include "../call/while_alive.hpp"
+#include "../space/core/schema/schema.hpp"
 
 namespace dunlin::sharding {
 
 namespace {
-constexpr std::chrono::minutes visit_time{10}, visitor_patience{1};
 constexpr std::chrono::milliseconds probe_pause{50};
 constexpr std::chrono::seconds drop_patience{5};
 
 bool has_node(std::vector<node_id> const& all, node_id const& n) { return std::ranges::count(all, n) > 0; }
 } // namespace
 
-shard_keeper::shard_keeper(node_parts node, std::string name, shard_options o, host h)
-    : node_(node), name_(std::move(name)), options_(std::move(o)), host_(std::move(h)), shards_(options_.shards()) {
+/// A node that names the space long after its start is in service already, and stays there.
+shard_keeper::shard_keeper(node_parts node, std::string name, shard_options o, std::function<void()> wake)
+    : node_(node), name_(std::move(name)), options_(std::move(o)), wake_(std::move(wake)), shards_(options_.shards()),
+      awaits_share_(!node.context.state.has_started() || is_patient()) {
+    has_had_share_ = !awaits_share_;
     for (std::uint32_t k = 0; k < shards_.size(); ++k) {
         shards_[k].number = k;
         shards_[k].space = space_of_shard(name_, k);
@@ -27,28 +30,54 @@ any_io_executor shard_keeper::executor_of(std::uint32_t number) const {
     return all.empty() ? node_.context.executor : all[number % all.size()];
 }
 
-void shard_keeper::stop() {
-    refusal_ = node_errc::stopped;
+void shard_keeper::end(error_code why) {
+    refusal_ = why;
+    has_ended_ = true;
     for (auto& s : shards_) {
         answer_visitors(s);
-        s.body = nullptr;
+        if (why == node_errc::stopped) {
+            s.body = nullptr; // its executor may have ended, and the space set still has it
+            continue;
+        }
+        s.holders.clear();
+        s.waits_for.clear();
+        release(s);
     }
 }
 
 // ---- who should hold what
 
+/// Only the larger side of a partition replaces members, so the time counts only there.
+void shard_keeper::note_absent_members() {
+    auto const works = [&](node_id const& n) { return is_reached(n) && !facts_.unable.contains(n); };
+    std::erase_if(absent_since_,
+                  [&](auto const& one) { return works(one.first) || !facts_.members.contains(one.first); });
+    for (auto const& n : facts_.members)
+        if (!works(n)) absent_since_.try_emplace(n, now());
+}
+
 /// Nodes without a file hold shards only in a cluster in which no member does.
 std::vector<candidate> shard_keeper::candidates(bool with_self) const {
-    auto all = records_.of_nodes;
-    all[node_.file.id()] = {options_.shards(), node_.context.settings.zone(), !with_self};
-    std::erase_if(all, [&](auto const& one) { return one.second.count != options_.shards(); });
+    constexpr std::chrono::minutes silence{10};
+    auto const is_silent = [&](node_id const& n) {
+        auto const since = absent_since_.find(n);
+        return since != absent_since_.end() && now() - since->second >= silence && facts_.reaches_most_members;
+    };
+    shard_record const own{
+        .count = options_.shards(), .zone = node_.context.settings.zone(), .is_draining = !with_self, .copies = 1};
+    std::map<node_id, shard_record const*> all{{self(), &own}};
+    for (auto const& [n, r] : records_.of_nodes)
+        if (r.count == options_.shards()) all.emplace(n, &r);
     bool const has_files =
         std::ranges::any_of(all, [&](auto const& one) { return facts_.members.contains(one.first); });
+    // Release 0.3 ignores disks. If nodes disagree, each may leave a shard to the other.
+    bool const knows_disks =
+        std::ranges::none_of(all, [](auto const& one) { return one.second->is_of_older_release(); });
     std::vector<candidate> found;
     for (auto const& [n, r] : all) {
-        bool const can =
-            has_files ? facts_.members.contains(n) && !facts_.silent.contains(n) : facts_.reached.contains(n);
-        if (can && !r.is_draining) found.push_back({n, r.zone});
+        bool const can = has_files ? facts_.members.contains(n) && !is_silent(n) : is_reached(n);
+        if (can && !r->is_draining)
+            found.push_back({n, r->zone, knows_disks && facts_.disks.contains(n) ? facts_.disks.at(n) : ""});
     }
     return found;
 }
@@ -56,9 +85,9 @@ std::vector<candidate> shard_keeper::candidates(bool with_self) const {
 void shard_keeper::place() {
     if (auto all = candidates(!is_draining()); all != candidates_) {
         candidates_ = std::move(all);
-        for (auto& s : shards_) s.wanted = wanted_holders(candidates_, s.space, options_.copies());
+        for (auto& s : shards_) s.wanted = wanted_holders(candidates_, s.space, copies_);
     }
-    for (auto& s : shards_) s.holders.assign(s.at == stage::whole ? 1 : 0, node_.file.id());
+    for (auto& s : shards_) s.holders.assign(s.at == stage::whole ? 1 : 0, self());
     for (auto const& [n, r] : records_.of_nodes) {
         if (n == node_.file.id() || r.count != options_.shards() ||
             !(facts_.members.contains(n) || facts_.guests.contains(n)))
@@ -68,74 +97,105 @@ void shard_keeper::place() {
     }
     for (auto& s : shards_)
         std::ranges::sort(s.holders, {}, [&](node_id const& n) {
-            return std::tuple(facts_.unable.contains(n), std::ranges::find(s.wanted, n) - s.wanted.begin(), n);
+            return std::pair(std::ranges::find(s.wanted, n) - s.wanted.begin(), n);
         });
+}
+
+bool shard_keeper::has_source(shard const& s) const {
+    return std::ranges::any_of(s.holders, [&](node_id const& n) { return is_reached(n); });
 }
 
 bool shard_keeper::is_wanted(shard const& s) const { return has_node(s.wanted, node_.file.id()); }
 
 /// If two nodes found a shard, their changes are merged.
 bool shard_keeper::founds(shard const& s) const {
-    auto const first = std::ranges::find_if(s.wanted, [&](node_id const& n) { return facts_.reached.contains(n); });
+    auto const first = std::ranges::find_if(s.wanted, [&](node_id const& n) { return is_reached(n); });
     return !is_founded(s) && s.holders.empty() && first != s.wanted.end() && *first == node_.file.id();
-}
-
-/// With another count, keys would be looked for in other shards.
-bool shard_keeper::check_count() {
-    auto const count = records_.common.count;
-    if (!count)
-        host_.write("/" + name_,
-                    [own = options_.shards()](shards_entry& e) { e.count.value() ? void() : void(e.count = own); });
-    if (!count || count == options_.shards()) return true;
-    refusal_ =
-        reworded(node_errc::bad_option, "the sharded space '" + printable(name_) + "' has " + std::to_string(count) +
-                                            " shards, and that cannot change; give every node this number");
-    node_.context.alarm({alarm_kind::setting, refusal_.message(), severity::error});
-    for (auto& s : shards_) answer_visitors(s);
-    return false;
 }
 
 // ---- steps
 
-bool shard_keeper::look(cluster_facts facts, shard_records records) {
-    if (refusal_) return false;
+bool shard_keeper::look(cluster_facts facts) {
+    if (has_ended_) return false;
     facts_ = std::move(facts);
-    records_ = std::move(records);
+    if (!agrees()) return !refusal_;
     has_looked_ = true;
-    if (!check_count()) return false;
+    follow_records();
     if (!node_.members.links()) {
+        awaits_share_ = false;
+        publish_definition();
         for (auto& s : shards_) answer_visitors(s);
         return false;
     }
-    if (auto const& own = records_.of_nodes[node_.file.id()]; !drains_) drains_ = own.is_draining && !own.is_leaving;
+    note_absent_members();
     place();
     for (auto& s : shards_) {
         s.waits_for.clear();
         if (s.at == stage::absent && node_.spaces.holds(s.space)) take(s);
     }
+    grade_all();
     take_some();
     for (auto& s : shards_) {
         if (s.at != stage::absent) step(s);
         answer_visitors(s);
     }
     publish();
-    return std::ranges::any_of(shards_, [](shard const& s) { return !s.waits_for.empty(); });
+    publish_definition();
+    note_share();
+    note_lost();
+    return awaits_share_ || std::ranges::any_of(shards_, [](shard const& s) { return !s.waits_for.empty(); });
 }
 
-void shard_keeper::serve_own_copies(shard_record const& common) {
-    if (refusal_ || common.count != options_.shards()) {
+void shard_keeper::serve_own_copies() {
+    if (refusal_ || node_.members.catalog().count_of(name_) != options_.shards()) {
         for (auto& s : shards_) answer_visitors(s); // their deadlines pass
         return;
     }
     has_looked_ = true;
-    facts_.reached = {node_.file.id()};
     for (auto& s : shards_) {
         s.waits_for = "a link to another member";
         if (s.at == stage::absent && node_.spaces.holds(s.space)) take(s);
         if (s.at == stage::taking && !s.was_probed) probe(s);
-        s.holders.assign(s.at == stage::whole ? 1 : 0, node_.file.id());
+        s.holders.assign(s.at == stage::whole ? 1 : 0, self());
+        for (auto const& [n, r] : node_.members.catalog().of(name_).of_nodes)
+            if (n != self() && r.count == options_.shards() && r.shards.contains(s.number)) s.holders.push_back(n);
         answer_visitors(s);
     }
+}
+
+/// The next node of a rolling restart stops when this one is ready. Without files, its shards are then only in the
+/// memory of others, so all of these must have their share too.
+void shard_keeper::note_share() {
+    constexpr std::chrono::minutes comparing_max{1}; // meanwhile fitter holders take the calls anyway
+    if (has_had_share_) return;
+    bool const is_only_in_memory =
+        !node_.context.has_file() && std::ranges::count(candidates_, self(), &candidate::node);
+    bool const is_early = now() < node_.context.started_at + comparing_max;
+    auto const is_awaited = [&](shard const& s) {
+        if (s.comparing && is_early) return true;
+        if (!has_source(s)) return is_wanted(s) && is_patient() && !is_lost(s);
+        if (is_wanted(s) && s.at < stage::whole) return true;
+        return is_only_in_memory && is_early &&
+               !std::ranges::all_of(s.wanted, [&](auto const& n) { return has_node(s.holders, n); });
+    };
+    awaits_share_ = std::ranges::any_of(shards_, is_awaited);
+    // A node without `join` may still be found by its cluster.
+    has_had_share_ = !awaits_share_ && (!peers_.empty() || !is_patient());
+}
+
+/// Shards without data simply begin again.
+void shard_keeper::note_lost() {
+    constexpr std::chrono::seconds patience{10}; // the record of a holder may be on its way
+    auto const lost = std::ranges::count_if(shards_, [&](shard const& s) { return is_lost(s); });
+    if (!lost) return lost_since_.reset();
+    if (!definition_.is_written) return void(refound());
+    if (!lost_since_) lost_since_ = now();
+    if (lost_since_ == instant::max() || now() < *lost_since_ + patience) return;
+    lost_since_ = instant::max();
+    node_.context.alarm({alarm_kind::membership,
+                         "no member has " + std::to_string(lost) + " shards of '" + printable(name_) +
+                             "'; if their holders are gone for good, see `dunlin shards restore --help`",
+                         severity::error});
 }
 
 /// Only a few at a time, so that the transfers leave room for the work. Those with the fewest copies come first.
@@ -144,9 +204,6 @@ void shard_keeper::take_some() {
     constexpr std::ptrdiff_t transfers_least = 4, rounds_max = 64;
     auto const share = std::ranges::count_if(shards_, [&](shard const& s) { return is_wanted(s); });
     auto const transfers_max = std::max(transfers_least, share / rounds_max);
-    auto const has_source = [&](shard const& s) {
-        return std::ranges::any_of(s.holders, [&](node_id const& n) { return facts_.reached.contains(n); });
-    };
     auto room = transfers_max -
                 std::ranges::count_if(shards_, [&](shard const& s) { return s.at == stage::taking && has_source(s); });
     std::vector<shard*> missing;
@@ -175,23 +232,40 @@ void shard_keeper::take(shard& s) {
     } catch (boost::system::system_error const& e) { s.waits_for = e.code().message(); }
 }
 
-void shard_keeper::prepare(shard const& s) const {
-    boost::asio::post(s.body->executor(), [body = s.body, types = types_] {
-        body->context().setup.is_shard = true;
-        for (auto const* const type : types) try {
-                if (!body->stopped()) body->type_of(*type);
-            } catch (boost::system::system_error const& e) {
-                body->context().setup.alarm({alarm_kind::setting, e.what()});
-            }
-    });
+void shard_keeper::prepare(shard& s) {
+    std::shared_ptr<first_write> watch;
+    if (!definition_.is_written && !s.write_watch) {
+        std::function<void()> const note = while_alive(weak_from_this(), [this] {
+            if (!has_ended_ && !std::exchange(definition_.is_written, true)) wake_();
+        });
+        watch = s.write_watch =
+            std::make_shared<first_write>([note, to = node_.context.executor] { boost::asio::post(to, note); });
+    }
+    boost::asio::post(s.body->executor(),
+                      [body = s.body, types = types_, lines = other_fields_, copies = copies_, watch] {
+                          body->context().setup.is_shard = true;
+                          body->context().setup.copies_max = copies;
+                          if (body->stopped()) return;
+                          if (watch) watch->watch(*body);
+                          for (auto const* const type : types) try {
+                                  body->type_of(*type);
+                              } catch (boost::system::system_error const& e) {
+                                  body->context().setup.alarm({alarm_kind::setting, e.what()});
+                              }
+                          auto& known = body->types().registry;
+                          for (auto const& text : lines)
+                              if (schema_line l; read_line(text, l) && !known.kinds().names(l.type, l.name))
+                                  known.add_line(text);
+                      });
 }
 
-void shard_keeper::declare(struct_ops const& type) {
-    if (std::ranges::count(types_, &type)) return;
-    check_type_of_shard(type);
-    types_.push_back(&type);
-    for (auto const& s : shards_)
-        if (s.body) prepare(s);
+void shard_keeper::release(shard& s) {
+    s.at = stage::absent;
+    s.comparing.reset();
+    s.write_watch = nullptr;
+    if (!s.body) return;
+    auto const executor = s.body->executor();
+    boost::asio::post(executor, [last = std::move(s.body)] {}); // a space must be destroyed on its own executor
 }
 
 void shard_keeper::step(shard& s) {
@@ -201,11 +275,13 @@ void shard_keeper::step(shard& s) {
         s.waits_for = "the other holders to confirm their copies";
     } else if (stays || !obstacle.empty()) {
         if (s.at == stage::leaving) s.at = stage::taking;
-        s.waits_for = s.at == stage::taking ? "the data of a holder" : obstacle;
+        s.waits_for = s.at == stage::taking ? "the data of a holder"
+                      : s.comparing         ? "the changes of the other holders"
+                                            : obstacle;
         if (s.at == stage::taking || s.marked_stay != own_stay(s)) probe(s);
     } else if (s.at == stage::leaving) {
         s.waits_for = "running calls";
-        if (!s.calls) drop(s);
+        if (!s.calls) drop(s, copies_to_leave(s));
     } else {
         s.waits_for = "its next try to leave";
         probe(s);
@@ -213,14 +289,14 @@ void shard_keeper::step(shard& s) {
 }
 
 std::size_t shard_keeper::copies_to_leave(shard const& s) const {
-    return is_leaving_ ? std::max<std::size_t>(s.wanted.size(), 1) : options_.copies();
+    return is_leaving_ ? std::max<std::size_t>(s.wanted.size(), 1) : copies_;
 }
 
 std::string shard_keeper::obstacle_to_leaving(shard const& s) const {
     if (s.wanted.size() < copies_to_leave(s)) return "more nodes";
     for (auto const& n : s.wanted)
-        if (!facts_.reached.contains(n) || !has_node(s.holders, n))
-            return "node " + hex_of(n).substr(0, 8) + (facts_.reached.contains(n) ? " to take it" : " to answer");
+        if (!is_reached(n) || !has_node(s.holders, n))
+            return "node " + hex_of(n).substr(0, 8) + (is_reached(n) ? " to take it" : " to answer");
     return {};
 }
 
@@ -236,30 +312,33 @@ void shard_keeper::probe(shard& s) {
     auto const stay = own_stay(s);
     if (s.is_probing || now() < s.next_step || !stay) return;
     s.is_probing = true;
-    auto const take_result = while_alive(weak_from_this(), [this, &s, stay](probe_result const& found) {
-        if (refusal_) return;
+    bool const is_founder = founds(s);
+    auto const take_result = while_alive(weak_from_this(), [this, &s, stay, is_founder](probe_result const& found) {
+        if (has_ended_) return;
         if (found.is_whole) s.marked_stay = stay;
-        if (!found.is_whole || s.at != stage::taking) return probed(s, found);
+        if (!found.is_whole || s.at != stage::taking) return probed(s, found, is_founder);
         // Otherwise a crash could leave a shard that was founded, but of which nobody has a whole copy.
-        node_.file.when_written(while_alive(weak_from_this(), [this, &s, found](error_code failed) {
-            if (!refusal_) probed(s, failed ? probe_result() : found);
+        node_.file.when_written(while_alive(weak_from_this(), [this, &s, found, is_founder](error_code failed) {
+            if (!has_ended_) probed(s, failed ? probe_result() : found, is_founder);
         }));
     });
     auto const done = [take_result, to = node_.context.executor](probe_result const& found) {
         boost::asio::post(to, [answer = take_result, found]() mutable { answer(found); });
     };
-    boost::asio::post(s.body->executor(), [body = s.body, stay, is_founder = founds(s), done] {
-        probe_shard(body, stay, is_founder, done);
-    });
+    boost::asio::post(s.body->executor(),
+                      [body = s.body, stay, is_founder, done] { probe_shard(body, stay, is_founder, done); });
 }
 
-void shard_keeper::probed(shard& s, probe_result const& found) {
+void shard_keeper::probed(shard& s, probe_result const& found, bool has_founded) {
     auto const before = s.at;
     s.is_probing = false;
     s.was_probed = true;
     s.next_step = now() + probe_pause;
+    // Such a copy comes from a backup. It stays only while it is all that is left of the shard.
+    if (s.at == stage::taking && found.is_refused && !is_lost(s)) return drop(s, 0);
     if (s.at == stage::taking && found.is_whole) {
         s.at = stage::whole;
+        begin_grade(s, found.is_new, has_founded);
         boost::asio::post(s.body->executor(), [body = s.body] {
             if (!body->stopped()) body->gossip().run([](auto& m, auto& out) { m.become_whole(out); });
         });
@@ -268,127 +347,47 @@ void shard_keeper::probed(shard& s, probe_result const& found) {
     if (!is_wanted(s) && found.has_refs && s.visited_until != instant()) s.visited_until = now() + visit_time;
     bool const is_visited = !is_draining() && (now() < s.visited_until || !s.visitors.empty());
     if (s.at < stage::leaving && !is_wanted(s) && !is_visited && obstacle_to_leaving(s).empty()) s.at = stage::leaving;
-    if (s.at != before) host_.wake();
+    if (s.at != before) wake_();
 }
 
-void shard_keeper::drop(shard& s) {
+void shard_keeper::drop(shard& s, std::size_t copies_left) {
     s.at = stage::dropping;
     auto const ended = while_alive(weak_from_this(), [this, &s](error_code failed) {
-        if (refusal_) return;
-        s.at = stage::absent; // if the node still holds it, the next look takes it up again
-        auto const executor = s.body->executor();
-        boost::asio::post(executor, [last = std::move(s.body)] {}); // a space must be destroyed on its own executor
+        if (has_ended_) return;
+        release(s); // if the node still holds it, the next look takes it up again
         s.visited_until = {};
         s.next_step = failed ? now() + std::chrono::seconds(1) : instant();
-        host_.wake();
+        wake_();
     });
-    node_.spaces.end(s.body, drop_options().copies_left(copies_to_leave(s)).deadline(drop_patience), ended);
-}
-
-/// Writes what differs from the records. After a start, a shard keeps its line until it was probed.
-void shard_keeper::publish() {
-    auto const& before = records_.of_nodes[node_.file.id()];
-    shard_record own{options_.shards(), node_.context.settings.zone(), is_draining()};
-    own.is_leaving = is_leaving_ && !*drains_;
-    std::vector<std::uint32_t> founded;
-    for (auto const& s : shards_) {
-        if (s.at == stage::whole || (s.at == stage::taking && !s.was_probed && before.shards.contains(s.number)))
-            own.shards.insert(s.number);
-        if (s.at == stage::whole && !is_founded(s)) founded.push_back(s.number);
-    }
-    if (own != before)
-        host_.write(hex_of(node_.file.id()) + "/" + name_, [own](shards_entry& e) {
-            if (e.count.value() != own.count) e.count = own.count;
-            if (e.zone.value() != own.zone) e.zone = own.zone;
-            if (e.draining.value() != own.is_draining) e.draining = own.is_draining;
-            if (e.leaving.value() != own.is_leaving) e.leaving = own.is_leaving;
-            for (auto const k : std::vector<std::uint32_t>(e.shards.begin(), e.shards.end()))
-                if (!own.shards.contains(k)) e.shards.erase(k);
-            for (auto const k : own.shards)
-                if (!e.shards.contains(k)) e.shards.insert(k);
-        });
-    if (!founded.empty())
-        host_.write("/" + name_, [founded](shards_entry& e) {
-            for (auto const k : founded) e.shards.insert(k);
-        });
-}
-
-// ---- calls and visits
-
-/// A node without links holds all shards, and opens each when it is first used. But if its file is from a cluster, the
-/// shards that it lacks are elsewhere.
-std::optional<space> shard_keeper::begin_call(std::uint32_t number) {
-    if (refusal_ || !has_looked_ || number >= shards_.size()) return std::nullopt;
-    auto& s = shards_[number];
-    if (!node_.members.links() && s.at == stage::absent && (!is_founded(s) || node_.spaces.holds(s.space))) {
-        take(s);
-        if (s.body) s.at = stage::whole;
-    }
-    if (s.at != stage::whole || node_.readiness() != readiness::ready) return std::nullopt;
-    ++s.calls;
-    return space(s.body, node_.context.body);
-}
-
-void shard_keeper::end_call(std::uint32_t number) {
-    auto& s = shards_.at(number);
-    if (--s.calls == 0 && s.at == stage::leaving && !refusal_) host_.wake();
-}
-
-void shard_keeper::visit(std::uint32_t number, std::function<void(error_code, space)> done) {
-    constexpr std::size_t visitors_max = 100'000;
-    if (refusal_) return done(refusal_, {});
-    if (node_.context.state.is(node_health::removed)) return done(node_errc::removed, {});
-    auto& s = shards_.at(number);
-    if (s.visitors.size() >= visitors_max) return done(node_errc::no_holder, {});
-    s.visitors.push_back({now() + visitor_patience, std::move(done)});
-    answer_visitors(s);
-    if (!s.visitors.empty()) host_.wake();
-}
-
-shard_keeper::error_code shard_keeper::why_no_holder() const {
-    if (node_.members.is_founded()) return node_errc::no_holder;
-    return reworded(node_errc::no_holder, node_.members.links()->roster.founding().obstacle());
-}
-
-void shard_keeper::answer_visitors(shard& s) {
-    if (s.visitors.empty()) return;
-    auto const is_visit = [&](shard const& other) {
-        return other.at != stage::absent && !is_wanted(other) && now() < other.visited_until;
-    };
-    auto failed = refusal_;
-    if (!failed && is_draining())
-        failed = reworded(node_errc::no_holder,
-                          "this node is being drained, so it opens no objects of shards; call a function");
-    if (!failed && !s.wanted.empty() && !is_wanted(s) && !is_visit(s) &&
-        std::ranges::count_if(shards_, is_visit) >= options_.visits())
-        failed = reworded(node_errc::no_holder, "this node has fetched too many shards of other nodes; call a function "
-                                                "instead of open(), or raise shard_options::visits");
-    if (!failed && has_looked_) s.visited_until = now() + visit_time;
-    auto const here = failed ? std::nullopt : begin_call(s.number);
-    if (here) end_call(s.number);
-    for (auto& v : std::exchange(s.visitors, {})) {
-        if (here || failed || now() >= v.deadline)
-            v.done(here || failed ? failed.code() : why_no_holder(), here.value_or(space()));
-        else
-            s.visitors.push_back(std::move(v));
-    }
+    node_.spaces.end(s.body, drop_options().copies_left(copies_left).deadline(drop_patience), ended);
 }
 
 // ---- for the operator
 
 shard_keeper::error_code shard_keeper::drain(bool drains) {
     if (refusal_) return refusal_;
-    if (auto const left = has_looked_ ? candidates(false).size() : 0; drains && left < options_.copies())
+    auto const serves = [&](candidate const& c) { return is_reached(c.node) && !facts_.unable.contains(c.node); };
+    auto const left = has_looked_ ? std::size_t(std::ranges::count_if(candidates(false), serves)) : 0;
+    if (drains && left < copies_)
         return reworded(node_errc::last_copy, "the sharded space '" + printable(name_) +
-                                                  "' has too few nodes: it needs " + std::to_string(options_.copies()) +
-                                                  ", and " + std::to_string(left) + " would remain; add a node first");
+                                                  "' has too few nodes: it needs " + std::to_string(copies_) +
+                                                  ", and " + std::to_string(left) +
+                                                  " would remain; add or start a node first");
     drains_ = drains;
-    host_.wake();
+    wake_();
     return {};
 }
 
 void shard_keeper::leave(bool leaves) {
-    if (std::exchange(is_leaving_, leaves) != leaves) host_.wake();
+    if (std::exchange(is_leaving_, leaves) != leaves) wake_();
+}
+
+bool shard_keeper::is_needed() const {
+    auto const is_awaited = [&](shard const& s) {
+        if (s.at != stage::whole || s.wanted.empty() || facts_.members.contains(s.wanted.front())) return false;
+        return is_wanted(s) || !obstacle_to_leaving(s).empty();
+    };
+    return !has_ended_ && !peers_.empty() && std::ranges::any_of(shards_, is_awaited);
 }
 
 std::size_t shard_keeper::refound() {
@@ -396,21 +395,24 @@ std::size_t shard_keeper::refound() {
     for (auto const& s : shards_)
         if (!refusal_ && node_.members.links() && is_lost(s)) lost.push_back(s.number);
     if (!lost.empty())
-        host_.write("/" + name_, [lost](shards_entry& e) {
+        node_.members.catalog().change(name_, {}, [lost, has_data = definition_.is_written](shards_entry& e) {
             for (auto const k : lost) e.shards.erase(k);
+            for (auto const k : lost)
+                if (has_data) e.emptied.insert(k);
         });
     return lost.size();
 }
 
 sharded_stats shard_keeper::stats() const {
-    sharded_stats out{name_, options_.copies(), is_draining(), {}};
+    sharded_stats out{name_, copies_, is_draining(), {}};
+    if (refusal_ && refusal_ != node_errc::stopped) out.problem = refusal_.message();
     for (auto const& s : shards_) {
-        auto& one = out.shards.emplace_back(shard_stats{s.holders, 0, s.at != stage::absent, s.waits_for});
-        one.answering =
-            std::size_t(std::ranges::count_if(s.holders, [&](node_id const& n) { return facts_.reached.contains(n); }));
+        auto& one = out.shards.emplace_back(
+            shard_stats{holders(s.number), 0, s.at != stage::absent, s.waits_for, serving(s.number)});
         if (one.is_here && one.waits_for.empty() && !is_wanted(s)) one.waits_for = "ten minutes without a ref";
-        if (!node_.members.links() && (!is_founded(s) || node_.spaces.holds(s.space)))
-            one = {{node_.file.id()}, 1, true, {}};
+        if (!node_.members.links() && !refusal_ && (!is_founded(s) || node_.spaces.holds(s.space)))
+            one = {{self()}, 1, true, {}, {self()}};
+        one.answering = one.serving.size();
     }
     return out;
 }

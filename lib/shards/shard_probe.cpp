@@ -34,11 +34,13 @@ void probe_shard(std::shared_ptr<space_body> const& shard, std::uint64_t stay, b
         if (failed) return done({});
         auto const& self = shard->context().setup.node;
         probe_result found{is_marked(*copies, self, stay), shard->objects().cache().has_refs()};
+        bool const was_whole = found.is_whole || shard->machine().is_whole() || is_marked(*copies, self, restored_stay);
+        found.is_refused = !was_whole && shard->runs().removed().has_surplus(shard->known());
         try {
-            if (!found.is_whole && (founds || shard->machine().is_whole() || is_marked(*copies, self, restored_stay) ||
-                                    has_caught_up(*shard))) {
+            if (!found.is_whole && !found.is_refused && (was_whole || founds || has_caught_up(*shard))) {
                 if (shard->file().exists()) mark_as_whole(*shard, *copies, stay);
                 found.is_whole = true;
+                found.is_new = !was_whole;
             }
         } catch (boost::system::system_error const&) {} // the space takes no changes now, so a later probe marks it
         done(found);
@@ -46,6 +48,21 @@ void probe_shard(std::shared_ptr<space_body> const& shard, std::uint64_t stay, b
     shard->waits().for_start([shard, opened, done](boost::system::error_code failed) {
         failed ? done({}) : shard->open(shard->type_of(struct_of<whole_copies>(), true), "copies", opened);
     });
+}
+
+bool may_have_objects(space_body& shard) {
+    return shard.types().schema.names_program_types() || shard.objects().cold().has_unknown();
+}
+
+void first_write::watch(space_body& shard) {
+    if (shard.stopped()) return;
+    shard_ = &shard;
+    shard.features().attach(weak_from_this());
+    changes_ended();
+}
+
+void first_write::changes_ended() {
+    if (done_ && may_have_objects(*shard_)) std::exchange(done_, nullptr)();
 }
 
 } // namespace dunlin::sharding

@@ -1,6 +1,7 @@
 #include "sharded_spaces.hpp"
 #include "../../net/explain.hpp"
-#include "../space/own_objects.hpp"
+#include "../call/while_alive.hpp"
+#include "group_call.hpp"
 #include <charconv>
 
 namespace dunlin::sharding {
@@ -14,7 +15,12 @@ sharded_spaces::sharded_spaces(node_parts node, offer_list& common_offers)
     auto const send = [this](peer_number to, std::string bytes) {
         node_.spaces.links->send("dunlin", to, word::call{std::move(bytes)});
     };
-    calls_ = std::make_shared<call_router>(node, call_router::host{keeper, send, [this] { wake(); }, common_offers});
+    auto const was_paused = [this] {
+        for (auto const& [name, one] : keepers_) one->doubt_all();
+        wake();
+    };
+    calls_ = std::make_shared<call_router>(
+        node, call_router::host{keeper, send, [this] { hear_reports(); }, was_paused, common_offers});
     common_offers.emplace_back(own_offers_);
     node.spaces.shard_executor = [this](std::string const& space) { return executor_of(space); };
     if (node.context.state.has_ended()) drop();
@@ -30,7 +36,7 @@ shard_keeper& sharded_spaces::named(std::string const& name, shard_options const
         throw boost::system::system_error(node_errc::bad_option, std::to_string(o.shards()) + " shards with " +
                                                                      std::to_string(o.copies()) +
                                                                      " copies; the limits are 1 to 4,096, and 1 to 9");
-    if (!keepers_.contains(name) && node_.spaces.holds(name))
+    if (!keepers_.contains(name) && (name == "main" || node_.spaces.is_of_program(name)))
         throw boost::system::system_error(node_errc::bad_name,
                                           "sharded space '" + printable(name) + "', which is an ordinary space here");
     auto& keeper = keepers_[name];
@@ -38,10 +44,9 @@ shard_keeper& sharded_spaces::named(std::string const& name, shard_options const
         throw_bad_call("the sharded space '" + printable(name) +
                        "' was named with other options: pass the same each time");
     if (keeper) return *keeper;
-    auto const write = [this](std::string key, shard_keeper::record_change const& how) {
-        change(std::move(key), [how](ref<shards_entry> const& e) { how(*e); });
-    };
-    keeper = std::make_shared<shard_keeper>(node_, name, o, shard_keeper::host{[this] { wake(); }, write});
+    keeper = std::make_shared<shard_keeper>(node_, name, o, [this] { wake(); });
+    offer_group_calls(keeper, own_offers_, node_.context);
+    keeper->hear(calls_->reports_about(name));
     if (is_stopping_) keeper->stop();
     wake();
     return *keeper;
@@ -80,15 +85,43 @@ void sharded_spaces::begin() {
     node_.spaces.use_detector("dunlin.shards", true);
     for (auto const p : roster_->gossip().contact().peers())
         if (auto const n = roster_->machine().node_at(p)) calls_->peer_up(p, *n);
-    watch_ = std::make_unique<object_watch>(roster_, nullptr, &roster_->type_of(struct_of<shards_entry>(), true),
-                                            object_watch::when::applied);
-    watch_records();
+}
+
+/// While no peer is linked, there is nobody to wait for, and nobody who does better.
+readiness sharded_spaces::standing() const {
+    auto const* const links = node_.members.links();
+    bool const can_take =
+        links && !links->roster.linked().empty() && node_.members.is_founded() && node_.file.can_save();
+    auto worst = readiness::ready;
+    for (auto const& [name, keeper] : keepers_) {
+        if (keeper->is_misnamed()) return readiness::wrong_shards;
+        if (can_take && keeper->awaits_share()) worst = readiness::catching_up;
+    }
+    return worst;
+}
+
+bool sharded_spaces::must_hand_over() const {
+    return !node_.context.has_file() && node_.readiness() == readiness::ready &&
+           std::ranges::any_of(keepers_, [](auto const& one) { return one.second->is_needed(); });
+}
+
+awaitable<void> sharded_spaces::hand_over() {
+    constexpr std::chrono::seconds patience{20}; // Kubernetes waits 30 s for a stop
+    for (auto const deadline = node_.context.now() + patience; must_hand_over();) {
+        if (node_.context.now() >= deadline)
+            co_return node_.context.alarm({alarm_kind::membership,
+                                           "the node stops, although others have not taken all of its shards; use "
+                                           "`dunlin drain` before you stop a node without a file"});
+        for (auto const& [name, keeper] : keepers_) keeper->leave(true);
+        co_await node_.context.tasks.sleep(std::chrono::milliseconds(10));
+    }
 }
 
 /// The node is not ready any more, so it refuses new calls meanwhile.
 awaitable<void> sharded_spaces::stop() {
     is_stopping_ = true;
     next_look_->cancel();
+    for (auto const& [name, keeper] : keepers_) calls_->tell(name, {});
     for (auto const deadline = node_.context.now() + std::chrono::seconds(1);;) {
         calls_->fail_waiting(node_errc::stopped);
         if (calls_->is_idle() || node_.context.now() >= deadline) co_return drop();
@@ -100,111 +133,45 @@ void sharded_spaces::drop() {
     is_stopping_ = true;
     calls_->stop();
     for (auto const& [name, keeper] : keepers_) keeper->stop();
-    watch_.reset();
     roster_ = nullptr;
     next_look_->cancel();
 }
 
-// ---- the records
-
-void sharded_spaces::watch_records() {
-    watch_->next(
-        while_alive(weak_from_this(), [this](boost::system::error_code ec, std::optional<change_record> const& c) {
-            if (ec || !c || is_stopping_) return;
-            must_read_ = true;
-            wake();
-            watch_records();
-        }));
-}
-
-void sharded_spaces::read_records() {
-    auto const copy = [](shards_entry const& e) {
-        return shard_record{e.count.value(),
-                            std::string(e.zone.value()),
-                            e.draining.value(),
-                            {e.shards.begin(), e.shards.end()},
-                            e.leaving.value()};
-    };
-    is_reading_ = true;
-    must_read_ = false;
-    read_all<shards_entry>(roster_, copy,
-                           while_alive(weak_from_this(), [this](boost::system::error_code ec, auto const& all) {
-                               is_reading_ = false;
-                               if (is_stopping_) return;
-                               // A record that is missing could make this node found a shard again.
-                               must_read_ = must_read_ || ec;
-                               if (ec) return next_look_->expires_after(std::chrono::seconds(1), [this] { look(); });
-                               records_.clear();
-                               for (auto const& [key, r] : all) {
-                                   auto const slash = std::min(key.find('/'), key.size() - 1);
-                                   auto& of_space = records_[key.substr(slash + 1)];
-                                   if (node_id n; read_hex(key.substr(0, slash), n)) of_space.of_nodes[n] = r;
-                                   if (!slash) of_space.common = r;
-                               }
-                               wake();
-                           }));
-}
-
-/// A change that fails is made again by a later look.
-void sharded_spaces::change(std::string key, std::function<void(ref<shards_entry> const&)> const& how) {
-    change_object<shards_entry>(roster_, std::move(key), [space = roster_, how](ref<shards_entry> const& record) {
-        how(record);
-        space->turns().try_seal();
-    });
-}
-
 // ---- the cluster
 
-/// An old roster would lack holders, so nothing moves before the node has caught up with it.
+void sharded_spaces::hear_reports() {
+    for (auto const& [name, keeper] : keepers_)
+        if (keeper->hear(calls_->reports_about(name))) wake();
+}
+
 void sharded_spaces::look() {
     constexpr std::chrono::milliseconds soon{50}, later{1000};
-    if (is_reading_) return;
-    if (must_read_) return read_records();
-    if (watch_->has_answer()) return; // it wakes us
     auto* const links = node_.members.links();
-    bool const is_current = !links || (node_.members.view().is_known && node_.members.is_founded() &&
-                                       links->lines.directory().is_current() &&
-                                       (node_.members.is_member(node_.file.id()) || !node_.context.has_file()));
+    for (auto const& [name, keeper] : keepers_) keeper->notice_drop();
+    calls_->notice_pause();
+    bool const is_current = node_.knows_holders();
     bool is_busy = !is_current;
     if (is_current) {
-        auto const facts =
-            links ? facts_of(node_.members.view()) : cluster_facts{{node_.file.id()}, {}, {node_.file.id()}, {}};
-        for (auto const& [name, keeper] : keepers_) is_busy = keeper->look(facts, records_[name]) || is_busy;
-        if (links) forget_departed(facts);
-        calls_->retry_waiting();
-    } else if ((!node_.members.view().is_known || !node_.members.is_founded()) &&
-               links->lines.directory().is_current() && node_.readiness() == readiness::ready) {
-        for (auto const& [name, keeper] : keepers_) keeper->serve_own_copies(records_[name].common);
-        calls_->retry_waiting();
+        auto const now = facts();
+        for (auto const& [name, keeper] : keepers_) is_busy = keeper->look(now) || is_busy;
+    } else if (links && (!node_.members.view().is_known || !node_.members.is_founded()) &&
+               links->lines.directory().is_current() && node_.members.catalog().is_current() &&
+               node_.readiness() == readiness::ready) {
+        for (auto const& [name, keeper] : keepers_) keeper->serve_own_copies();
     }
+    for (auto const& [name, keeper] : keepers_) calls_->tell(name, keeper->report());
+    calls_->retry_waiting();
     if (links) next_look_->expires_after(is_busy ? soon : later, [this] { look(); });
 }
 
-/// Only the larger side of a partition replaces silent members.
-cluster_facts sharded_spaces::facts_of(cluster_view const& view) {
-    constexpr std::chrono::minutes silence{10};
-    cluster_facts facts{view.members, view.others, calls_->reached(), {}};
-    facts.unable = node_.members.links()->health.unable_to_save();
-    if (std::ranges::includes(facts.unable, view.members)) facts.unable.clear();
-    auto const works = [&](node_id const& n) { return facts.reached.contains(n) && !facts.unable.contains(n); };
-    auto const now = node_.context.now();
-    std::erase_if(absent_since_,
-                  [&](auto const& one) { return works(one.first) || !view.members.contains(one.first); });
-    for (auto const& n : view.members) {
-        if (works(n)) continue;
-        auto const since = absent_since_.try_emplace(n, now).first->second;
-        if (now - since >= silence && 2 * view.absent.size() < view.members.size()) facts.silent.insert(n);
-    }
-    return facts;
-}
-
-/// If the node is only new, it writes its record again.
-void sharded_spaces::forget_departed(cluster_facts const& facts) {
-    if (*facts.reached.begin() != node_.file.id()) return;
-    for (auto const& [name, all] : records_)
-        for (auto const& [n, r] : all.of_nodes)
-            if (!facts.members.contains(n) && !facts.guests.contains(n) && !facts.reached.contains(n))
-                change(hex_of(n) + "/" + name, [](ref<shards_entry> const& e) { e.erase(); });
+cluster_facts sharded_spaces::facts() const {
+    auto const* const links = node_.members.links();
+    if (!links) return {{node_.file.id()}, {}};
+    auto const& view = node_.members.view();
+    cluster_facts found{view.members, view.others, links->health.unable_to_save(), view.disks,
+                        2 * view.absent.size() < view.members.size()};
+    if (std::ranges::includes(found.unable, view.members)) found.unable.clear();
+    return found;
 }
 
 } // namespace dunlin::sharding

@@ -1,4 +1,4 @@
-// Sharded spaces: owns the keepers and the router of a node. It reads the records and the cluster for them, and passes
+// Sharded spaces: owns the keepers and the router of a node. It reads the cluster for them, and passes
 // on the events of the roster's space. A node has one only if its program names a sharded space.
 // Threads  Used only on the executor of the node.
 #pragma once
@@ -22,8 +22,15 @@ public:
     /// Nothing unless the space is a shard.
     std::optional<any_io_executor> executor_of(std::string const& space) const;
 
-    /// Called when the node has started, or the cluster may have changed.
+    /// `ready`, or why the shards keep this node out of service.
+    readiness standing() const;
+
+    /// Called when the node has started, or the cluster or the records may have changed.
     void wake();
+    /// True if a stop would destroy copies that the cluster counts on.
+    bool must_hand_over() const;
+    /// Waits until other nodes have these, for at most 20 s.
+    awaitable<void> hand_over();
     /// Gives open calls a second to end.
     awaitable<void> stop();
     void drop();
@@ -40,18 +47,12 @@ private:
     std::shared_ptr<call_router> calls_;
     std::shared_ptr<offers> own_offers_ = std::make_shared<offers>();
     std::unique_ptr<timer> next_look_;
-    std::unique_ptr<object_watch> watch_;
-    std::map<std::string, shard_records> records_;
-    std::map<node_id, std::chrono::nanoseconds> absent_since_;
-    bool is_woken_ = false, is_reading_ = false, must_read_ = true, is_stopping_ = false;
+    bool is_woken_ = false, is_stopping_ = false;
 
     void begin();
-    void watch_records();
-    void read_records();
+    void hear_reports();
     void look();
-    cluster_facts facts_of(cluster_view const& view);
-    void forget_departed(cluster_facts const& facts);
-    void change(std::string key, std::function<void(ref<shards_entry> const&)> const& how);
+    cluster_facts facts() const;
 };
 
 } // namespace dunlin::sharding

@@ -36,6 +36,8 @@ command list_types, list_fields, list_objects, show_usage, get_object, set_objec
 // operator_commands.cpp, health_report.cpp and verify_report.cpp
 command status, quick_status, schema, begin_backup, read_backup, purge, release, repair_status, begin_repair, verify,
     remove_member, leave_status, begin_leave, show_decisions, force_decisions, trust_files, health, failed_jobs,
-    retry_job, show_shards, drain, refound;
+    retry_job;
+// shard_commands.cpp
+command show_shards, drain, refound, list_sharded, change_sharded, set_copies;
 
 } // namespace dunlin::tooling

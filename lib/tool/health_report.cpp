@@ -57,6 +57,8 @@ void add_decision_problems(problem_list& out, decision_stats const& d, bool are_
 }
 
 void add_shard_problems(problem_list& out, sharded_stats const& one, std::size_t nodes) {
+    if (!one.problem.empty())
+        return out.add("node", "it cannot use the sharded space '" + printable(one.name) + "'", one.problem);
     auto const below = [&](std::size_t copies) {
         return std::ranges::count_if(one.shards, [&](shard_stats const& s) { return s.answering < copies; });
     };
@@ -65,8 +67,21 @@ void add_shard_problems(problem_list& out, sharded_stats const& one, std::size_t
     auto const unreachable = below(1), scarce = below(std::min(one.copies, nodes)) - unreachable;
     if (unreachable)
         out.add("cluster", std::to_string(unreachable) + of_space + "no holder that answers",
-                "start their holders; if these are gone for good, see `dunlin shards refound --help`");
+                "start their holders; if these are gone for good, see `dunlin shards restore --help`");
     if (scarce) out.add("cluster", std::to_string(scarce) + of_space + "too few copies", advice);
+}
+
+void add_catalog_problems(problem_list& out, node_body& node) {
+    for (auto const& [name, records] : node.members.catalog().all()) {
+        auto const named = "'" + printable(name) + "'";
+        auto const nodes = node.shard_cleaner.nodes_with_strays(name);
+        if (!nodes.empty() || (records.common.is_misplaced && records.has_data()))
+            out.add("cluster",
+                    (nodes.empty() ? "some node may have" : "node " + node.members.name_of(*nodes.begin()) + " has") +
+                        " objects of " + named + " outside of their shards",
+                    "`dunlin shards adopt` moves them there; if the sharded space itself is the mistake, use `dunlin "
+                    "shards drop`");
+    }
 }
 
 /// The link to a paused peer stays for minutes. This waits until each peer has sent something, or is suspected.
@@ -103,6 +118,7 @@ awaitable<std::string> health(request const& r) {
         if (s.decisions) add_decision_problems(found, *s.decisions, s.health.gets_decisions);
         auto const members = std::max<std::size_t>(node.members.links()->roster.members().size(), 1);
         for (auto const& one : s.sharded) add_shard_problems(found, one, members);
+        add_catalog_problems(found, node);
     }
     co_return json_text(
         boost::json::object{{"ready", s.readiness == readiness::ready}, {"problems", std::move(found.all)}});

@@ -5,7 +5,6 @@
 #include "../decide/decisions_body.hpp"
 #include "../node/node_status.hpp"
 #include "../node/withheld_rights.hpp"
-#include "../shards/sharded_spaces.hpp"
 #include "tool_server.hpp"
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -31,10 +30,6 @@ std::string_view beginning_of(std::string_view text) {
 job_queue queue_of(request const& r) {
     auto& node = r.node();
     return job_queue({node.spaces.at("main"), node.weak_from_this()}, node.weak_from_this(), r.words[1]);
-}
-
-void require_shards(node_body& node) {
-    if (node.shard_figures().empty()) throw refusal("the program of this node names no sharded space");
 }
 } // namespace
 
@@ -141,31 +136,6 @@ awaitable<std::string> retry_job(request const& r) {
     if (!made) throw refusal("this queue has no job with this id that has failed");
     co_await made.saved(boost::asio::use_awaitable);
     co_return R"({"retried":1})";
-}
-
-awaitable<std::string> show_shards(request const& r) {
-    require_shards(r.node());
-    co_return json_text(shards_json(r.node().shard_figures()));
-}
-
-awaitable<std::string> drain(request const& r) {
-    require_shards(r.node());
-    auto const& keepers = r.node().sharded_spaces().keepers();
-    for (auto const& [name, keeper] : keepers) {
-        auto const failed = keeper->drain(r.words[1] == "begin");
-        if (!failed) continue;
-        for (auto const& [other, undone] : keepers) undone->drain(false);
-        throw boost::system::system_error(failed);
-    }
-    return show_shards(r);
-}
-
-awaitable<std::string> refound(request const& r) {
-    require_shards(r.node());
-    auto const& keepers = r.node().sharded_spaces().keepers();
-    auto const it = keepers.find(r.words[1]);
-    if (it == keepers.end()) throw refusal("there is no such sharded space; `dunlin shards` lists them");
-    co_return json_text(boost::json::object{{"shards", it->second->refound()}});
 }
 
 } // namespace dunlin::tooling

@@ -38,6 +38,9 @@ constexpr table_row command_table[] = {
     {"shards", 0, show_shards},
     {"drain", 1, drain},     // "begin" or "cancel"
     {"refound", 1, refound}, // sharded space
+    {"sharded", 0, list_sharded},
+    {"sharded", 2, change_sharded}, // sharded space, and "drop", "drop-data", "drop-strays", "adopted" or "restored"
+    {"copies", 2, set_copies},      // sharded space, number
     {"start-jobs", 0, start_jobs},
     {"types", 1, list_types},      // space
     {"fields", 2, list_fields},    // space, type

@@ -2,8 +2,8 @@
 import {el, numberText, setText, showAll, table} from "./dom.js"
 import {nameOf} from "./links.js"
 
-/** @typedef {{holders: string[], answering: number, here: boolean, waits_for: string}} Shard */
-/** @typedef {{copies: number, draining: boolean, shards: Shard[]}} Sharded */
+/** @typedef {{holders: string[], serving: string[], answering: number, here: boolean, waits_for: string}} Shard */
+/** @typedef {{copies: number, draining: boolean, shards: Shard[], problem: string}} Sharded */
 /** @typedef {{node: string, name: string, address: string}} Named */
 /** @typedef {Named & {peers: Named[], sharded: Record<string, Sharded>}} Report */
 /** @typedef {{name: string, space: Sharded, nameOfNode: (id: string) => string}} Item */
@@ -15,7 +15,8 @@ const troublesMax = 100
  * @param {Sharded} space
  * @returns {string}
  */
-function summaryOf({copies, draining, shards}) {
+function summaryOf({copies, draining, shards, problem}) {
+    if (problem) return `This node cannot use it: ${problem}.`
     const short = shards.filter((s) => s.answering < copies).length, lost = shards.filter((s) => !s.answering).length
     const parts = [`${numberText(shards.length)} shards with ${copies} copies each.`]
     parts.push(`This node has ${numberText(shards.filter((s) => s.here).length)}${draining ? ", and is drained" : ""}.`)
@@ -47,6 +48,7 @@ function shardedItem({name}) {
     const nodes = table(`Holders of ${name}`, [
         {title: "Node", text: (/** @type {[string, number, string]} */ row) => row[2]},
         {title: "Shards", text: (/** @type {[string, number]} */ row) => numberText(row[1]), number: true},
+        {title: "Serving", text: (/** @type {number[]} */ row) => numberText(row[3]), number: true},
     ], (/** @type {[string]} */ row) => row[0])
     const troubles = table(`Shards of ${name} that move or have too few copies`, [
         {title: "Shard", text: (/** @type {Trouble} */ t) => t.number, number: true},
@@ -66,7 +68,8 @@ function shardedItem({name}) {
         for (const id of item.space.shards.flatMap((s) => s.holders)) counts.set(id, (counts.get(id) ?? 0) + 1)
         const found = troublesOf(item)
         setText(summary, summaryOf(item.space))
-        nodes.show([...counts].sort().map(([id, count]) => [id, count, item.nameOfNode(id)]))
+        const served = (/** @type {string} */ id) => item.space.shards.filter((s) => s.serving.includes(id)).length
+        nodes.show([...counts].sort().map(([id, count]) => [id, count, item.nameOfNode(id), served(id)]))
         troubles.show(found.slice(0, troublesMax))
         troubles.hidden = !found.length
         setText(more, found.length > troublesMax ? `And ${numberText(found.length - troublesMax)} more.` : "")

@@ -1,24 +1,22 @@
 // Finds the data that a removal would lose (departures.hpp).
 #include "../../../net/explain.hpp"
-#include "../../space/core/members/shard_records.hpp"
-#include "../../space/own_objects.hpp"
 #include "departures.hpp"
+#include "shard_catalog.hpp"
 
 namespace dunlin {
 
 /// Empty if each space of `n` is held by a member among `others`. Otherwise the rest of a sentence about `n`.
 awaitable<std::string> departures::loss_without(node_id n, std::set<node_id> others) {
+    using sharding::shard_record;
     using sharding::shards_entry;
-    using numbers = std::vector<std::uint32_t>;
     using stay = std::pair<std::string, std::int64_t>;
     constexpr std::size_t digits = 2 * sizeof(node_id);
     if (!members_.contains(n)) co_return std::string();
     auto const space_in = [](holder_entry const& e) { return stay(e.space.value(), e.since_ms.value()); };
-    auto const shards_in = [](shards_entry const& e) { return numbers(e.shards.begin(), e.shards.end()); };
     auto const list_spaces = [&](auto done) { read_all<holder_entry>(roster_space_, space_in, done); };
-    auto const list_shards = [&](auto done) { read_all<shards_entry>(roster_space_, shards_in, done); };
+    auto const list_shards = [&](auto done) { read_all<shards_entry>(roster_space_, shard_record::in, done); };
     auto const spaces = co_await node_.tasks.call<error_and<std::map<std::string, stay>>>(list_spaces);
-    auto const shards = co_await node_.tasks.call<error_and<std::map<std::string, numbers>>>(list_shards);
+    auto const shards = co_await node_.tasks.call<error_and<std::map<std::string, shard_record>>>(list_shards);
     if (spaces.first || shards.first)
         co_return "may be the last holder of some data, and this node cannot read the holders; ask another one";
 
@@ -32,15 +30,21 @@ awaitable<std::string> departures::loss_without(node_id n, std::set<node_id> oth
                  !leaving_.contains(holder) && !(holder == file_.id() && spaces_.first_syncs().is_awaited(space)))
             kept.insert(space);
     };
+    auto const sharded = sharding::by_sharded_space(shards.second);
     // The directory also lists the nodes that have only begun to take a shard. The records have the whole copies.
     for (auto const& [key, one] : spaces.second) {
         auto const& [space, since] = one;
         if (since && !key.starts_with(hex_of(n))) continue; // it may have got nothing
-        bool const is_shard = shards.second.contains("/" + space.substr(0, space.rfind('#')));
+        auto const shard = read_shard_name(space);
+        auto const of = shard ? sharded.find(shard->first) : sharded.end();
+        bool const is_shard =
+            of != sharded.end() && (shard->second < of->second.definition().count || of->second.common.is_dropped);
         if (!space.empty() && !space.starts_with("dunlin") && !is_shard) count(key, space);
     }
-    for (auto const& [key, whole] : shards.second)
-        for (auto const number : whole) count(key, key.substr(key.find('/') + 1) + "#" + std::to_string(number));
+    for (auto const& [name, records] : sharded)
+        for (auto const& [holder, r] : records.of_nodes)
+            if (!records.common.is_dropped)
+                for (auto const number : r.shards) count(hex_of(holder), name + "#" + std::to_string(number));
     std::erase_if(lost, [&](auto const& space) { return kept.contains(space); });
     if (lost.empty()) co_return std::string();
     auto const more = lost.size() > 1 ? " and of " + std::to_string(lost.size() - 1) + " more" : "";

@@ -38,7 +38,8 @@ void departures::apply(node_id const& n, std::shared_ptr<space_body> const& s) {
         if (!heir) return s->runs().removed().limit(n, most);
         s->runs().removed().close(n, most, *heir);
         s->features().rights.copies_changed();
-        if (s->runs().removed().has_surplus(n, s->known()))
+        bool const is_replaced = s->context().setup.is_shard && !s->machine().is_whole(); // by its keeper
+        if (s->runs().removed().has_surplus(n, s->known()) && !is_replaced)
             s->context().setup.alarm(
                 {alarm_kind::membership,
                  "the space " + s->name() + " has changes of the removed node " + hex_of(n) +

@@ -37,14 +37,17 @@ std::string membership::with_addresses(std::string text) const {
 // ---- starting
 
 void membership::start() {
-    if (node_.is_unlinked()) return start_unlinked();
     try {
-        start_links();
+        node_.is_unlinked() ? start_unlinked() : start_links();
     } catch (boost::system::system_error const& e) {
         drop();
         // The port could not be opened. No other setting can be the cause, because those were checked earlier.
         refuse_start(e.code(), setting_text("listen", node_.settings.listen()));
     }
+    catalog_.start(spaces_.at("dunlin"), [this] {
+        if (links_) links_->lines.check_kinds();
+        on_shards();
+    });
 }
 
 mesh_options membership::link_options() const {
@@ -66,7 +69,7 @@ mesh_options membership::link_options() const {
 }
 
 void membership::start_links() {
-    links_ = std::make_unique<node_links>(node_, file_, spaces_, link_options(), on_change);
+    links_ = std::make_unique<node_links>(node_, file_, spaces_, catalog_, link_options(), on_change);
     spaces_.links = &links_->lines;
     auto& net = links_->mesh;
     net.keep(node_.machine);
@@ -115,6 +118,10 @@ void membership::opened(std::shared_ptr<space_body> const& s, bool) {
         s->gossip().members_are(all.absent.size(), all.others.size());
         s->features().closer.cluster_is(all);
     });
+}
+
+boost::system::error_code membership::refusal_of(std::string const& space) const {
+    return catalog_.count_of(space) ? catalog_.wrong_kind(space) : boost::system::error_code();
 }
 
 /// A node belongs to an ordinary cluster once that is founded, and the node has both a roster and data. So new nodes
@@ -175,6 +182,7 @@ void membership::shut_out() {
 // ---- stopping
 
 void membership::leave() {
+    catalog_.stop();
     if (!links_) return;
     links_->departures.stop();
     links_->lines.directory().stop();
@@ -193,6 +201,7 @@ awaitable<void> membership::stop() {
 }
 
 void membership::drop() {
+    catalog_.stop();
     spaces_.links = this;
     links_.reset();
 }

@@ -21,11 +21,12 @@ struct node_links {
     peer_health health;
     space_lines lines;
 
-    node_links(node_context& node, data_file& file, space_set& spaces, mesh_options o, std::function<void()> on_change)
+    node_links(node_context& node, data_file& file, space_set& spaces, shard_catalog const& catalog, mesh_options o,
+               std::function<void()> on_change)
         : mesh(node.seams, node.executor, std::move(o)), departures({node, file, spaces, mesh}),
           roster({node, file, spaces, mesh}, departures), alarms(node, mesh, roster.members()),
           health({node, file, spaces, mesh}, roster),
-          lines({node, file, spaces, mesh}, departures, roster, std::move(on_change)) {}
+          lines({node, file, spaces, mesh}, departures, roster, catalog, std::move(on_change)) {}
 };
 
 class membership final : space_links {
@@ -33,10 +34,13 @@ public:
     membership(node_context& node, data_file& file, space_set& spaces);
 
     std::function<void()> on_change;
+    /// The catalog has changed.
+    std::function<void()> on_shards;
     /// True if the cluster has decided something. Like data, that binds this node to it.
     std::function<bool()> has_decisions;
 
     cluster_keys& keys() { return keys_; }
+    shard_catalog& catalog() { return catalog_; }
     /// Null without links, before the start and after the stop.
     node_links* links() const { return links_.get(); }
     /// Not `is_known` until the roster was read.
@@ -65,6 +69,7 @@ private:
     data_file& file_;
     space_set& spaces_;
     cluster_keys keys_{node_};
+    shard_catalog catalog_;
     std::unique_ptr<node_links> links_;
     cluster_view unlinked_view_;
 
@@ -72,6 +77,7 @@ private:
     void start_links();
     void start_unlinked();
     void opened(std::shared_ptr<space_body> const& s, bool is_new_stay) override;
+    boost::system::error_code refusal_of(std::string const& space) const override;
     std::optional<std::uint64_t> cluster_id() const;
     std::string with_addresses(std::string text) const;
     void was_removed(node_id const& by);

@@ -10,6 +10,15 @@ struct node_parts {
     space_set& spaces;
     membership& members;
 
+    /// True if the node has read all that it has heard of its cluster, and is a part of it. An old roster would lack
+    /// holders, so no shard moves before that.
+    bool knows_holders() const {
+        auto* const links = members.links();
+        if (!members.catalog().is_current()) return false;
+        return !links || (members.view().is_known && members.is_founded() && links->lines.directory().is_current() &&
+                          (members.is_member(file.id()) || !context.has_file()));
+    }
+
     dunlin::readiness readiness() const {
         using is = dunlin::readiness;
         auto const& state = context.state;

@@ -27,9 +27,10 @@ void let_go(space_body& roster, object& o) {
 }
 } // namespace
 
-space_directory::space_directory(std::shared_ptr<space_body> roster, std::function<void()> on_current)
+space_directory::space_directory(std::shared_ptr<space_body> roster, std::function<void()> on_current,
+                                 std::function<bool(std::string const&)> may_list)
     : roster_(std::move(roster)), type_(roster_->type_of(struct_of<holder_entry>(), true)),
-      on_current_(std::move(on_current)),
+      on_current_(std::move(on_current)), may_list_(std::move(may_list)),
       watch_(std::make_unique<object_watch>(roster_, nullptr, &type_, object_watch::when::applied)),
       read_again_(roster_->context().make_timer()), write_again_(roster_->context().make_timer()) {
     boost::asio::post(roster_->executor(), while_running([this] { read_everything(); }));
@@ -160,6 +161,10 @@ void space_directory::allow_writes() {
     if (!std::exchange(may_write_, true)) write_soon();
 }
 
+void space_directory::write_waiting() {
+    if (may_write_ && !unwritten_.empty()) write_soon();
+}
+
 void space_directory::write_soon() {
     if (std::exchange(is_write_posted_, true)) return;
     boost::asio::post(roster_->executor(), while_running([this] {
@@ -185,6 +190,7 @@ void space_directory::write() {
             wanted_.erase(it);
             return true;
         }
+        if (it->second.stay && !may_list_(space)) return false;
         if (may_write_ && !std::exchange(it->second.is_being_written, true)) write(space);
         return may_write_;
     });

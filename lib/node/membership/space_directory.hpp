@@ -16,8 +16,10 @@ class space_directory {
 public:
     using stays = std::map<node_id, std::uint64_t>;
 
-    /// `on_current` is called each time the directory has caught up with the roster's space.
-    space_directory(std::shared_ptr<space_body> roster, std::function<void()> on_current);
+    /// `on_current` is called each time the directory has caught up with the roster's space. This node is listed for a
+    /// space only when `may_list` is true. Call write_waiting() if that may have changed.
+    space_directory(std::shared_ptr<space_body> roster, std::function<void()> on_current,
+                    std::function<bool(std::string const&)> may_list);
     void stop();
 
     static bool lists(std::string const& space) { return space != "main" && space != "dunlin"; }
@@ -46,6 +48,7 @@ public:
     bool is_pending(std::string const& space) const { return wanted_.contains(space); }
     /// Nothing is written before this call. Call it when this node is in the roster, and has caught up with it.
     void allow_writes();
+    void write_waiting();
     /// Erases the entries of a node that has left the roster.
     void forget(node_id const& n);
 
@@ -62,6 +65,7 @@ private:
     std::shared_ptr<space_body> roster_;
     object_type& type_;
     std::function<void()> on_current_;
+    std::function<bool(std::string const&)> may_list_;
     std::unique_ptr<object_watch> watch_;
     std::unique_ptr<timer> read_again_, write_again_;
     std::map<node_id, std::map<std::string, std::string>> entries_; // for each node: the space of each object key

@@ -1,6 +1,4 @@
 #include "space_lines.hpp"
-#include "../../ref.hpp"
-#include "../../space/core/members/shard_records.hpp"
 
 namespace dunlin {
 
@@ -59,9 +57,9 @@ public:
     }
 };
 
-space_lines::space_lines(link_part const& base, departures& removals, node_roster& roster,
+space_lines::space_lines(link_part const& base, departures& removals, node_roster& roster, shard_catalog const& catalog,
                          std::function<void()> on_change)
-    : link_part(base), departures_(removals), roster_(roster), on_change_(std::move(on_change)) {
+    : link_part(base), departures_(removals), roster_(roster), catalog_(catalog), on_change_(std::move(on_change)) {
     roster.on_listed = [this] { directory_.allow_writes(); };
     roster.on_view = [this] {
         auto members = roster_.members();
@@ -147,6 +145,7 @@ std::set<node_id> space_lines::unlisted_nodes() const {
 /// waits until it is current.
 void space_lines::tell_holders() {
     if (roster_.has_left() || !directory_.is_current()) return;
+    unlist_misnamed();
     auto changed = directory_.take_changed();
     changed.erase("");
     if (std::ranges::any_of(changed, [](auto const& name) { return name.starts_with("dunlin"); })) on_change_();
@@ -168,27 +167,57 @@ void space_lines::tell_holders() {
 
 /// The directory and the file may disagree after the file was restored or lost, or after a crash during a drop.
 void space_lines::match_own_entry(std::string const& name) {
-    if (directory_.is_pending(name)) return;
+    if (directory_.is_pending(name) || misnamed_.contains(name)) return;
     bool const is_listed = directory_.holders(name).contains(file_.id());
-    if (!is_listed && !spaces_.holds(name) && node_.settings.all_spaces()) return take_unless_shard(name);
+    if (!is_listed && !spaces_.holds(name) && node_.settings.all_spaces()) return take_unless_sharded(name);
     if (is_listed == spaces_.holds(name)) return;
     if (!is_listed) return directory_.hold(name, true);
     if (!name.starts_with("dunlin")) spaces_.take_up(name);
 }
 
 /// The record of a sharded space is written before any of its shards is listed.
-void space_lines::take_unless_shard(std::string const& name) {
+void space_lines::take_unless_sharded(std::string const& name) {
     if (name.starts_with("dunlin") || !has_other_holders(name)) return;
-    std::function<void()> const take = while_alive(std::weak_ptr(alive_), [this, name] {
-        if (!roster_.has_left() && !spaces_.holds(name)) spaces_.take_up(name);
-    });
-    auto const mark = name.rfind('#');
-    if (mark == name.npos) return boost::asio::post(node_.executor, take);
-    auto& type = roster_space_->type_of(struct_of<sharding::shards_entry>(), true);
-    roster_space_->open(type, "/" + name.substr(0, mark), [space = roster_space_, take](auto failed, object* o) {
-        ref<sharding::shards_entry> const record(space, o);
-        if (!failed && !record.exists()) boost::asio::post(space->executor(), take);
-    });
+    if (!catalog_.is_current()) return void(untaken_.insert(name));
+    auto const shard = read_shard_name(name);
+    if (catalog_.count_of(name) || (shard && catalog_.all().contains(shard->first))) return;
+    boost::asio::post(node_.executor, while_alive(std::weak_ptr(alive_), [this, name] {
+                          if (!roster_.has_left() && !spaces_.holds(name)) spaces_.take_up(name);
+                      }));
+}
+
+bool space_lines::is_only_sharded(std::string const& name) const {
+    return catalog_.count_of(name) && directory_.holders(name).empty();
+}
+
+bool space_lines::may_list(std::string const& name) const {
+    if (name.empty() || name.starts_with("dunlin") || spaces_.is_shard(name)) return true;
+    return catalog_.is_current() && !is_only_sharded(name);
+}
+
+boost::system::error_code space_lines::refusal_of(std::string const& space) const {
+    return directory_.is_current() && is_only_sharded(space) ? catalog_.wrong_kind(space) : boost::system::error_code();
+}
+
+void space_lines::check_kinds() {
+    if (roster_.has_left() || !catalog_.is_current()) return;
+    for (auto const& name : std::exchange(untaken_, {})) directory_.mark_changed(name);
+    directory_.write_waiting();
+    unlist_misnamed();
+}
+
+void space_lines::unlist_misnamed() {
+    if (!catalog_.is_current() || !directory_.is_current()) return;
+    for (auto const& name : std::set(misnamed_))
+        if (!spaces_.holds(name) || !is_only_sharded(name)) {
+            misnamed_.erase(name);
+            directory_.mark_changed(name);
+        }
+    for (auto const& [name, records] : catalog_.all()) {
+        if (!spaces_.holds(name) || !is_only_sharded(name)) continue;
+        if (misnamed_.insert(name).second) directory_.release(name);
+        if (spaces_.is_of_program(name)) spaces_.shut_out(name, catalog_.wrong_kind(name));
+    }
 }
 
 void space_lines::tell_holders(std::string const& name) {

@@ -3,8 +3,12 @@
 // All nodes hold `main` and `dunlin`. About any other space, a node talks only with the holders that the directory on
 // its disk names, and only when it is named there itself. So a crash cannot make it forget a node that has entries of
 // the space (lib/space/core/members/closing.hpp).
+//
+// An ordinary space that has the name of a sharded one is not listed, so no other node learns of it. If both were begun
+// apart, or by release 0.3, both go on until an operator decides (lib/shards/shard_cleaner.hpp).
 #pragma once
 #include "node_roster.hpp"
+#include "shard_catalog.hpp"
 #include "space_directory.hpp"
 #include <unordered_map>
 
@@ -15,7 +19,8 @@ class space_peers;
 class space_lines final : public space_links, link_part {
 public:
     /// `on_change` is called when the members may have changed, or the holders of a space of dunlin itself.
-    space_lines(link_part const& base, departures& removals, node_roster& roster, std::function<void()> on_change);
+    space_lines(link_part const& base, departures& removals, node_roster& roster, shard_catalog const& catalog,
+                std::function<void()> on_change);
 
     space_directory& directory() { return directory_; }
     void start();
@@ -25,6 +30,8 @@ public:
     void opened(std::shared_ptr<space_body> const& s, bool is_new_stay) override;
     void closed(std::string const& name) override;
     void dropped(std::string const& name) override { directory_.release(name); }
+    boost::system::error_code refusal_of(std::string const& space) const override;
+    void check_kinds() override;
     bool has_other_holders(std::string const& space) const override;
     void send(std::string const& space, peer_number to, space_message&& content) override;
     void when_idle(std::string const& space, peer_number p) override;
@@ -49,11 +56,15 @@ private:
 
     departures& departures_;
     node_roster& roster_;
+    shard_catalog const& catalog_;
     std::function<void()> on_change_;
-    space_directory directory_{roster_space_, [this] { tell_holders(); }};
+    space_directory directory_{roster_space_, [this] { tell_holders(); },
+                               [this](auto& name) { return may_list(name); }};
     std::unordered_map<std::string, line> lines_;
     holder_basis basis_;               // as the listed spaces were last told
     std::set<std::string> unadmitted_; // the spaces whose holders the mesh has to be told
+    std::set<std::string> misnamed_;   // spaces of this node that the cluster knows only as sharded ones
+    std::set<std::string> untaken_;    // spaces of other nodes, whose kind was not known yet
     bool open_ = false;                // the removed nodes are known, so the spaces may use the links
     std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 
@@ -63,7 +74,10 @@ private:
     void tell_holders(std::string const& name);
     void await_filling(std::string const& name, space_peers& side);
     void match_own_entry(std::string const& name);
-    void take_unless_shard(std::string const& name);
+    void take_unless_sharded(std::string const& name);
+    bool is_only_sharded(std::string const& name) const;
+    bool may_list(std::string const& name) const;
+    void unlist_misnamed();
     void admit_holders();
     void forget_departed();
 };

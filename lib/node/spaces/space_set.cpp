@@ -214,6 +214,29 @@ space space_set::named(std::string const& name, any_io_executor executor) {
     return {open(name, executor), node_.body};
 }
 
+space space_set::named_by_program(std::string const& name, any_io_executor executor) {
+    if (std::unique_lock lock(mutex_); !open_.contains(name)) {
+        lock.unlock();
+        thread_check::scope const inside(*node_.threads);
+        if (!holds(name) && is_shard(name + "#0"))
+            throw boost::system::system_error(node_errc::bad_name,
+                                              "space '" + printable(name) + "', which is a sharded space here");
+        if (auto const why = holds(name) ? error_code() : links->refusal_of(name))
+            throw boost::system::system_error(why);
+    } else if (name != "main" && !of_program_.contains(name)) {
+        boost::asio::post(node_.executor, node_.guarded([this] { links->check_kinds(); }));
+    }
+    auto found = named(name, std::move(executor));
+    std::lock_guard const lock(mutex_);
+    if (open_.contains(name)) of_program_.insert(name);
+    return found;
+}
+
+bool space_set::is_of_program(std::string const& name) {
+    std::lock_guard const lock(mutex_);
+    return of_program_.contains(name);
+}
+
 space_set::body space_set::open(std::string const& name, any_io_executor executor) {
     if (auto const it = open_.find(name); it != open_.end()) return it->second;
     if (!node_.state.opens_spaces()) return stopped_space(name, executor, node_errc::stopped);
@@ -251,7 +274,7 @@ void space_set::begin() {
 
 awaitable<void> space_set::start(file_content& found) {
     if (auto const& order = file_.order())
-        for (auto const& name : order->spaces) make_space(name, node_.executor);
+        for (auto const& name : order->spaces) make_space(name, usual_executor(name));
     for (auto const& [number, name] : found.names)
         if (!found.is_closed(number)) make_space(name, usual_executor(name));
     first_syncs_.found(found.never_synced);
@@ -335,6 +358,7 @@ void space_set::unlink(std::string const& name, std::uint32_t run) {
     figures_.erase(name);
     links->closed(name);
     std::lock_guard lock(mutex_);
+    of_program_.erase(name);
     auto s = std::move(open_.extract(name).mapped());
     auto const executor = s->executor();
     boost::asio::post(executor, [s = std::move(s)] {}); // a space must be destroyed on its own executor
@@ -349,6 +373,16 @@ boost::system::error_code space_set::removed_error() const {
 void space_set::shut_out(error_code why) {
     tell([why](space_body& s) {
         if (s.name() != "dunlin") s.runs().shut_out(why);
+    });
+}
+
+void space_set::shut_out(std::string const& name, error_code why) {
+    auto const it = open_.find(name);
+    if (it == open_.end()) return;
+    boost::asio::post(it->second->executor(), [s = it->second, why = owned_error(why)] {
+        if (s->stopped() || s->is_shut_out()) return;
+        s->context().setup.alarm({alarm_kind::setting, why.message(), severity::error});
+        s->runs().shut_out(why);
     });
 }
 

@@ -18,6 +18,10 @@ struct space_links {
     /// The drop of the space is on disk.
     virtual void dropped(std::string const&) {}
     virtual bool has_other_holders(std::string const&) const { return false; }
+    /// Why the program cannot have an ordinary space of this name.
+    virtual boost::system::error_code refusal_of(std::string const&) const { return {}; }
+    /// Shuts out the spaces of the program that have the name of a sharded space.
+    virtual void check_kinds() {}
     virtual void send(std::string const&, peer_number, space_message&&) {}
     virtual void when_idle(std::string const&, peer_number) {}
     virtual void renew(std::chrono::nanoseconds /*older_than*/) {}
@@ -53,8 +57,12 @@ public:
     bool needs_detector() const { return node_.settings.detect_failures() || !detector_users_.empty(); }
     void use_detector(std::string const& user, bool is_needed);
 
-    /// Finds or opens a space of the program. Any thread may find one that is open.
+    /// Finds or opens a space that is not dunlin's own. Any thread may find one that is open.
     space named(std::string const& name, any_io_executor executor);
+    /// The same for node::space(). Throws bad_name for the name of a sharded space.
+    space named_by_program(std::string const& name, any_io_executor executor);
+    /// True if the program has named it since it was opened. Other spaces come from the file, or from peers.
+    bool is_of_program(std::string const& name);
     /// The same, also for the spaces of dunlin itself. If the node opens no more, the result refuses all changes.
     body open(std::string const& name, any_io_executor executor);
     /// Called if the directory lists this node for a space that it does not hold. Opens it, unless it was dropped.
@@ -63,6 +71,8 @@ public:
     void end(body const& s, std::optional<drop_options> drop, ending_answer done);
     /// From now on, all spaces but the roster refuse changes and reads.
     void shut_out(error_code why);
+    /// The same for one open space, with an alarm.
+    void shut_out(std::string const& name, error_code why);
     error_code removed_error() const;
 
     // ---- all open spaces, each on its executor
@@ -97,7 +107,8 @@ private:
     node_context& node_;
     data_file& file_;
     by_name<body> open_;
-    std::mutex mutex_;         // for changes of open_, and for named() on other threads
+    std::mutex mutex_; // for of_program_ and changes of open_, and for named() on other threads
+    std::set<std::string> of_program_;
     std::vector<body> silent_; // they cannot stop, because their executors do not run
     dunlin::first_syncs first_syncs_{node_, file_};
     ended_spaces ended_{node_, file_, first_syncs_, [this](std::string const& name) { links->dropped(name); }};

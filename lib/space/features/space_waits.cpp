@@ -32,10 +32,19 @@ void space_waits::for_saving(dot change, done_handler handler) {
     in_order ? saved_.push_back(std::move(w)) : copied_.push_back(std::move(w));
 }
 
+space_waits::error_code space_waits::refusal_of_copies(std::size_t copies) const {
+    auto const most = context_.setup.copies_max;
+    if (copies <= most) return {};
+    return reworded(node_errc::bad_call, "this sharded space keeps " + std::to_string(most) +
+                                             " copies, so a wait for " + std::to_string(copies) +
+                                             " cannot end; ask for fewer");
+}
+
 void space_waits::for_copies(dot change, std::size_t copies, nanoseconds deadline, done_handler handler) {
     thread_check::scope inside(context_.threads());
     if (!change) return answer(std::move(handler), {});
     if (auto why = context_.ended()) return answer(std::move(handler), why);
+    if (auto why = refusal_of_copies(copies)) return answer(std::move(handler), why);
     if (file_.error() && !log_.is_saved(change)) return answer(std::move(handler), file_.unsaved());
     bool const needs_peers = copies > (file_.exists() ? 1u : 0u) && copies_of(change) < copies;
     needs_peers ? turns_.hurry_copies(change) : log_.hurry();

@@ -196,7 +196,10 @@ awaitable<bool> scene::watches(tcp::socket& s, std::string target, std::size_t s
 
 awaitable<bool> scene::asks_shard(tcp::socket& s) {
     co_await connect(s);
-    auto const all = request("GET", "/v1/far/thing/small") + request("PATCH", "/v1/far/thing/small", add) +
+    auto tokens = shard_token_; // so many that the gateway shortens the list
+    for (int k = 0; k < 31; ++k) tokens += "," + shard_token_;
+    auto const all = request("GET", "/v1/far/thing/small") +
+                     request("PATCH", "/v1/far/thing/small", add, "Dunlin-Token: " + tokens + "\r\n") +
                      request("GET", "/v1/far/thing?objects", {}, "Dunlin-Token: " + shard_token_ + "\r\n");
     co_await send(s, all);
     co_return co_await read(s, "HTTP/1.1 ", 3);

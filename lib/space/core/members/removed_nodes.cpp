@@ -63,4 +63,8 @@ bool removed_nodes::has_surplus(node_id const& n, heads const& here) const {
     return more;
 }
 
+bool removed_nodes::has_surplus(heads const& here) const {
+    return std::ranges::any_of(all_, [&](auto const& one) { return has_surplus(one.first, here); });
+}
+
 } // namespace dunlin

@@ -32,6 +32,8 @@ public:
     bool inherits(node_id const& heir, node_id const& n, heads const& here);
     /// True if this space has entries of the removed node `n` that the other members refuse.
     bool has_surplus(node_id const& n, heads const& here) const;
+    /// The same for any removed node.
+    bool has_surplus(heads const& here) const;
 
 private:
     struct removed {

@@ -106,6 +106,13 @@ void space_schema::warn_of_two_kinds(std::string_view type, std::string_view nam
         ". Each kind is a field of its own, and does not show the values of the others. Give the new one another name");
 }
 
+bool space_schema::names_program_types() const {
+    if (object_)
+        for (auto const line : lines_of(*object_))
+            if (!line.starts_with("dunlin")) return true;
+    return false;
+}
+
 void space_schema::to_json(boost::json::object& out) const {
     if (object_) kinds_json(kinds_of(lines_of(*object_), table_), out);
 }

@@ -38,6 +38,8 @@ public:
     bool learn(bytes_view delta, node_id const& by);
     /// Adds all fields that a schema object declares to the type registry. `o` is our own schema object, or a peer's.
     void learn_all(object const& o);
+    /// True once some node has changed an object of a type that is not dunlin's own.
+    bool names_program_types() const;
     void to_json(boost::json::object& out) const;
 
 private:
