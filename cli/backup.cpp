@@ -106,7 +106,7 @@ int backup(call const& c) {
             file->add(piece);
             shown.show("copying the data file", double(written += piece.size()) / double(of.bytes));
         };
-        parts_of_cluster(c.words[0], c.key, &warnings)(take, [&](dunlin::backup_head const& part) {
+        parts_of_cluster(c.words[0], c.key, {}, &warnings)(take, [&](dunlin::backup_head const& part) {
             auto const checked = file.value().end_part([&] { shown.show("checking the copy"); });
             taken.add(file->copy(), part, checked);
             written = 0;

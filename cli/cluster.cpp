@@ -99,7 +99,49 @@ void print_schema(json::value const& spaces) {
                         fields.add({space, type, field, dunlin::kind_name(kind)});
     fields.print();
 }
+
+/// Adds the members that `to` lacks, at any depth.
+void merge_objects(json::value& to, json::value const& more) {
+    if (to.is_null()) to = more;
+    if (!to.is_object() || !more.is_object()) return;
+    for (auto const& [name, member] : more.get_object()) merge_objects(to.get_object()[name], member);
+}
+
+/// All shards appear under the name of their sharded space.
+int schema_of_cluster(call const& c) {
+    auto first = c.connect();
+    auto const sharded = first.json({"sharded"}).as_object();
+    json::value all = json::object();
+    int status = 0;
+    for (auto const& n : ask_for_nodes(first)) {
+        if (!n.answers || n.address.empty()) {
+            if (n.has_file)
+                std::cerr << "dunlin: node " << n.id.substr(0, 8) << " cannot be asked, so its fields may be missing\n";
+            status = status || n.has_file;
+            continue;
+        }
+        auto const spaces = connection(n.address, c.key).json({"schema"});
+        for (auto const& [space, types] : spaces.as_object()) {
+            auto const whole = space.substr(0, space.rfind('#'));
+            merge_objects(all.as_object()[sharded.contains(whole) ? whole : space], types);
+        }
+    }
+    if (c.wants_json) return print_json(all) || status;
+    print_schema(all);
+    return status;
+}
 } // namespace
+
+std::vector<cluster_node> ask_for_nodes(connection& node) {
+    node.ask({"health"}); // this finds the peers that are paused
+    auto const status = node.json({"status", "quick"});
+    std::vector<cluster_node> all{{plain_text(status.at("node")), node.address(), true, status.at("file") != ""}};
+    for (auto const& n : members_in(status))
+        if (n.at("link") != "asked")
+            all.push_back({plain_text(n.at("node")), plain_text(n.at("address")), n.at("link") == "linked",
+                           n.at("member") == true});
+    return all;
+}
 
 int new_key(call const& c) {
     auto const file = c.word(0);
@@ -133,6 +175,7 @@ int members(call const& c) {
 
 int schema(call const& c) {
     auto const& where = c.words[0];
+    if (c.has("--cluster")) return schema_of_cluster(c);
     auto const answer =
         is_file(where) ? dunlin::tool_reply{false, dunlin::schema_of_file(where)} : c.connect().ask({"schema"});
     if (answer.failed || c.wants_json) return print(answer, where);

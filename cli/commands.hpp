@@ -44,6 +44,13 @@ std::vector<command> const& commands();
 bool is_file(std::string const& word);
 
 // cluster.cpp
+struct cluster_node {
+    std::string id, address;
+    bool answers = false; // the asked node reaches it
+    bool has_file = false;
+};
+/// The nodes of the cluster, with the asked one first.
+std::vector<cluster_node> ask_for_nodes(connection& node);
 int new_key(call const& c);
 int status(call const& c);
 int members(call const& c);
@@ -59,9 +66,19 @@ int trust_files(call const& c);
 int jobs(call const& c);
 int retry_job(call const& c);
 int start_jobs(call const& c);
+// shards.cpp
 int shards(call const& c);
+int list_sharded(call const& c);
+int set_copies(call const& c);
+int drop_sharded(call const& c);
 int refound_shards(call const& c);
 int drain(call const& c);
+/// What `dunlin shards list` has about the sharded space that the second argument names. Throws if there is none.
+boost::json::object ask_about_sharded(connection& node, call const& c);
+// transfer_commands.cpp
+int copy_type(call const& c);
+int restore_shards(call const& c);
+int adopt_strays(call const& c);
 // health.cpp
 int health(call const& c);
 // objects.cpp
@@ -79,6 +96,8 @@ int verify_backup(call const& c);
 int restore(call const& c);
 int export_objects(call const& c);
 int import_objects(call const& c);
+/// Checks or writes lines of an export. Returns how many objects it has created, or throws.
+std::uint64_t import_exported(call const& c, std::string const& file, bool writes);
 // serve.cpp
 int serve(call const& c);
 // completion.cpp

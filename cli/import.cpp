@@ -171,6 +171,16 @@ public:
 };
 } // namespace
 
+std::uint64_t import_exported(call const& c, std::string const& file, bool writes) {
+    file_hints hints;
+    hints.format = "jsonl";
+    hints.space = "main";
+    hints.escapes = "export";
+    importer reader(c, std::move(hints));
+    reader.run(file, writes);
+    return reader.counts["created"];
+}
+
 int import_objects(call const& c) {
     importer reader(c, hints_in(c));
     auto const& path = c.words[1];

@@ -2,6 +2,7 @@
 #include "terminal.hpp"
 #include <boost/json.hpp>
 #include <dunlin/lib/backup/backup_gaps.hpp>
+#include <dunlin/lib/node/membership/shard_catalog.hpp>
 #include <dunlin/lib/shards/placement.hpp>
 #include <iostream>
 
@@ -15,8 +16,13 @@ using dunlin::backup_head;
 /// Which shards the parts so far provide.
 class shard_cover {
     backup_contents all_;
+    std::string only_;
+
+    bool is_needed(std::string const& name) const { return only_.empty() || name == only_; }
 
 public:
+    explicit shard_cover(std::string only) : only_(std::move(only)) {}
+
     /// Takes the shards out of `part` that an earlier one provides, and adds the sharded spaces that it does not name.
     void add(backup_contents& part) {
         for (auto& [name, shards] : part) {
@@ -30,14 +36,14 @@ public:
     std::size_t gain_of(backup_contents const& offered) const {
         std::size_t gain = 0;
         for (auto const& [name, shards] : offered)
-            if (auto const known = all_.find(name); known != all_.end())
+            if (auto const known = all_.find(name); known != all_.end() && is_needed(name))
                 for (auto const k : shards.whole) gain += !known->second.whole.contains(k);
         return gain;
     }
     /// Empty if no shard is missing.
     std::string gap() const {
         for (auto const& [name, shards] : all_)
-            if (shards.whole.size() < shards.count)
+            if (shards.whole.size() < shards.count && is_needed(name))
                 return std::to_string(shards.count - shards.whole.size()) + " of the " + std::to_string(shards.count) +
                        " shards of '" + name + "'";
         return {};
@@ -50,25 +56,47 @@ dunlin::backup_shards shards_in(json::value const& v, char const* list) {
     return found;
 }
 
-/// What each node says that it holds, by its id. The empty id has the founded shards. Each member knows this, even if
-/// its program names no sharded space.
-std::map<std::string, backup_contents> ask_for_holders(connection& node) {
-    std::map<std::string, backup_contents> all;
+using sharded_records = std::map<std::string, dunlin::sharding::shard_records>;
+
+/// A record lacks the empty fields that its node does not declare.
+dunlin::sharding::shard_record record_in(json::object const& fields) {
+    auto const number = [&](char const* name) {
+        auto const* const found = fields.if_contains(name);
+        return found && found->is_number() ? found->to_number<std::int64_t>() : 0;
+    };
+    auto const is_set = [&](char const* name) { return fields.contains(name) && fields.at(name) == true; };
+    dunlin::sharding::shard_record r{.count = std::uint32_t(number("count")),
+                                     .copies = std::uint32_t(number("copies")),
+                                     .since_ms = number("since_ms"),
+                                     .is_written = is_set("written"),
+                                     .is_dropped = is_set("dropped")};
+    if (auto const* const shards = fields.if_contains("shards"))
+        for (auto const& k : shards->as_array()) r.shards.insert(k.to_number<std::uint32_t>());
+    return r;
+}
+
+/// Each member has the records, even if it runs 0.3, or its program names no sharded space.
+sharded_records ask_for_records(connection& node) {
+    std::map<std::string, dunlin::sharding::shard_record> all;
     for (std::string after;;) {
         auto const answer = node.ask({"keys", "dunlin", "dunlin.shards", "", after, "objects"});
-        if (answer.failed && answer.text.starts_with("dunlin.node.unknown_type")) return all;
-        if (answer.failed && answer.text == dunlin::unknown_question) return all;
+        if (answer.failed && answer.text.starts_with("dunlin.node.unknown_type")) return {};
+        if (answer.failed && answer.text == dunlin::unknown_question) return {};
         if (answer.failed) throw std::runtime_error(node.address() + ": " + answer.text);
         auto const page = json::parse(answer.text);
         for (std::size_t k = 0; k < page.at("keys").as_array().size(); ++k) {
             after = plain_text(page.at("keys").at(k));
-            auto record = page.at("objects").at(k).as_object(); // it lacks empty fields that the node does not declare
-            record.emplace("count", nullptr), record.emplace("shards", json::array());
-            if (auto const slash = after.find('/'); !record["count"].is_null())
-                all[after.substr(0, slash)][after.substr(slash + 1)] = shards_in(record, "shards");
+            all[after] = record_in(page.at("objects").at(k).as_object());
         }
-        if (page.at("more") == false) return all;
+        if (page.at("more") == false) return dunlin::sharding::by_sharded_space(std::move(all));
     }
+}
+
+backup_contents shards_of_node(sharded_records const& all, std::string const& id) {
+    backup_contents held;
+    if (dunlin::node_id n; dunlin::read_hex(id, n))
+        for (auto const& [name, records] : all) held[name] = {records.of(n).count, records.of(n).shards};
+    return held;
 }
 
 /// A snapshot that a node holds for us (lib/tool/tool_backup.hpp).
@@ -115,10 +143,21 @@ offered_part ask_for_part(connection& node) {
     return part;
 }
 
+void fetch_pieces(connection& node, offered_part const& part, piece_taker const& take) {
+    for (std::uint64_t got = 0; got < part.head.bytes;) {
+        auto const piece = node.text({"backup", part.id, std::to_string(got)});
+        if (piece.empty()) throw std::runtime_error(node.address() + ": the node has sent less than it had announced");
+        take(piece, part.head);
+        got += piece.size();
+    }
+}
+
 class cluster_reader {
     connection first_;
     key_source const key_;
-    shard_cover cover_;
+    std::string const only_;
+    shard_cover cover_{only_};
+    std::set<std::string> left_out_;   // sharded spaces without data
     std::map<std::string, int> tries_; // by node id
     std::string problem_;              // of the last member that could not be asked
     std::set<std::string> away_;       // the members that the first node does not reach
@@ -141,37 +180,60 @@ class cluster_reader {
             warnings_.push_back("the disk of " + node.address() + " is full, so the copy has only what it could save");
         if (!part.has_caught_up)
             warnings_.push_back(node.address() + " runs dunlin 0.3, so its copy may lack changes of other members");
+        auto const needed_as = [&](std::string const& space) {
+            auto const shard = dunlin::read_shard_name(space);
+            auto const name = provided_as(space, part.head, is_first);
+            return (shard && left_out_.contains(shard->first)) || (!only_.empty() && name != only_) ? std::nullopt
+                                                                                                    : name;
+        };
         for (auto const& [space, ids] : part.unreached)
-            if (auto const name = provided_as(space, part.head, is_first))
+            if (auto const name = needed_as(space))
                 for (auto const& id : ids) gaps_.add_unreached(*name, id);
         for (auto const& space : part.unheld)
-            if (provided_as(space, part.head, is_first)) gaps_.add_unheld(space);
+            if (needed_as(space)) gaps_.add_unheld(space);
     }
 
     bool fetch(connection& node, offered_part& part, piece_taker const& take, part_ender const& ended) {
         auto& head = part.head;
+        std::erase_if(head.sharded, [&](auto const& one) { return left_out_.contains(one.first); });
         cover_.add(head.sharded);
         note_gaps(node, part);
-        for (std::uint64_t got = 0; got < head.bytes;) {
-            auto const piece = node.text({"backup", part.id, std::to_string(got)});
-            if (piece.empty())
-                throw std::runtime_error(node.address() + ": the node has sent less than it had announced");
-            take(piece, head);
-            got += piece.size();
-        }
+        fetch_pieces(node, part, take);
         return ended(head);
+    }
+
+    /// A space that was never written is taken only if that needs no further part.
+    void choose_spaces(offered_part const& first) {
+        backup_contents named;
+        for (auto const& [name, records] : ask_for_records(first_)) {
+            auto const count = records.definition().count;
+            auto const own = first.head.sharded.find(name);
+            bool const is_complete = own != first.head.sharded.end() && count && own->second.whole.size() == count;
+            if (records.has_data() || (is_complete && !records.common.is_dropped))
+                named[name].count = count;
+            else
+                left_out_.insert(name);
+            auto const is_stray = [&, &of = name](std::string const& space) {
+                auto const shard = dunlin::read_shard_name(space);
+                return shard && shard->first == of && shard->second >= count;
+            };
+            if (records.has_data() && only_.empty() && std::ranges::any_of(first.unheld, is_stray))
+                warnings_.push_back("a node has objects of '" + name +
+                                    "' outside of their shards, which the copy lacks; run `dunlin shards adopt`");
+        }
+        cover_.add(named);
     }
 
     /// The address of the member that has most of the missing shards. One may be asked twice, because shards move.
     std::string next_member() {
         constexpr int tries_max = 2;
         auto const status = first_.json({"status", "quick"});
-        auto holders = ask_for_holders(first_);
+        auto const records = ask_for_records(first_);
         std::string best, address;
         std::pair<bool, std::size_t> most{false, 0};
         for (auto const& n : status.at("roster").as_array()) {
             auto const id = plain_text(n.at("node"));
-            auto const gain = cover_.gain_of(holders[id]);
+            auto const gain = cover_.gain_of(shards_of_node(records, id));
             std::pair const worth{!tries_[id], gain};
             if (!gain || tries_[id] == tries_max || worth <= most) continue;
             most = worth;
@@ -185,16 +247,15 @@ class cluster_reader {
     }
 
 public:
-    cluster_reader(std::string const& address, key_source const& key) : first_(address, key), key_(key) {}
+    cluster_reader(std::string const& address, key_source const& key, std::string only)
+        : first_(address, key), key_(key), only_(std::move(only)) {}
 
     /// Returns the warnings.
     std::vector<std::string> run(piece_taker const& take, part_ender const& ended) {
         auto part = ask_for_part(first_);
         away_ = part.unreached["main"];
         leave_stale_shards(first_, part);
-        auto named = ask_for_holders(first_)[""];
-        for (auto& [name, shards] : named) shards.whole.clear();
-        cover_.add(named);
+        choose_spaces(part);
         for (bool goes_on = fetch(first_, part, take, ended); goes_on && !cover_.gap().empty();) {
             connection other(next_member(), key_);
             try {
@@ -212,9 +273,9 @@ public:
 };
 } // namespace
 
-part_reader parts_of_backup(std::string path) {
-    return [path = std::move(path)](piece_taker const& take, part_ender const& ended) {
-        shard_cover cover;
+part_reader parts_of_backup(std::string path, std::string only) {
+    return [path = std::move(path), only = std::move(only)](piece_taker const& take, part_ender const& ended) {
+        shard_cover cover(only);
         bool goes_on = true;
         dunlin::read_backup(path, take, [&](backup_head head) {
             cover.add(head.sharded);
@@ -226,12 +287,22 @@ part_reader parts_of_backup(std::string path) {
     };
 }
 
-part_reader parts_of_cluster(std::string address, key_source key, std::vector<std::string>* warnings) {
-    return [address = std::move(address), key = std::move(key), warnings](piece_taker const& take,
-                                                                          part_ender const& ended) {
-        auto const all = cluster_reader(address, key).run(take, ended);
+part_reader parts_of_cluster(std::string address, key_source key, std::string only,
+                             std::vector<std::string>* warnings) {
+    return [address = std::move(address), key = std::move(key), only = std::move(only),
+            warnings](piece_taker const& take, part_ender const& ended) {
+        auto const all = cluster_reader(address, key, only).run(take, ended);
         for (auto const& text : all) std::cerr << "dunlin: warning: " << shown_text(text) << "\n";
         if (warnings) *warnings = all;
+    };
+}
+
+part_reader part_of_node(std::string address, key_source key) {
+    return [address = std::move(address), key = std::move(key)](piece_taker const& take, part_ender const& ended) {
+        connection node(address, key);
+        auto const part = ask_for_part(node);
+        fetch_pieces(node, part, take);
+        ended(part.head);
     };
 }
 

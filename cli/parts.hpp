@@ -12,9 +12,13 @@ using part_ender = std::function<bool(dunlin::backup_head const&)>;
 /// throws if a shard is in no part.
 using part_reader = std::function<void(piece_taker const& take, part_ender const& ended)>;
 
-part_reader parts_of_backup(std::string path);
+// With `only`, the parts need to cover just the space of that name.
+part_reader parts_of_backup(std::string path, std::string only = {});
 /// At its end, it writes to standard error what the parts may lack, and sets `warnings` to the same.
-part_reader parts_of_cluster(std::string address, key_source key, std::vector<std::string>* warnings = nullptr);
+part_reader parts_of_cluster(std::string address, key_source key, std::string only = {},
+                             std::vector<std::string>* warnings = nullptr);
+/// One part, with all that this node has.
+part_reader part_of_node(std::string address, key_source key);
 
 /// The name by which users know a space of this part: its own, or that of its sharded space. Nothing if the part does
 /// not provide the space.

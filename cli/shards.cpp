@@ -1,4 +1,4 @@
-// Shards: the commands that show sharded spaces, and empty a node of them.
+// Shards: the commands that show and change sharded spaces, and empty a node of them.
 #include "commands.hpp"
 #include "terminal.hpp"
 #include <boost/json.hpp>
@@ -19,12 +19,16 @@ std::string address_of(std::string const& id, json::array const& roster) {
 
 void print_sharded(std::string const& name, json::value const& space, json::array const& roster) {
     auto const copies = space.at("copies").to_number<std::size_t>();
-    std::map<std::string, std::size_t> by_node;
-    table troubles({"SHARD", "HOLDERS", "ANSWERING", "THIS NODE WAITS FOR"});
+    std::map<std::string, std::pair<std::size_t, std::size_t>> by_node; // how many it holds, and serves
+    if (auto const* const problem = space.as_object().if_contains("problem"); problem && *problem != "")
+        return void(std::cout << shown_text(name) << ": " << shown_text(plain_text(*problem)) << "\n\n");
+    table troubles({"SHARD", "HOLDERS", "SERVING", "THIS NODE WAITS FOR"});
     for (std::size_t number = 0; auto const& s : space.at("shards").as_array()) {
         std::string holders;
         for (auto const& n : s.at("holders").as_array()) {
-            ++by_node[plain_text(n)];
+            auto const* const serving = s.as_object().if_contains("serving"); // 0.3 does not tell
+            ++by_node[plain_text(n)].first;
+            by_node[plain_text(n)].second += !serving || std::ranges::count(serving->as_array(), n);
             holders += plain_text(n) + " ";
         }
         if (s.at("answering").to_number<std::size_t>() < copies || s.at("waits_for") != "")
@@ -34,12 +38,83 @@ void print_sharded(std::string const& name, json::value const& space, json::arra
     }
     std::cout << shown_text(name) << ": " << space.at("shards").as_array().size() << " shards with " << copies
               << " copies" << (space.at("draining").as_bool() ? "; this node is drained" : "") << "\n\n";
-    table nodes({"NODE", "ADDRESS", "SHARDS"});
-    for (auto const& [node, count] : by_node) nodes.add({node, address_of(node, roster), std::to_string(count)});
+    table nodes({"NODE", "ADDRESS", "SHARDS", "SERVING"});
+    for (auto const& [node, count] : by_node)
+        nodes.add({node, address_of(node, roster), std::to_string(count.first), std::to_string(count.second)});
     nodes.print();
     troubles.print();
 }
+
+std::string state_of_sharded(json::value const& one) {
+    if (one.at("dropped") == true) return "being dropped";
+    if (one.at("without_holder") != 0) return plain_text(one.at("without_holder")) + " shards have no holder";
+    if (one.at("holders_away") != 0) return "the holders of " + plain_text(one.at("holders_away")) + " shards are away";
+    if (one.at("misplaced") == true || !one.at("strays").as_array().empty()) return "needs `dunlin shards adopt`";
+    return one.at("written") == true ? "in use" : "never written";
+}
+
+int print_sharded_list(call const& c, json::value const& all) {
+    if (c.wants_json) return print_json(all);
+    table spaces({"SHARDED SPACE", "SHARDS", "COPIES", "NODES", "STATE"});
+    for (auto const& [name, one] : all.as_object())
+        spaces.add({name, plain_text(one.at("shards")), plain_text(one.at("copies")),
+                    std::to_string(one.at("nodes").as_array().size()), state_of_sharded(one)});
+    spaces.print();
+    if (all.as_object().empty()) std::cout << "The cluster has no sharded space.\n";
+    return 0;
+}
 } // namespace
+
+json::object ask_about_sharded(connection& node, call const& c) {
+    auto const all = node.json({"sharded"});
+    auto const* const one = all.as_object().if_contains(c.words[1]);
+    if (!one || one->at("dropped") == true)
+        throw std::runtime_error("the cluster has no sharded space '" + c.words[1] +
+                                 "'; `dunlin shards list` shows them");
+    return one->as_object();
+}
+
+int list_sharded(call const& c) { return print_sharded_list(c, c.connect().json({"sharded"})); }
+
+int set_copies(call const& c) {
+    auto const& n = c.words[2];
+    if (n != "default" && (n.size() != 1 || n < "1" || n > "9"))
+        throw wrong_arguments{"'shards copies' takes a number from 1 to 9, or default, and got '" + n + "'"};
+    auto const all = c.connect().json({"copies", c.words[1], n == "default" ? "0" : n});
+    auto const& one = all.at(c.words[1]);
+    if (auto const nodes = one.at("nodes").as_array().size(); nodes < one.at("copies").to_number<std::size_t>())
+        std::cerr << "dunlin: warning: only " << nodes
+                  << " nodes name this space, so each shard gets that many copies\n";
+    std::cerr << "The shards move in the background. `dunlin shards` shows how far they are.\n";
+    return print_sharded_list(c, all);
+}
+
+/// The nodes that are away delete their shards when they return.
+int drop_sharded(call const& c) {
+    auto const until = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+    auto node = c.connect();
+    auto all = node.json({"sharded", c.words[1], c.has("--force") ? "drop-data" : "drop"});
+    json::array awaited;
+    for (progress shown; all.as_object().contains(c.words[1]); all = node.json({"sharded"})) {
+        auto const& one = all.at(c.words[1]);
+        auto const& nodes = one.at("nodes").as_array();
+        if (one.at("dropped") == false) break; // a node has begun it anew
+        bool const are_away =
+            !nodes.empty() && std::ranges::none_of(nodes, [](auto const& n) { return n.at("answers") == true; });
+        if (are_away || std::chrono::steady_clock::now() > until) {
+            for (auto const& n : nodes) awaited.push_back(n.at("node"));
+            break;
+        }
+        shown.show(std::to_string(nodes.size()) + " nodes still have shards");
+        std::this_thread::sleep_for(std::chrono::milliseconds(100));
+    }
+    if (c.wants_json) return print_json(json::object{{"dropped", c.words[1]}, {"waits_for", awaited}});
+    std::cout << "Dropped " << shown_text(c.words[1]) << ".\n";
+    for (auto const& n : awaited)
+        std::cout << "The name is free when node " << plain_text(n).substr(0, 8)
+                  << " has deleted its shards, or was removed.\n";
+    return 0;
+}
 
 int shards(call const& c) {
     auto node = c.connect();
@@ -50,7 +125,16 @@ int shards(call const& c) {
     return 0;
 }
 
-int refound_shards(call const& c) { return print_json(c.connect().json({"refound", c.words[1]})); }
+int refound_shards(call const& c) {
+    auto node = c.connect();
+    auto const begun = node.json({"refound", c.words[1]});
+    auto const listed = node.ask({"sharded"}); // 0.3 cannot
+    auto const all = listed.failed ? json::object() : json::parse(listed.text).as_object();
+    if (auto const* const one = all.if_contains(c.words[1]); one && one->at("holders_away") != 0)
+        std::cerr << "dunlin: the holders of " << plain_text(one->at("holders_away"))
+                  << " shards are away, but still members; start them, or use `dunlin remove --force` first\n";
+    return print_json(begun);
+}
 
 int drain(call const& c) {
     auto const until =

@@ -1,4 +1,5 @@
 #include "verify.hpp"
+#include "terminal.hpp"
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <boost/json/parse.hpp>
@@ -71,6 +72,46 @@ int verify(std::string const& address, key_source const& key) {
         return {};
     });
     return status;
+}
+
+/// All nodes compare at once. Each pair of holders is compared from both sides.
+int verify_cluster(call const& c) {
+    using namespace std::chrono_literals;
+    auto first = c.connect();
+    auto const nodes = ask_for_nodes(first);
+    boost::json::array reports, left_out;
+    std::vector<std::unique_ptr<connection>> asked;
+    bool is_complete = true, differs = false;
+    for (auto const& n : nodes) {
+        if (n.answers && !n.address.empty()) {
+            asked.emplace_back(std::make_unique<connection>(n.address, c.key))->json({"verify", "begin"});
+            continue;
+        }
+        std::cerr << "node " << n.id.substr(0, 8) << ": cannot be asked, left out\n";
+        left_out.emplace_back(n.id);
+        is_complete = is_complete && !n.has_file;
+    }
+    for (auto const& node : asked) {
+        auto report = node->json({"verify", "report"});
+        for (progress shown; field_text(report, "result") == "running"; report = node->json({"verify", "report"})) {
+            shown.show("comparing at " + node->address(), double(field_number(report, "percent")) / 100);
+            std::this_thread::sleep_for(100ms);
+        }
+        std::cerr << dunlin::printable(node->address()) << ": " << field_number(report, "compared")
+                  << " objects compared\n";
+        auto const status = show_summary(report);
+        differs = differs || status == 3;
+        is_complete = is_complete && status != 1;
+        report.as_object()["address"] = node->address();
+        reports.push_back(std::move(report));
+    }
+    std::cerr << (differs       ? "The cluster has differences.\n"
+                  : is_complete ? "All copies in the cluster are equal.\n"
+                                : "Not all copies in the cluster could be compared.\n");
+    auto const* const result = differs ? "different" : is_complete ? "equal" : "not_compared";
+    if (c.wants_json && print_json(boost::json::object{{"result", result}, {"nodes", reports}, {"left_out", left_out}}))
+        return 1;
+    return differs ? 3 : !is_complete;
 }
 
 } // namespace cli

@@ -1,11 +1,13 @@
 // Verify: the command `dunlin verify`, which lets a node compare its objects with all its peers (docs/verify.md).
 #pragma once
-#include "asking.hpp"
+#include "commands.hpp"
 
 namespace cli {
 
 /// Prints the report as JSON. The progress and a summary for people go to standard error. Returns the exit status: 0 if
 /// the nodes are equal, 3 if they differ, and 1 if they could not be compared.
 int verify(std::string const& address, key_source const& key);
+/// The same at each node of the cluster.
+int verify_cluster(call const& c);
 
 } // namespace cli

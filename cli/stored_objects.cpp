@@ -1,0 +1,120 @@
+#include "stored_objects.hpp"
+#include "copy.hpp"
+#include "table/cells.hpp"
+#include <boost/json.hpp>
+#include <dunlin/crdt/json/json_text.hpp>
+#include <dunlin/lib/any_objects.hpp>
+
+namespace cli {
+
+namespace {
+namespace json = boost::json;
+using dunlin::field_shape;
+
+/// Removes the presences and ephemerals below a value.
+void keep_lasting(dunlin::struct_shapes const& shapes, std::string_view kind, json::value& value) {
+    if (auto const of_struct = shapes.find(dunlin::struct_name(kind)); of_struct != shapes.end()) {
+        for (auto const& f : of_struct->second)
+            if (auto* const member = value.as_object().if_contains(f.name))
+                dunlin::is_lasting(f.kind) ? keep_lasting(shapes, f.kind, *member)
+                                           : void(value.as_object().erase(f.name));
+    } else if (auto const child = dunlin::child_kind(kind); !child.empty() && value.is_array()) {
+        for (auto& element : value.get_array()) keep_lasting(shapes, child, element);
+    } else if (!child.empty()) {
+        for (auto& element : value.as_object()) keep_lasting(shapes, child, element.value());
+    }
+}
+
+/// The copy has no program, so all its fields are undeclared.
+json::value value_of(dunlin::object const& o, field_shape const& f, dunlin::struct_shapes const& shapes) {
+    json::value value;
+    if (f.kind == "C" || f.kind == "B") value = 0;
+    if (f.kind == "F" || f.kind == "D") value = false;
+    if (!o.undeclared) return value;
+    for (auto const& field : *o.undeclared) {
+        auto const& kind = field.type->kind();
+        if (dunlin::plain_kind(kind) != f.kind || !field.type->live(field.value)) continue;
+        if (f.name != dunlin::json_name(*field.name) && f.name != dunlin::json_name(*field.name + ":" + kind)) continue;
+        field.type->to_json(field.value, value);
+        keep_lasting(shapes, f.kind, value);
+    }
+    return with_date(f, std::move(value));
+}
+
+class object_reader {
+    object_source const& from_;
+    std::function<void(stored_object&)> const& take_;
+    std::map<std::pair<std::string, std::string>, std::optional<dunlin::struct_shapes>> declared_; // by space and type
+
+    dunlin::struct_shapes shapes_of(dunlin::space const& in, std::string const& space,
+                                    dunlin::object_type const& type) {
+        auto const [it, is_new] = declared_.try_emplace({space, type.name});
+        if (is_new && from_.program && !from_.program->ask({"fields", space, type.name}).failed)
+            it->second = ask_fields(*from_.program, space, type.name);
+        auto all = dunlin::shapes_of(in.body()->types().registry, *type.ops);
+        for (auto [name, fields] : it->second.value_or(dunlin::struct_shapes())) {
+            for (auto const& f : all[name]) { // one shard may have a field that the others lack
+                auto const is_same = [&](auto const& known) {
+                    return f.name == known.name || f.name == known.name + ":" + known.kind;
+                };
+                if (std::ranges::none_of(fields, is_same)) fields.push_back(f);
+            }
+            all[name] = std::move(fields);
+        }
+        return all;
+    }
+
+    void read_type(lone_node& node, dunlin::space const& in, std::string const& space, std::string const& name) {
+        auto& type = in.body()->types().registry.named(name);
+        auto const shapes = shapes_of(in, space, type);
+        auto fields = shapes.at(name);
+        std::erase_if(fields, [](field_shape const& f) { return !dunlin::is_lasting(f.kind); });
+        if (from_.begin_type) from_.begin_type(fields);
+        node.each_object(in, &type, [&](dunlin::object const& o) {
+            if (!o.shows()) return;
+            stored_object found{in.name(), space, name, o.key, {}};
+            for (auto const& f : fields)
+                if (auto one = value_of(o, f, shapes); !one.is_null()) found.value[f.name] = std::move(one);
+            take_(found);
+        });
+    }
+
+public:
+    object_reader(object_source const& from, std::function<void(stored_object&)> const& take)
+        : from_(from), take_(take) {}
+
+    void read_part(std::string const& database, dunlin::backup_head const& part, bool is_first) {
+        lone_node node(database, part.made);
+        for (auto const& in : node.open_spaces()) {
+            auto const space = from_.name_of(in.name(), part, is_first);
+            if (!space) continue;
+            std::set<std::string> names;
+            in.body()->types().registry.kinds().each(
+                [&](std::string const& name, auto&, auto&) { names.insert(name); });
+            for (auto const& name : names)
+                if (!name.starts_with("dunlin") && (from_.type.empty() || name == from_.type))
+                    read_type(node, in, *space, name);
+        }
+        node.require_sound();
+    }
+};
+} // namespace
+
+void read_objects(object_source const& from, std::function<void(stored_object&)> const& take) {
+    object_reader reader(from, take);
+    bool is_first = true;
+    each_copy(from.parts, [&](std::string const& database, dunlin::backup_head const& part) {
+        reader.read_part(database, part, std::exchange(is_first, false));
+    });
+}
+
+std::string exported_line(std::string const& space, stored_object& o) {
+    json::object line;
+    if (space != "main") line["space"] = space;
+    line["type"] = o.type;
+    line["key"] = o.key;
+    line["value"] = std::move(o.value);
+    return dunlin::json_text(line) + "\n";
+}
+
+} // namespace cli

@@ -1,0 +1,34 @@
+// Stored objects: reads the values of the objects in the parts of a backup or of a cluster, as an export shows them.
+#pragma once
+#include "fields.hpp"
+#include "parts.hpp"
+#include <boost/json/object.hpp>
+
+namespace cli {
+
+struct object_source {
+    using namer = std::function<std::optional<std::string>(std::string const& space, dunlin::backup_head const& part,
+                                                           bool is_first)>;
+
+    part_reader parts;
+    /// The name under which a space of a part is read. Nothing leaves it out.
+    namer name_of;
+    std::string type{}; // empty: all
+    /// A running program knows the order of the fields, and which are times. It is asked with that name.
+    connection* program = nullptr;
+    /// Called before the objects of each type in each space. It may choose other fields.
+    std::function<void(std::vector<dunlin::field_shape>&)> begin_type{};
+};
+
+struct stored_object {
+    std::string const &space, &name; // of its space: the real one, and that from name_of
+    std::string const &type, &key;
+    boost::json::object value;
+};
+
+void read_objects(object_source const& from, std::function<void(stored_object&)> const& take);
+
+/// The line of JSON that an import takes, for an object in this space. It takes the value away.
+std::string exported_line(std::string const& space, stored_object& o);
+
+} // namespace cli

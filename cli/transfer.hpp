@@ -1,0 +1,37 @@
+// Transfer: gives a space of a running cluster the objects that a source has, and compares the result.
+//
+// It reads both from copies of data files, creates what is missing as an import does, and reads both again. So it can
+// be repeated after any interruption. Objects keep their values, but not the history of their changes.
+// Cost  It keeps the key and a hash of each object of the target in memory.
+#pragma once
+#include "commands.hpp"
+#include "stored_objects.hpp"
+
+namespace cli {
+
+struct transfer_order {
+    object_source from; // its name_of gives the name of the target
+    std::string to;
+    std::function<bool(stored_object const&)> takes{}; // null: all objects of the source
+    bool replaces = false;                             // an object that has other values is created again
+    bool prunes = false;                               // one that the source lacks is erased
+};
+
+struct transfer_result {
+    std::uint64_t objects = 0; // of the source
+    std::uint64_t created = 0, erased = 0;
+    std::uint64_t missing = 0, different = 0, only_in_target = 0; // in the end
+    std::vector<std::string> examples;                            // of those that are missing or differ
+
+    boost::json::object json() const;
+};
+
+transfer_result transfer(call const& c, transfer_order order);
+
+/// True unless the space is the shard of the key.
+bool is_in_wrong_shard(std::string const& space, std::string const& key, std::string const& sharded,
+                       std::uint32_t count);
+/// For object_source::name_of: reads the space `from` under the name `as`. A sharded space hides an ordinary one.
+object_source::namer only_space(std::string from, std::string as);
+
+} // namespace cli
