@@ -84,6 +84,10 @@ class Machine(Node):
         yield
         switch.unlink()
 
+    def signal_all(self, number: signal.Signals) -> None:
+        assert self.process
+        os.killpg(self.process.pid, number)
+
     def kill(self) -> None:
         if self.process:
             with suppress(ProcessLookupError):

@@ -1,14 +1,19 @@
 """The operations of a routine. None needs a person, and each says which calls it may break."""
 
+import json
 import random
+import signal
+import subprocess
+import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 
 from deployment import Deployment
-from machines import Machine, PythonMachine, Script, wait_until_none
-from processes import Failure
+from machines import HERE, Machine, PythonMachine, Script, wait_until_none
+from processes import PATIENCE, Failure
 from routine_checker import JOB_DELAY, KINDS, Excuse
+from routine_load import SHEETS
 
 FEWEST = {Machine: 2, PythonMachine: 1}
 MOST_MACHINES, MOST_WORKERS = 5, 4
@@ -167,6 +172,64 @@ class Operations:
     @operation
     def hanging_disk(self) -> None:
         self._bad_disk("hung")
+
+    # ---- shards
+
+    def _slip(self, how: str) -> str:
+        settings = self.site.environment | {"DUNLIN_JOIN": self.site.other_than(None).address}
+        command = [sys.executable, "-B", str(HERE / "routine_slip.py"), how]
+        done = subprocess.run(command, env=settings, capture_output=True, text=True, timeout=2 * PATIENCE, check=False)
+        self.site.note(f"a script with a wrong {how} prints {done.stdout.strip()!r}")
+        if done.returncode:
+            raise Failure(f"a script with a wrong {how} ends with {done.returncode}: {done.stderr}")
+        return done.stdout
+
+    @operation
+    def wrong_kind(self) -> None:
+        if "is a sharded space with 8 shards" not in self._slip("kind"):
+            raise Failure("a script has opened a sharded space as an ordinary one")
+
+    @operation
+    def wrong_count(self) -> None:
+        if "has 8 shards, and this program names it with 5" not in self._slip("count"):
+            raise Failure("a script has used another number of shards")
+
+    @operation
+    def wrong_name(self) -> None:
+        self._slip("name")
+        self.site.command("backup", self.site.other_than(None).address, str(self.site.folder / "backup"))
+
+    @operation
+    def other_copies(self) -> None:
+        for copies in (self.chance.choice("24"), "default"):
+            self.site.command("shards", "copies", self.site.other_than(None).address, "sheets", copies)
+            self._linger(2, 4)
+
+    @operation
+    def paused_machine(self) -> None:
+        """Its clients come back at the moment at which it wakes."""
+        machine = self._victim(self.machines)
+        self.site.load.drain(machine)
+        with self.site.excused(("job",)), self.site.excused(KINDS):
+            machine.signal_all(signal.SIGSTOP)
+            time.sleep(DETECTION)
+        self._linger(4, 6)
+        machine.signal_all(signal.SIGCONT)
+        with self.site.excused(("shard",), machine):
+            for key in SHEETS:
+                self.site.load.call(machine, "shard-ids", key)
+        self.site.serve(machine)
+
+    @operation
+    def repair(self) -> None:
+        machine = self._victim([one for one in self.machines if type(one) is Machine])
+        self.site.load.drain(machine)
+        self._holder_fails(time.monotonic())
+        self.site.command("repair", machine.address, self.site.other_than(machine).address)
+        self.site.stop(machine)
+        self.site.start(machine)
+        if json.loads(self.site.command("repair", machine.address))["stage"] != "none":
+            raise Failure(f"the repair of {machine.name} has not ended")
 
     # ---- Python
 

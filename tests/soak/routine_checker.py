@@ -13,6 +13,7 @@ from history import Call
 KINDS = ("claim", "number", "push", "write", "shard")
 JOB_DELAY = 15  # seconds; enough for an election and the end of a lease
 LONGEST_PAUSE = 10
+STALENESS = 3  # seconds after which a read of a shard has a confirmed write
 SHORTER_PAUSES = {"majority_starts": 5}
 
 
@@ -39,7 +40,7 @@ class Excuse:
 
     def covers(self, call: Answer) -> bool:
         overlaps = call.begin <= self.end and self.begin <= call.end
-        return overlaps and call.kind in self.kinds and self.machine in (None, call.machine)
+        return overlaps and call.kind.removesuffix("-ids") in self.kinds and self.machine in (None, call.machine)
 
 
 @dataclass
@@ -72,7 +73,8 @@ def pauses(record: Record) -> dict[str, float]:
 
 
 def check_routine(record: Record) -> list[Finding]:
-    return [*_check_claims(record), *_check_numbers(record), *_check_progress(record), *_check_jobs(record)]
+    checks = (_check_claims, _check_numbers, _check_progress, _check_jobs, _check_reads)
+    return [finding for check in checks for finding in check(record)]
 
 
 def check_ids(record: Record, reading: Answer) -> Iterator[Finding]:
@@ -85,6 +87,17 @@ def check_ids(record: Record, reading: Answer) -> Iterator[Finding]:
     for name, call in sent.items():
         if record.must_stay(call) and name not in shown:
             yield Finding("lost", f"n{reading.machine} lacks {call} of {record.operation_at(call.begin)}")
+
+
+def _check_reads(record: Record) -> Iterator[Finding]:
+    """Each write to a shard has two copies, and only one machine fails at a time. So a current holder answers."""
+    writes = [call for call in record.answers if call.kind == "shard" and call.succeeded]
+    for read in record.answers:
+        if read.kind != "shard-ids" or not read.succeeded:
+            continue
+        shown = set(read.text.split())
+        if missing := [c.id for c in writes if c.key == read.key and c.end + STALENESS < read.begin and c.id not in shown]:
+            yield Finding("stale", f"{record.operation_at(read.begin)}: n{read.machine} lacks {missing[:5]} at {read.begin}")
 
 
 def _check_claims(record: Record) -> list[Finding]:

@@ -54,6 +54,10 @@ class RoutineChecker(unittest.TestCase):
         self.record.jobs.clear()
         self.assertEqual(self.found(), ["job-not-run"])
 
+    def test_a_read_of_a_shard_has_all_that_was_confirmed_some_seconds_before(self) -> None:
+        self.assertEqual(self.found(Answer("shard-ids", "k", "", 1, 4, 9), Answer("shard-ids", "k", "", 1, 6, 7, text="shard")), [])
+        self.assertEqual(self.found(Answer("shard-ids", "k", "", 1, 6, 7)), ["stale"])
+
     def test_an_id_is_there_once(self) -> None:
         self.assertEqual(self.found_in("write write stranger"), ["phantom", "phantom"])
 

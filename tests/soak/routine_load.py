@@ -56,6 +56,8 @@ class Load:
             self.call(at, kind, f"name{newest if self._chance.random() < 0.8 else self._chance.randint(0, newest)}")
         else:
             self.call(at, kind, self._chance.choice(SHEETS), copies=self._chance.randint(1, 2) if kind == "write" else 2)
+        if kind == "shard":
+            self.call(at, "shard-ids", self._chance.choice(SHEETS))
 
     def _client(self, machine: Machine, kind: str, stop: threading.Event) -> None:
         while not stop.wait(self._chance.uniform(0.5, 1.5) * (CLAIM_PAUSE if kind == "claim" else OTHER_PAUSE)):
