@@ -36,7 +36,7 @@ set(ahead tests_ahead)
 
 dunlin_test(long bench_stack /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmarks/stack/bench.py
   $<TARGET_FILE:stack_service> ${redis_side} --seconds 1 --rounds 1)
-dunlin_test(long bench_cluster /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmarks/cluster/cluster.py writes shards idle spaces
+dunlin_test(long bench_cluster /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmarks/cluster/cluster.py writes shards rankings idle spaces
   --shards-node $<TARGET_FILE:shards_node> --holders 6
   --service $<TARGET_FILE:stack_service> --spaces-node $<TARGET_FILE:spaces_node> --folder ${PROJECT_BINARY_DIR}
   --rows 3:200,3:max --seconds 1 --rounds 1 --nodes 5 --spaces 20 --wait 1 --window 1)

@@ -2,6 +2,7 @@
 
   writes  the CPU time of all nodes for one increment, in dunlin and in Redis with replicas
   shards  the same for a sharded space and for Redis Cluster; and the time of a call to another node
+  rankings  the CPU time of five nodes for a query of 256 shards
   idle    what each node of a large cluster uses while nothing changes
   spaces  what each of three nodes uses for many spaces in which nothing changes
 
@@ -23,7 +24,7 @@ from sharded import RedisCluster, ShardedDunlin
 
 NODES_WITH_SPACES = 3
 TOOLS = {"writes": {"wrk": "wrk", "redis-benchmark": "redis-tools"}, "idle": {"ss": "iproute2"},
-         "shards": {"redis-cli": "redis-tools"},
+         "shards": {"redis-cli": "redis-tools"}, "rankings": {},
          "spaces": {"ss": "iproute2"}}  # the programs that each part needs, and their Debian packages
 figure = servers.figure
 
@@ -107,6 +108,23 @@ def shards(wanted: argparse.Namespace, folder: str) -> None:
         print(f"A call to another node takes {figure(statistics.median(times))} µs.\n", flush=True)
 
 
+def rankings(wanted: argparse.Namespace, folder: str) -> None:
+    queries = 200  # of one page of shards_node.cpp
+    with ExitStack() as stack:
+        dunlin = ShardedDunlin(new_side(stack, "rankings", folder), wanted.shards_node, 5)
+        dunlin.page(dunlin.ports[0], "/fill")
+        settle(dunlin.side)
+        print("| Query | CPU time of the cluster, µs |\n|---|---|")
+        for title, page in {"the top ten": "/top", "ten by `where`": "/team"}.items():
+            costs = []
+            for _ in range(1 + wanted.rounds):  # the first builds the index
+                before = cpu_of(dunlin.side)
+                if (right := dunlin.page(dunlin.ports[0], page)) != str(queries):
+                    raise servers.Failed(f"Only {right} of {queries} answers of {page} are right.")
+                costs.append((cpu_of(dunlin.side) - before) / queries * 1e6)
+            print(f"| {title} | {figure(statistics.median(costs[1:]))} |", flush=True)
+
+
 # ---- while nothing changes ------------------------------------------------------------------------------------------
 
 
@@ -168,7 +186,7 @@ def spaces(wanted: argparse.Namespace, folder: str) -> None:
 
 # ---- the command line -----------------------------------------------------------------------------------------------
 
-PARTS = {"writes": writes, "shards": shards, "idle": idle, "spaces": spaces}
+PARTS = {"writes": writes, "shards": shards, "rankings": rankings, "idle": idle, "spaces": spaces}
 
 
 def positive(text: str) -> int:
@@ -190,7 +208,7 @@ def read_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="./run bench cluster", description=__doc__, allow_abbrev=False,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
-    add("parts", nargs="*", metavar="PART", help="writes (the default), shards, idle or spaces")
+    add("parts", nargs="*", metavar="PART", help="writes (the default), shards, rankings, idle or spaces")
     add("--service", type=Path, default=TOP / "build/release/stack_service", metavar="PROGRAM",
         help="use this build of benchmarks/stack/service.cpp")
     add("--spaces-node", type=Path, default=TOP / "build/release/spaces_node", metavar="PROGRAM",
@@ -217,7 +235,8 @@ def read_arguments() -> argparse.Namespace:
     for part in wanted.parts:
         if part not in PARTS:
             parser.error(f"There is no part {part}. The parts are {', '.join(PARTS)}.")
-        program = {"spaces": wanted.spaces_node, "shards": wanted.shards_node}.get(part, wanted.service)
+        programs = {"spaces": wanted.spaces_node, "shards": wanted.shards_node, "rankings": wanted.shards_node}
+        program = programs.get(part, wanted.service)
         if not program.is_file():
             parser.error(f"There is no program {program}.")
     return wanted
