@@ -38,6 +38,7 @@ bool is_file(std::string const& word) {
 std::vector<command> const& commands() {
     constexpr command_option space{"--space", "NAME", "another space than main, or a sharded space"};
     constexpr command_option type{"--type", "TYPE", "the type of the objects; CSV needs it"};
+    constexpr command_option ignore{"--ignore", "NAME", "leaves this field or type out; may be repeated"};
     // clang-format off
     static std::vector<command> const all{
         {"key new", "[FILE]", "makes a cluster key in FILE, or prints one", 0, 1, new_key, {},
@@ -126,7 +127,7 @@ std::vector<command> const& commands() {
          {{"--to", "NAME", "the space or the sharded space that gets them"},
           {"--from", "NAME", "the one that has them; the default is main"},
           {"--replace", nullptr, "an object that exists with other values gets those of the source"},
-          {"--prune", nullptr, "erases the objects of this type that the source does not have"}},
+          {"--prune", nullptr, "erases the objects of this type that the source does not have"}, ignore},
          "Pause the writers of the type, or repeat it with --replace when you have paused them. The source stays.\n"
          "The exit status is 3 if the two spaces differ in the end."},
         {"leave", "ADDRESS", "lets this node hand everything over, and leave the cluster for good", 1, 1, leave,
@@ -158,16 +159,19 @@ std::vector<command> const& commands() {
         {"shards drop", "ADDRESS NAME", "deletes a sharded space on all nodes", 2, 2, drop_sharded,
          {{"--force", nullptr, "also if it has data, which is then lost"}},
          "Take it out of the programs first. A node that names it at its next start begins it anew."},
-        {"shards restore", "ADDRESS NAME BACKUP", "brings lost shards back from a backup", 3, 3, restore_shards, {},
+        {"shards restore", "ADDRESS NAME BACKUP", "brings lost shards back from a backup", 3, 3, restore_shards,
+         {{"--again", nullptr, "adds what this backup has to the shards that were last restored"},
+          {"--replace", nullptr, "an object that such a shard has with other values gets those of the backup"}, ignore},
          "A shard is lost when all its holders were removed, with `dunlin remove --force`. Other shards stay as they\n"
          "are, and so does an object that was written since `dunlin shards refound`."},
         {"shards adopt", "ADDRESS NAME", "moves objects into their shards that a misnamed node has put elsewhere", 2, 2,
          adopt_strays,
          {{"--replace", nullptr, "an object that the shard has with other values gets those from elsewhere"},
-          {"--discard", nullptr, "such an object keeps the values that it has in its shard"}},
+          {"--discard", nullptr, "such an object keeps the values that it has in its shard"}, ignore},
          "`dunlin health` says when this is needed. The exit status is 3 if objects differ, and nothing decides."},
         {"shards refound", "ADDRESS NAME", "lets the shards whose holders were all removed begin again", 2, 2,
-         refound_shards, {}, "They begin empty. `dunlin shards restore` can fill them from a backup, also later."},
+         refound_shards, {}, "They begin empty. `dunlin shards restore` can fill them from a backup, also later.\n"
+         "It also gives up a restore that has not ended."},
         {"drain", "ADDRESS", "hands all shards of this node to others, before it is switched off", 1, 1, drain,
          {{"--cancel", nullptr, "lets the node take its share again"},
           {"--timeout", "SECONDS", "stops waiting after this time, while the drain goes on; the default is 3600"}}},

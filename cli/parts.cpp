@@ -69,7 +69,9 @@ dunlin::sharding::shard_record record_in(json::object const& fields) {
                                      .copies = std::uint32_t(number("copies")),
                                      .since_ms = number("since_ms"),
                                      .is_written = is_set("written"),
-                                     .is_dropped = is_set("dropped")};
+                                     .is_dropped = is_set("dropped"),
+                                     .is_misplaced = is_set("misplaced"),
+                                     .is_restoring = is_set("restoring")};
     if (auto const* const shards = fields.if_contains("shards"))
         for (auto const& k : shards->as_array()) r.shards.insert(k.to_number<std::uint32_t>());
     return r;
@@ -190,7 +192,7 @@ class cluster_reader {
             if (auto const name = needed_as(space))
                 for (auto const& id : ids) gaps_.add_unreached(*name, id);
         for (auto const& space : part.unheld)
-            if (needed_as(space)) gaps_.add_unheld(space);
+            if (needed_as(space) && !part.head.sharded.contains(space)) gaps_.add_unheld(space);
     }
 
     bool fetch(connection& node, offered_part& part, piece_taker const& take, part_ender const& ended) {
@@ -215,10 +217,14 @@ class cluster_reader {
                 left_out_.insert(name);
             auto const is_stray = [&, &of = name](std::string const& space) {
                 auto const shard = dunlin::read_shard_name(space);
-                return shard && shard->first == of && shard->second >= count;
+                return space == of || (shard && shard->first == of && shard->second >= count);
             };
-            if (records.has_data() && only_.empty() && std::ranges::any_of(first.unheld, is_stray))
-                warnings_.push_back("a node has objects of '" + name +
+            if (records.has_data() && only_.empty() && records.common.is_restoring)
+                throw std::runtime_error("the restore of '" + name +
+                                         "' has not ended, so the copy would lack objects; see `dunlin health`");
+            if (records.has_data() && only_.empty() &&
+                (records.common.is_misplaced || std::ranges::any_of(first.unheld, is_stray)))
+                warnings_.push_back("a node may have objects of '" + name +
                                     "' outside of their shards, which the copy lacks; run `dunlin shards adopt`");
         }
         cover_.add(named);

@@ -47,6 +47,7 @@ void print_sharded(std::string const& name, json::value const& space, json::arra
 
 std::string state_of_sharded(json::value const& one) {
     if (one.at("dropped") == true) return "being dropped";
+    if (one.at("restoring") == true) return "being restored";
     if (one.at("without_holder") != 0) return plain_text(one.at("without_holder")) + " shards have no holder";
     if (one.at("holders_away") != 0) return "the holders of " + plain_text(one.at("holders_away")) + " shards are away";
     if (one.at("misplaced") == true || !one.at("strays").as_array().empty()) return "needs `dunlin shards adopt`";
@@ -55,10 +56,13 @@ std::string state_of_sharded(json::value const& one) {
 
 int print_sharded_list(call const& c, json::value const& all) {
     if (c.wants_json) return print_json(all);
-    table spaces({"SHARDED SPACE", "SHARDS", "COPIES", "NODES", "STATE"});
-    for (auto const& [name, one] : all.as_object())
+    table spaces({"SHARDED SPACE", "SHARDS", "COPIES", "NODES", "AWAY", "STATE"});
+    for (auto const& [name, one] : all.as_object()) {
+        auto const& nodes = one.at("nodes").as_array();
+        auto const away = std::ranges::count_if(nodes, [](json::value const& n) { return n.at("answers") == false; });
         spaces.add({name, plain_text(one.at("shards")), plain_text(one.at("copies")),
-                    std::to_string(one.at("nodes").as_array().size()), state_of_sharded(one)});
+                    std::to_string(std::ssize(nodes) - away), std::to_string(away), state_of_sharded(one)});
+    }
     spaces.print();
     if (all.as_object().empty()) std::cout << "The cluster has no sharded space.\n";
     return 0;
@@ -130,10 +134,13 @@ int refound_shards(call const& c) {
     auto const begun = node.json({"refound", c.words[1]});
     auto const listed = node.ask({"sharded"}); // 0.3 cannot
     auto const all = listed.failed ? json::object() : json::parse(listed.text).as_object();
-    if (auto const* const one = all.if_contains(c.words[1]); one && one->at("holders_away") != 0)
-        std::cerr << "dunlin: the holders of " << plain_text(one->at("holders_away"))
-                  << " shards are away, but still members; start them, or use `dunlin remove --force` first\n";
-    return print_json(begun);
+    auto const* const one = all.if_contains(c.words[1]);
+    if (one && one->at("restoring") == true) node.json({"sharded", c.words[1], "not-restoring"});
+    if (!one || one->at("holders_away") == 0) return print_json(begun);
+    std::cerr << "dunlin: the holders of " << plain_text(one->at("holders_away"))
+              << " shards are away, but still members; start them, or use `dunlin remove --force` first\n";
+    print_json(begun);
+    return 1;
 }
 
 int drain(call const& c) {

@@ -44,6 +44,15 @@ class transferrer {
     std::uint64_t to_create_ = 0;
     transfer_result result_;
 
+    /// Takes out what --ignore names. Returns false if that is the whole type.
+    bool keeps(stored_object& o) const {
+        for (auto [it, end] = call_.options.equal_range("--ignore"); it != end; ++it) {
+            if (it->second == o.type) return false;
+            o.value.erase(it->second);
+        }
+        return true;
+    }
+
     void read_target() {
         target_.clear();
         auto const all = node_.json({"sharded"}).as_object();
@@ -52,7 +61,7 @@ class transferrer {
         read_objects({parts_of_cluster(node_.address(), call_.key, order_.to), only_space(order_.to, order_.to),
                       order_.from.type, &node_},
                      [&](stored_object& o) {
-                         if (!count || !is_in_wrong_shard(o.space, o.key, order_.to, count))
+                         if (keeps(o) && (!count || !is_in_wrong_shard(o.space, o.key, order_.to, count)))
                              target_[{o.type, o.key}] = {dunlin::hash128(comparable(o.value))};
                      });
     }
@@ -88,7 +97,7 @@ class transferrer {
         read_target();
         std::ofstream rows(rows_, std::ios::binary);
         read_objects(order_.from, [&](stored_object& o) {
-            if (!order_.takes || order_.takes(o)) compare(o, rows);
+            if (keeps(o) && (!order_.takes || order_.takes(o))) compare(o, rows);
         });
         if (!rows.flush()) throw std::runtime_error("there is no room for the objects in TMPDIR");
         for (auto const& [name, known] : target_) {
@@ -102,8 +111,11 @@ class transferrer {
         try {
             if (to_create_) import_exported(call_, rows_, false);
         } catch (std::runtime_error const& e) {
-            throw std::runtime_error("'" + order_.to +
-                                     "' cannot take the objects, so nothing was changed: " + e.what());
+            throw std::runtime_error(
+                "'" + order_.to +
+                "' cannot take the objects, so none was written. If the programs lack a field or a type, "
+                "declare it again, or leave it out with --ignore. The cause is " +
+                e.what());
         }
         progress shown;
         for (std::size_t done = 0; auto const& [type, key] : to_erase_) {

@@ -2,6 +2,7 @@
 //
 // It reads both from copies of data files, creates what is missing as an import does, and reads both again. So it can
 // be repeated after any interruption. Objects keep their values, but not the history of their changes.
+// It leaves out the fields and types that the option --ignore names.
 // Cost  It keeps the key and a hash of each object of the target in memory.
 #pragma once
 #include "commands.hpp"

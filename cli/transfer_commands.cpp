@@ -32,6 +32,53 @@ json::object await_sharded(connection& node, call const& c, std::string const& w
     }
 }
 
+/// Throws unless the backup has this sharded space of this cluster. Returns its time.
+std::chrono::milliseconds require_backup_of(std::string const& backup, std::string const& name,
+                                            json::object const& state) {
+    dunlin::sharding::shard_definition found;
+    std::optional<std::chrono::milliseconds> made;
+    each_copy(parts_of_backup(backup, name), [&](std::string const& database, dunlin::backup_head const& part) {
+        if (std::exchange(made, made.value_or(part.made)) || !part.sharded.contains(name)) return;
+        lone_node node(database, part.made);
+        auto const& catalog = node->body()->members.catalog();
+        node.run_until([&] { return catalog.is_current() || (node.require_sound(), false); });
+        found = {part.sharded.at(name).count, catalog.of(name).definition().since_ms};
+    });
+    if (!found.count)
+        throw std::runtime_error("'" + backup + "' has no sharded space '" + name + "'. Nothing was changed");
+    auto const since = state.at("since").to_number<std::int64_t>();
+    if (state.at("shards") != found.count || (since && found.since_ms && since != found.since_ms))
+        throw std::runtime_error("'" + backup + "' has another space of the name '" + name +
+                                 "', from another cluster or from before a drop. Nothing was changed. To take its "
+                                 "objects anyway, export and import them");
+    return made.value();
+}
+
+int fill_emptied(call const& c, connection& node, std::chrono::milliseconds made) {
+    auto const& name = c.words[1];
+    auto state = await_sharded(node, c, "the lost shards to begin again", [&](json::object& now) {
+        if (now["without_holder"] != 0) node.json({"refound", name});
+        return now["without_holder"] == 0;
+    });
+    auto const count = state["shards"].to_number<std::uint32_t>();
+    auto const emptied = json::value_to<std::set<std::uint32_t>>(state["emptied"]);
+    auto const takes = [&](stored_object const& o) {
+        return emptied.contains(dunlin::sharding::shard_of_key(o.key, count));
+    };
+    auto const r =
+        transfer(c, {{parts_of_backup(c.words[2], name), only_space(name, name)}, name, takes, c.has("--replace")});
+    if (r.missing)
+        return report_transfer(c, r, false, std::to_string(r.missing) + " objects are missing. Repeat the command.");
+    node.json({"sharded", name, "restored"});
+    auto const kept = r.different
+                          ? " " + std::to_string(r.different) +
+                                " were there already, and keep their other values; --again --replace changes that."
+                          : "";
+    return report_transfer(c, r, true,
+                           "Restored " + std::to_string(emptied.size()) + " shards with " + std::to_string(r.objects) +
+                               " objects, as of " + dunlin::time_text(made) + "." + kept);
+}
+
 /// Adopts what one node has outside of its place, and deletes it there if nothing is lost by that.
 transfer_result adopt_from(call const& c, cluster_node const& from, std::uint32_t count) {
     auto const& name = c.words[1];
@@ -96,31 +143,21 @@ int restore_shards(call const& c) {
         throw std::runtime_error("the holders of " + plain_text(state["holders_away"]) +
                                  " shards are away, but still members; start them, or "
                                  "use `dunlin remove --force` if they are gone for good. Nothing was changed");
-    bool has_space = false;
-    parts_of_backup(backup, name)([](auto, auto const&) {},
-                                  [&](auto const& part) {
-                                      has_space = has_space || part.sharded.contains(name);
-                                      return true;
-                                  });
-    if (!has_space)
-        throw std::runtime_error("'" + backup + "' has no sharded space '" + name + "'. Nothing was changed");
-    state = await_sharded(node, c, "the lost shards to begin again", [&](json::object& now) {
-        return now["without_holder"] == 0 || (node.json({"refound", name}), false);
-    });
-    auto const count = state["shards"].to_number<std::uint32_t>();
-    auto const emptied = json::value_to<std::set<std::uint32_t>>(state["emptied"]);
-    if (emptied.empty())
-        return report_transfer(c, {}, true, "No shard of '" + name + "' is lost, so nothing was changed.");
-    auto const takes = [&](stored_object const& o) {
-        return emptied.contains(dunlin::sharding::shard_of_key(o.key, count));
-    };
-    auto const r = transfer(c, {{parts_of_backup(backup, name), only_space(name, name)}, name, takes});
-    if (r.missing)
-        return report_transfer(c, r, false, std::to_string(r.missing) + " objects are missing. Repeat the command.");
-    node.json({"sharded", name, "restored"});
-    return report_transfer(c, r, true,
-                           "Restored " + std::to_string(emptied.size()) + " shards. " + std::to_string(r.different) +
-                               " objects were written since, and keep these values.");
+    auto const made = require_backup_of(backup, name, state);
+    bool const was_restored = state["restored"] == true && state["restoring"] == false;
+    if (state["without_holder"] == 0 && (state["emptied"].as_array().empty() || (was_restored && !c.has("--again")))) {
+        auto const* const more =
+            was_restored ? " To add what this backup has of the shards that were last restored, use --again." : "";
+        throw std::runtime_error("no shard of '" + name + "' is lost, so nothing was changed." + more);
+    }
+    if (state["without_holder"] != 0) node.json({"shards"}); // fails if this node cannot refound them
+    node.json({"sharded", name, "restoring"});
+    try {
+        return fill_emptied(c, node, made);
+    } catch (std::exception const&) {
+        std::cerr << "dunlin: the restore has not ended, so objects are missing; repeat the command\n";
+        throw;
+    }
 }
 
 int adopt_strays(call const& c) {
@@ -134,12 +171,8 @@ int adopt_strays(call const& c) {
     transfer_result sum;
     std::string away;
     for (auto const& n : ask_for_nodes(node)) {
-        auto const is_node = [&](json::value const& one) {
-            return one.at("node") == json::string(n.id) && one.at("shards") != 0;
-        };
         bool const has_strays = std::ranges::count(strays, json::value(json::string(n.id))) > 0;
-        if (!n.has_file || !(has_strays || (searches_all && std::ranges::any_of(state["nodes"].as_array(), is_node))))
-            continue;
+        if (!n.has_file || !(has_strays || searches_all)) continue;
         if (!n.answers || n.address.empty()) {
             if (has_strays) away = n.id.substr(0, 8);
             continue;
@@ -148,6 +181,10 @@ int adopt_strays(call const& c) {
         sum.objects += r.objects;
         sum.created += r.created;
         if (!r.missing && !r.different) continue;
+        if (r.missing || c.has("--replace"))
+            return report_transfer(c, r, false,
+                                   "Objects have changed meanwhile, so nothing was deleted. Correct the program that "
+                                   "writes them, and repeat the command.");
         return report_transfer(c, r, false,
                                std::to_string(r.missing + r.different) +
                                    " objects differ from those in their shards, so nothing was deleted. Decide with "

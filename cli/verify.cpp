@@ -89,7 +89,7 @@ int verify_cluster(call const& c) {
         }
         std::cerr << "node " << n.id.substr(0, 8) << ": cannot be asked, left out\n";
         left_out.emplace_back(n.id);
-        is_complete = is_complete && !n.has_file;
+        is_complete = is_complete && !n.has_file && (n.answers || std::ranges::any_of(nodes, &cluster_node::has_file));
     }
     for (auto const& node : asked) {
         auto report = node->json({"verify", "report"});

@@ -295,12 +295,14 @@ shards    shard_count_is_the_latest              sim_tests   shard_definition.st
 shards    sharded_name_is_listed_as_ordinary     sim_tests   shard_definition.refuses_an_ordinary*
 shards    dropped_name_is_freed_early            sim_tests   shard_drop.*
 shards    holder_in_a_minority_stays_fit         sim_tests   shard_fitness.prefers_a_holder_in*
-shards    paused_holder_stays_fit                sim_tests   shard_fitness.keeps_calls*
+shards    paused_holder_stays_fit                sim_tests   shard_fitness.prefers_the_only*
 shards    holder_is_fit_before_it_is_level       sim_tests   shard_fitness.keeps_calls*
 shards    empty_founder_is_fit                   sim_tests   shard_fitness.keeps_calls*
 shards    node_is_ready_without_its_share        sim_tests   shard_restarts.that_follow*
 shards    stop_hands_no_shard_over               sim_tests   shard_restarts.that_follow*
 shards    small_results_ignore_the_window        sim_tests   shard_load.of_many_small*
+shards    stopping_guest_is_added_again          sim_tests   shard_restarts.leave_no_node*
+shards    replaced_holder_is_awaited             sim_tests   shard_restarts.with_empty_disks*
 decide    round_counts_before_catching_up        net_tests   rounds.*
 decide    round_counts_old_answers               net_tests   rounds.*
 decide    round_is_answered_from_memory          sim_tests   claims.*

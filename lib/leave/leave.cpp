@@ -88,16 +88,13 @@ awaitable<void> node_leave::wait_for(std::string what) {
 void node_leave::require_keepers() const {
     for (auto const& [name, records] : node_.members.catalog().all()) {
         auto const keeper = shards_ && shards_->keepers().contains(name) ? shards_->keepers().at(name) : nullptr;
-        auto const count = node_.members.catalog().count_of(name);
-        if (keeper && keeper->is_misnamed()) refuse_leave(node_errc::last_copy, keeper->refusal().message());
+        if (keeper && keeper->is_misnamed()) throw boost::system::system_error(keeper->refusal());
         if (!keeper && records.has_data() && !records.of(node_.file.id()).shards.empty())
             refuse_leave(node_errc::last_copy,
                          "it has shards of '" + printable(name) + "'; let its program name that sharded space");
-        for (auto const& [space, body] : node_.spaces.all())
-            if (auto const shard = read_shard_name(space);
-                count && shard && shard->first == name && shard->second >= count)
-                refuse_leave(node_errc::last_copy, "it has objects of '" + printable(name) +
-                                                       "' outside of its shards; run `dunlin shards adopt`");
+        if (!cleaner_.strays(name).empty())
+            refuse_leave(node_errc::last_copy,
+                         "it has objects of '" + printable(name) + "' outside of their shards; see `dunlin health`");
     }
 }
 

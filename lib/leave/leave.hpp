@@ -12,6 +12,7 @@
 // Folder lib/leave/: how a node leaves its cluster. Read next: lib/node/membership/departures.hpp.
 #pragma once
 #include "../decide/node_decisions.hpp"
+#include "../shards/shard_cleaner.hpp"
 
 namespace dunlin {
 
@@ -22,8 +23,9 @@ class sharded_spaces;
 class node_leave {
 public:
     /// `shards` is null until the program names a sharded space.
-    node_leave(node_parts node, node_decisions& decisions, std::shared_ptr<sharding::sharded_spaces> const& shards)
-        : node_(node), decisions_(decisions), shards_(shards) {}
+    node_leave(node_parts node, node_decisions& decisions, std::shared_ptr<sharding::sharded_spaces> const& shards,
+               sharding::shard_cleaner const& cleaner)
+        : node_(node), decisions_(decisions), shards_(shards), cleaner_(cleaner) {}
 
     /// Begins to leave. If that is under way, it only gets the new deadline.
     void begin(std::chrono::nanoseconds deadline);
@@ -43,6 +45,7 @@ private:
     node_parts const node_;
     node_decisions& decisions_;
     std::shared_ptr<sharding::sharded_spaces> const& shards_;
+    sharding::shard_cleaner const& cleaner_;
     std::map<node_id, request> requests_; // of all nodes that are leaving
     std::optional<node_id> heir_;
     bool is_under_way_ = false;

@@ -36,7 +36,7 @@ public:
     node_purge purge{parts};
     node_repair repair{parts, sharded_};
     sharding::shard_cleaner shard_cleaner{parts};
-    node_leave leave{parts, decisions, sharded_};
+    node_leave leave{parts, decisions, sharded_, shard_cleaner};
     /// A gateway adds its functions here, also before there is a sharded space.
     std::vector<std::weak_ptr<sharding::offers const>> shard_offers;
 

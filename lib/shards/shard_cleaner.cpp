@@ -33,8 +33,7 @@ void shard_cleaner::look() {
     for (auto const& [name, records] : all) {
         erase_records(name, records, is_first);
         if (records.common.is_dropped) finish_drop(name, records, is_first);
-        for (auto const& space : strays(name))
-            if (!node_.spaces.is_of_program(space)) delete_if_empty(space);
+        for (auto const& space : strays(name)) look_into(space, name);
     }
 }
 
@@ -110,18 +109,29 @@ void shard_cleaner::give_up_strays(std::string const& sharded) {
 }
 
 /// A copy that is still being filled may be the heir of one with objects.
-void shard_cleaner::delete_if_empty(std::string const& space) {
-    if (!busy_.insert(space).second) return;
-    auto const body = node_.spaces.at(space);
-    std::function<void(bool)> const answer = node_.context.guarded([this, space](bool is_empty) {
-        busy_.erase(space);
-        if (is_empty && node_.spaces.all().contains(space) && !node_.spaces.is_of_program(space)) delete_space(space);
-    });
-    bool const is_only_copy = !node_.members.links()->lines.has_other_holders(space);
+void shard_cleaner::look_into(std::string const& stray, std::string const& sharded) {
+    if (!busy_.insert(stray).second) return;
+    auto const body = node_.spaces.at(stray);
+    std::function<void(bool, bool)> const answer =
+        node_.context.guarded([this, stray, sharded](bool is_known, bool has_objects) {
+            busy_.erase(stray);
+            if (node_.context.state.has_ended() || !node_.spaces.all().contains(stray) || deleting_.contains(stray))
+                return;
+            if (is_known && !has_objects && !node_.spaces.is_of_program(stray)) delete_space(stray);
+            // The other nodes cannot see a space that the directory has refused.
+            auto& catalog = node_.members.catalog();
+            bool const is_listed = node_.members.links()->lines.directory().holders(stray).contains(node_.file.id());
+            if (has_objects && !is_listed && node_.context.has_file() && catalog.count_of(sharded) &&
+                !catalog.of(sharded).common.is_misplaced)
+                catalog.change(sharded, {}, [](shards_entry& e) { e.misplaced = true; });
+        });
+    bool const is_only_copy = !node_.members.links()->lines.has_other_holders(stray);
     boost::asio::post(body->executor(), [body, answer, is_only_copy, to = node_.context.executor] {
-        bool const is_empty = !body->stopped() && body->context().state.is(start_stage::done) &&
-                              (is_only_copy || body->synced()) && !may_have_objects(*body);
-        boost::asio::post(to, [answer, is_empty] { answer(is_empty); });
+        bool const has_started = !body->stopped() && body->context().state.is(start_stage::done);
+        bool const is_known = has_started && (is_only_copy || body->synced());
+        boost::asio::post(to, [answer, is_known, has_objects = has_started && may_have_objects(*body)] {
+            answer(is_known, has_objects);
+        });
     });
 }
 

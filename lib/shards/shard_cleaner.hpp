@@ -35,7 +35,7 @@ private:
     void look();
     void erase_records(std::string const& name, shard_records const& records, bool is_first);
     void finish_drop(std::string const& name, shard_records const& records, bool is_first);
-    void delete_if_empty(std::string const& space);
+    void look_into(std::string const& stray, std::string const& sharded);
     void delete_space(std::string const& space);
     bool is_first_node() const;
 };

@@ -60,6 +60,7 @@ void shard_keeper::note_absent_members() {
 std::vector<candidate> shard_keeper::candidates(bool with_self) const {
     constexpr std::chrono::minutes silence{10};
     auto const is_silent = [&](node_id const& n) {
+        if (facts_.replaced.contains(n)) return true;
         auto const since = absent_since_.find(n);
         return since != absent_since_.end() && now() - since->second >= silence && facts_.reaches_most_members;
     };
@@ -163,19 +164,19 @@ void shard_keeper::serve_own_copies() {
     }
 }
 
-/// The next node of a rolling restart stops when this one is ready. Without files, its shards are then only in the
-/// memory of others, so all of these must have their share too.
+/// The next node of a rolling restart stops when this one is ready. If this one has lost its copies, the others must
+/// have made up for them by then.
 void shard_keeper::note_share() {
     constexpr std::chrono::minutes comparing_max{1}; // meanwhile fitter holders take the calls anyway
     if (has_had_share_) return;
-    bool const is_only_in_memory =
-        !node_.context.has_file() && std::ranges::count(candidates_, self(), &candidate::node);
+    bool const restores_copies = std::ranges::count(candidates_, self(), &candidate::node) &&
+                                 (!node_.context.has_file() || (node_.file.began_empty() && !facts_.replaced.empty()));
     bool const is_early = now() < node_.context.started_at + comparing_max;
     auto const is_awaited = [&](shard const& s) {
         if (s.comparing && is_early) return true;
         if (!has_source(s)) return is_wanted(s) && is_patient() && !is_lost(s);
         if (is_wanted(s) && s.at < stage::whole) return true;
-        return is_only_in_memory && is_early &&
+        return restores_copies && is_early &&
                !std::ranges::all_of(s.wanted, [&](auto const& n) { return has_node(s.holders, n); });
     };
     awaits_share_ = std::ranges::any_of(shards_, is_awaited);
@@ -397,8 +398,10 @@ std::size_t shard_keeper::refound() {
     if (!lost.empty())
         node_.members.catalog().change(name_, {}, [lost, has_data = definition_.is_written](shards_entry& e) {
             for (auto const k : lost) e.shards.erase(k);
-            for (auto const k : lost)
-                if (has_data) e.emptied.insert(k);
+            if (!has_data) return;
+            if (e.restored.value()) e.emptied.clear();
+            e.restored = false;
+            for (auto const k : lost) e.emptied.insert(k);
         });
     return lost.size();
 }

@@ -30,6 +30,8 @@ struct cluster_facts {
     std::set<node_id> unable{};        // they cannot save, and some member can
     std::map<node_id, std::string> disks{};
     bool reaches_most_members = true;
+    std::set<node_id>
+        replaced{}; // they are away, and another member has their address, so their disks are probably lost
 };
 
 /// The other nodes that answer calls now.

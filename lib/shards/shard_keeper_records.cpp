@@ -22,10 +22,12 @@ shard_keeper::error_code shard_keeper::disagreement() const {
     auto const count = records.definition().count;
     auto const* const links = node_.members.links();
     auto const named = "'" + printable(name_) + "' ";
-    if (records.common.is_dropped)
-        return reworded(node_errc::closed,
-                        "the sharded space " + named +
-                            "was dropped; take it out of the program, or restart the node to begin it anew");
+    if (records.common.is_dropped) {
+        auto const* const advice =
+            has_looked_ ? "take it out of the program, or restart the node to begin it anew"
+                        : "it begins anew when all nodes have deleted it, so start or remove those that are away";
+        return reworded(node_errc::closed, "the sharded space " + named + "was dropped; " + advice);
+    }
     if (!count && (node_.spaces.holds(name_) || (links && links->lines.has_other_holders(name_))))
         return reworded(node_errc::bad_name,
                         named + "is an ordinary space, and this program names it as a sharded one; use space(), or "

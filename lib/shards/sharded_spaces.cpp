@@ -45,6 +45,7 @@ shard_keeper& sharded_spaces::named(std::string const& name, shard_options const
                        "' was named with other options: pass the same each time");
     if (keeper) return *keeper;
     keeper = std::make_shared<shard_keeper>(node_, name, o, [this] { wake(); });
+    node_.spaces.note_sharded(name);
     offer_group_calls(keeper, own_offers_, node_.context);
     keeper->hear(calls_->reports_about(name));
     if (is_stopping_) keeper->stop();
@@ -121,7 +122,11 @@ awaitable<void> sharded_spaces::hand_over() {
 awaitable<void> sharded_spaces::stop() {
     is_stopping_ = true;
     next_look_->cancel();
-    for (auto const& [name, keeper] : keepers_) calls_->tell(name, {});
+    for (auto const& [name, keeper] : keepers_) {
+        calls_->tell(name, {});
+        if (!node_.context.has_file())
+            node_.members.catalog().change(name, node_.file.id(), nullptr); // it never returns
+    }
     for (auto const deadline = node_.context.now() + std::chrono::seconds(1);;) {
         calls_->fail_waiting(node_errc::stopped);
         if (calls_->is_idle() || node_.context.now() >= deadline) co_return drop();
@@ -150,7 +155,9 @@ void sharded_spaces::look() {
     for (auto const& [name, keeper] : keepers_) keeper->notice_drop();
     calls_->notice_pause();
     bool const is_current = node_.knows_holders();
-    bool is_busy = !is_current;
+    // The peers must hear at once when this node begins to take calls.
+    bool is_busy =
+        !is_current || node_.readiness() == readiness::awaiting_cluster || node_.readiness() == readiness::repairing;
     if (is_current) {
         auto const now = facts();
         for (auto const& [name, keeper] : keepers_) is_busy = keeper->look(now) || is_busy;
@@ -168,9 +175,18 @@ cluster_facts sharded_spaces::facts() const {
     auto const* const links = node_.members.links();
     if (!links) return {{node_.file.id()}, {}};
     auto const& view = node_.members.view();
-    cluster_facts found{view.members, view.others, links->health.unable_to_save(), view.disks,
-                        2 * view.absent.size() < view.members.size()};
-    if (std::ranges::includes(found.unable, view.members)) found.unable.clear();
+    cluster_facts found{
+        {}, view.others, links->health.unable_to_save(), view.disks, 2 * view.absent.size() < view.members.size()};
+    // A node with a file says so before it takes a shard.
+    for (auto const& n : view.members) (node_.members.is_member(n) ? found.members : found.guests).insert(n);
+    if (std::ranges::includes(found.unable, found.members)) found.unable.clear();
+    std::set<std::string_view> in_use;
+    for (auto const& p : links->roster.nodes())
+        if (found.members.contains(p.node) && !view.absent.contains(p.node) && !p.addresses.empty())
+            in_use.insert(p.addresses.front());
+    for (auto const& p : links->roster.nodes())
+        if (view.absent.contains(p.node) && !p.addresses.empty() && in_use.contains(p.addresses.front()))
+            found.replaced.insert(p.node);
     return found;
 }
 

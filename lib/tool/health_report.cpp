@@ -74,6 +74,16 @@ void add_shard_problems(problem_list& out, sharded_stats const& one, std::size_t
 void add_catalog_problems(problem_list& out, node_body& node) {
     for (auto const& [name, records] : node.members.catalog().all()) {
         auto const named = "'" + printable(name) + "'";
+        if (records.common.is_restoring && records.has_data())
+            out.add("cluster", "the restore of " + named + " has not ended, so objects are missing",
+                    "repeat `dunlin shards restore` if it does not run, or give them up with `dunlin shards refound`");
+        auto const has_zone = [](auto const& one) { return !one.second.zone.empty(); };
+        for (auto const& [n, r] : records.of_nodes)
+            if (r.zone.empty() && node.members.is_member(n) && std::ranges::any_of(records.of_nodes, has_zone))
+                out.add("cluster",
+                        "member " + node.members.name_of(n) + " has no zone, so all copies of a shard of " + named +
+                            " may be in one",
+                        "set DUNLIN_ZONE on all nodes, or on none");
         auto const nodes = node.shard_cleaner.nodes_with_strays(name);
         if (!nodes.empty() || (records.common.is_misplaced && records.has_data()))
             out.add("cluster",

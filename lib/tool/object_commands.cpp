@@ -14,7 +14,7 @@ namespace {
 query_scope scope_named(node_body& node, std::string const& name) {
     if (auto shards = node.sharded_address(name)) return query_scope(std::move(shards));
     if (auto const in = any_objects::find(node.shared_from_this(), name)) return in->space();
-    throw refusal("this node has no such space open; `dunlin status` lists its spaces");
+    throw refusal("this node has no such space open: '" + name + "'; `dunlin status` lists its spaces");
 }
 
 /// Runs the operation in the space that the second word names.

@@ -64,12 +64,15 @@ boost::json::object sharded_json(node_body& node, std::string const& name, shard
     auto const& common = records.common;
     return {{"shards", definition.count},
             {"copies", copies ? boost::json::value(copies) : nullptr},
+            {"since", definition.since_ms},
             {"written", definition.is_written},
             {"dropped", common.is_dropped},
             {"nodes", std::move(nodes)},
             {"without_holder", definition.count - held.size()},
             {"holders_away", held.size() - reached.size()},
             {"emptied", boost::json::array(common.emptied.begin(), common.emptied.end())},
+            {"restoring", common.is_restoring},
+            {"restored", common.is_restored},
             {"misplaced", common.is_misplaced},
             {"strays", std::move(with_strays)}};
 }
@@ -130,8 +133,13 @@ awaitable<std::string> change_sharded(request const& r) {
         how = [](shards_entry& e) { e.dropped = true; };
     else if (what == "adopted")
         how = [](shards_entry& e) { e.misplaced = false; };
+    else if (what == "restoring" || what == "not-restoring")
+        how = [begins = what == "restoring"](shards_entry& e) { e.restoring = begins; };
     else if (what == "restored")
-        how = [](shards_entry& e) { e.emptied.clear(); };
+        how = [](shards_entry& e) {
+            e.restoring = false;
+            e.restored = true;
+        };
     else if (what == "drop-strays")
         r.node().shard_cleaner.give_up_strays(r.words[1]);
     else

@@ -39,7 +39,7 @@ constexpr table_row command_table[] = {
     {"drain", 1, drain},     // "begin" or "cancel"
     {"refound", 1, refound}, // sharded space
     {"sharded", 0, list_sharded},
-    {"sharded", 2, change_sharded}, // sharded space, and "drop", "drop-data", "drop-strays", "adopted" or "restored"
+    {"sharded", 2, change_sharded}, // sharded space, and a step such as "drop"
     {"copies", 2, set_copies},      // sharded space, number
     {"start-jobs", 0, start_jobs},
     {"types", 1, list_types},      // space

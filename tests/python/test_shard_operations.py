@@ -150,14 +150,11 @@ def test_a_type_is_copied_into_shards_and_on_into_more(servers):
 
 
 def test_lost_shards_come_back_from_a_backup(servers):
-    first, second, *lost = servers.grow(4, "s:32:2")
+    first, second, *lost = servers.grow(4, "s:128:2")  # so many that each pair of nodes has some
     first.fill("s", 200)
     first.fill("main", 5)
     lost[0].run("backup", "backup")
     ids = [one.run("status", "--quick")["node"] for one in lost]
-    holders = [set(shard["holders"]) for shard in first.run("shards")["s"]["shards"]]
-    if {one[:8] for one in ids} not in holders:
-        pytest.skip("by chance, no shard is on these two nodes alone")
     for one in lost:
         one.stop()
     assert first.run("export", "main.jsonl", "--space=main")["exported"] == 5
@@ -173,7 +170,59 @@ def test_lost_shards_come_back_from_a_backup(servers):
     assert [one.count() for one in (first, second, member)] == [200] * 3
     assert first.run("verify", "--cluster")["result"] == "equal"
     first.run("erase", "item", "k1", "--space=s")
-    assert first.run("shards restore", "s", "backup")["created"] == 0
+    assert "--again" in first.run("shards restore", "s", "backup", status=1)
+    assert first.count() == 199
+
+
+def test_a_restore_takes_no_foreign_backup_and_shows_until_it_has_ended(servers):
+    first, lost = servers.grow(2, "s:32:1")
+    first.fill("s", 50)
+    first.run("backup", "old")
+    first.fill("s", 100)
+    for k in range(50):
+        first.add(f"s/item/k{k}", 1000)
+    first.run("backup", "new")
+    gone = lost.run("status", "--quick")["node"]
+    lost.stop()
+    first.run("remove", gone, "--force")
+    servers.append(stranger := Server("stranger", "s:32:1"))
+    stranger.start()
+    stranger.fill("s", 50, "foreign")
+    stranger.run("backup", "foreign")
+    stranger.stop()
+    assert "another cluster" in first.run("shards restore", "s", "foreign", status=1)
+    first.stop()
+    first.types = {"item": {"tags": "set<string>"}}  # so the objects cannot be written
+    first.start()
+    eventually(lambda: "repeat the command" in first.run("shards restore", "s", "old", status=1))
+    assert "has not ended" in first.problems()
+    assert "has not ended" in first.run("backup", "new", status=1)
+    first.run("shards restore", "s", "old", "--ignore=n", "--ignore=seen")
+    first.stop()
+    first.types = TYPES
+    first.start()
+    assert 50 <= first.count() < 100
+    first.run("shards restore", "s", "new", "--again", "--replace")
+    assert [first.get(f"s/item/k{k}")["n"] for k in range(100)] == [k + (1001 if k < 50 else 1) for k in range(100)]
+    servers.settle()
+
+
+def test_an_ordinary_space_that_was_never_listed_is_found_from_any_node(servers):
+    first, _ = servers.grow(2, "s:4:2")
+    first.fill("s", 5)
+    with dunlin.Node(data="apart") as alone:
+        alone.space("s").open(Item, "stray").name = "x"
+    with dunlin.Node(data="apart", join=first.address, listen=f"127.0.0.1:{free_port()}") as corrected:
+        corrected.sharded("s", shards=4, copies=2).declare(Item)
+        with pytest.raises(dunlin.Error, match="use sharded"):
+            corrected.space("s#1")
+        eventually(lambda: "shards adopt" in first.problems())
+        assert "shards adopt" in first.run("backup", "backup")["warnings"][0]
+        with pytest.raises(dunlin.Error, match="outside of their shards"):
+            corrected.leave()
+        assert first.run("shards adopt", "s")["created"] == 1
+        servers.settle()
+    assert first.get("s/item/stray")["name"] == "x"
 
 
 @pytest.mark.parametrize("mistake", ["s:10:2", ""], ids=["count", "kind"])

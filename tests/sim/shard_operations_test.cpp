@@ -179,12 +179,13 @@ TEST(shard_definition, refuses_a_sharded_space_with_the_name_of_an_ordinary_one)
 }
 
 TEST(shard_definition, of_a_space_without_data_ends_with_its_last_node) {
-    operated c(3U, seed(4), shards(4, 2));
+    operated c(3U, seed(31), shards(4, 2));
     auto const script = c.add([](std::size_t, dunlin::options& o) { o.data(""); });
     c.restart(script);
     c.await(script, c.node(script).sharded("later", shards(5, 1)).shard_of("a"));
     c.stop(script);
     c.advance(3s);
+    EXPECT_EQ(c.node(0).stats().peers.size(), 2U); // although it has run only for milliseconds
     auto const later = c.node(0).sharded("later", shards(7, 1));
     for (int k = 0; k < 20; ++k) EXPECT_EQ(c.failure(0, later.shard_of(key_of(k))).second, "");
 }
@@ -286,13 +287,18 @@ TEST(shard_fitness, prefers_a_holder_in_the_majority_to_two_that_have_only_had_e
     c.partition({0, 1}, {2, 3, 4});
     c.advance(5s);
     c.add_ballast(4);
-    c.add_to_all(4, 1);
     for (std::size_t const i : {0, 1}) c.slow_down(i);
     c.heal();
-    for (int round = 0; round < 40; ++round) {
-        EXPECT_EQ(c.wrong_at(4), 0);
-        c.advance(300ms);
-    }
+    int shared = 0; // how often node 0 was seen to serve a shard of node 4
+    for (int round = 0; round < 2000; ++round, c.advance(10ms))
+        for (std::size_t k = 0; auto const& s : c.at.at(4).players.stats().shards) {
+            auto const space = "players#" + std::to_string(k++);
+            if (!std::ranges::count(s.serving, c.node(0).id()) || !s.is_here) continue;
+            ASSERT_EQ(c.vector(0, space), c.vector(4, space)) << space;
+            ++shared;
+        }
+    EXPECT_GT(shared, 0);
+    EXPECT_EQ(c.wrong_at(0), 0);
 }
 
 // ---- restarts and placement
@@ -308,6 +314,37 @@ TEST(shard_restarts, that_follow_the_probe_lose_nothing_without_files) {
         }
         EXPECT_EQ(c.wrong_at(1), 0) << copies << " copies";
     }
+}
+
+/// The slow network keeps the links of a node up for a while after it has erased itself.
+TEST(shard_restarts, leave_no_node_without_a_file_in_the_roster) {
+    operated c(4U, seed(22), shards(16, 2), without_file);
+    c.add_to_all(0, 0);
+    dunlin::sim::faults slow;
+    slow.delay_min = 40ms;
+    c.wire().set_faults(slow);
+    for (std::size_t k = 0; k < 8; ++k) {
+        c.stop(k % 4);
+        c.advance(1s);
+        EXPECT_EQ(c.node((k + 1) % 4).stats().peers.size(), 2U) << k;
+        c.restart(k % 4);
+        ASSERT_TRUE(c.becomes(k % 4, readiness::ready));
+    }
+    EXPECT_EQ(c.wrong_at(1), 0);
+}
+
+TEST(shard_restarts, with_empty_disks_at_the_same_addresses_lose_nothing) {
+    operated c(3U, seed(23), shards(16, 2));
+    c.add_to_all(0);
+    for (std::size_t i = 0; i < 3; ++i) {
+        auto const address = c.node(i).address(), host = "n" + std::to_string(i);
+        c.kill(i);
+        auto const fresh = c.add([&](std::size_t, dunlin::options& o) { o.announce(address); });
+        c.wire().set_name(host, {"n" + std::to_string(fresh)});
+        c.restart(fresh);
+        ASSERT_TRUE(c.becomes(fresh, readiness::ready));
+    }
+    EXPECT_EQ(c.wrong_at(5), 0);
 }
 
 TEST(shard_restarts, of_all_nodes_without_files_at_once_wait_for_nobody) {
@@ -350,6 +387,10 @@ TEST(shard_placement, puts_the_copies_on_different_disks) {
     });
     for (auto const& s : c.at.at(0).players.stats().shards)
         EXPECT_EQ(c.node(0).body()->members.view().disks_of(s.holders), 3U);
+    EXPECT_FALSE(c.tells(0, {"health"}, "zone"));
+    c.grow();
+    ASSERT_RESTS(c);
+    EXPECT_TRUE(c.tells(0, {"health"}, "has no zone"));
 }
 
 // ---- the status

@@ -298,7 +298,7 @@ TEST(shard_leaving, is_not_confirmed_by_a_node_that_is_still_taking) {
     ASSERT_TRUE(c.reaches([&] { return c.entries_at(taker) == c.entries_at(holder); }));
     // The keeper would begin this drop if it had an old record of the taker.
     auto const shard = c.node(holder).body()->spaces.at(the_shard);
-    matches::begin_drop(c, holder, the_shard);
+    c.node(holder).body()->spaces.end(shard, dunlin::drop_options(), [](error_code) {});
     c.advance(3s);
     EXPECT_FALSE(shard->stopped());
 }

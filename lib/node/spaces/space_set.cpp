@@ -215,21 +215,34 @@ space space_set::named(std::string const& name, any_io_executor executor) {
 }
 
 space space_set::named_by_program(std::string const& name, any_io_executor executor) {
-    if (std::unique_lock lock(mutex_); !open_.contains(name)) {
+    {
+        std::unique_lock lock(mutex_);
+        bool const is_open = open_.contains(name);
+        auto const mark = name.find_last_not_of("0123456789");
+        bool const is_numbered = mark != name.npos && mark + 1 < name.size() && name[mark] == '#';
+        if ((is_numbered && sharded_.contains(name.substr(0, mark))) || (!is_open && sharded_.contains(name)))
+            throw boost::system::system_error(
+                reworded(node_errc::bad_name, "'" + printable(name) + "' is " +
+                                                  (sharded_.contains(name) ? "a sharded space" : "a shard") +
+                                                  " in this program, and no ordinary space; use sharded()"));
+        if (is_open && name != "main" && !of_program_.contains(name))
+            boost::asio::post(node_.executor, node_.guarded([this] { links->check_kinds(); }));
         lock.unlock();
-        thread_check::scope const inside(*node_.threads);
-        if (!holds(name) && is_shard(name + "#0"))
-            throw boost::system::system_error(node_errc::bad_name,
-                                              "space '" + printable(name) + "', which is a sharded space here");
-        if (auto const why = holds(name) ? error_code() : links->refusal_of(name))
-            throw boost::system::system_error(why);
-    } else if (name != "main" && !of_program_.contains(name)) {
-        boost::asio::post(node_.executor, node_.guarded([this] { links->check_kinds(); }));
+        if (!is_open) {
+            thread_check::scope const inside(*node_.threads);
+            if (auto const why = holds(name) ? error_code() : links->refusal_of(name))
+                throw boost::system::system_error(why);
+        }
     }
     auto found = named(name, std::move(executor));
     std::lock_guard const lock(mutex_);
     if (open_.contains(name)) of_program_.insert(name);
     return found;
+}
+
+void space_set::note_sharded(std::string const& name) {
+    std::lock_guard const lock(mutex_);
+    sharded_.insert(name);
 }
 
 bool space_set::is_of_program(std::string const& name) {

@@ -61,6 +61,8 @@ public:
     space named(std::string const& name, any_io_executor executor);
     /// The same for node::space(). Throws bad_name for the name of a sharded space.
     space named_by_program(std::string const& name, any_io_executor executor);
+    /// From now on, the program gets no ordinary space with this name or that of a shard.
+    void note_sharded(std::string const& name);
     /// True if the program has named it since it was opened. Other spaces come from the file, or from peers.
     bool is_of_program(std::string const& name);
     /// The same, also for the spaces of dunlin itself. If the node opens no more, the result refuses all changes.
@@ -107,8 +109,8 @@ private:
     node_context& node_;
     data_file& file_;
     by_name<body> open_;
-    std::mutex mutex_; // for of_program_ and changes of open_, and for named() on other threads
-    std::set<std::string> of_program_;
+    std::mutex mutex_; // for these two sets and changes of open_, and for named() on other threads
+    std::set<std::string> of_program_, sharded_;
     std::vector<body> silent_; // they cannot stop, because their executors do not run
     dunlin::first_syncs first_syncs_{node_, file_};
     ended_spaces ended_{node_, file_, first_syncs_, [this](std::string const& name) { links->dropped(name); }};

@@ -29,7 +29,9 @@ shard_record shard_record::in(shards_entry const& e) {
             std::string(e.fields.value()),
             e.dropped.value(),
             e.misplaced.value(),
-            {e.emptied.begin(), e.emptied.end()}};
+            {e.emptied.begin(), e.emptied.end()},
+            e.restoring.value(),
+            e.restored.value()};
 }
 
 std::map<std::string, shard_records> by_sharded_space(std::map<std::string, shard_record> rows) {

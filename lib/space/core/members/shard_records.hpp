@@ -25,11 +25,12 @@ struct shards_entry {
     latest<std::string> fields;    // the schema lines of the types that the node declares, separated by line ends
     // Only in the common object:
     flag dropped;
-    flag misplaced;             // a node with another count may have put objects into the wrong shards
-    set<std::uint32_t> emptied; // lost shards that have begun again, and were not restored
+    flag misplaced;             // some node may have objects outside of their shards
+    set<std::uint32_t> emptied; // the lost shards that have last begun again
+    flag restoring, restored;   // a restore of these has begun, or has ended
 };
 DUNLIN_OBJECT_AS("dunlin.shards", shards_entry, count, zone, draining, shards, leaving, copies, since_ms, written,
-                 fields, dropped, misplaced, emptied)
+                 fields, dropped, misplaced, emptied, restoring, restored)
 
 struct shard_record {
     std::uint32_t count = 0; // 0: there is no record
@@ -43,6 +44,7 @@ struct shard_record {
     std::string fields{};
     bool is_dropped = false, is_misplaced = false;
     std::set<std::uint32_t> emptied{};
+    bool is_restoring = false, is_restored = false;
 
     static shard_record in(shards_entry const& e);
     /// For the record of a node.
