@@ -71,19 +71,29 @@ void add_shard_problems(problem_list& out, sharded_stats const& one, std::size_t
     if (scarce) out.add("cluster", std::to_string(scarce) + of_space + "too few copies", advice);
 }
 
+/// The workers of a Python folder take the name of their disk as their zone, unless they are given one.
+void add_zone_problems(problem_list& out, membership const& members, std::string const& named,
+                       sharding::shard_records const& records) {
+    auto const& disks = members.view().disks;
+    std::vector<node_id> with, without;
+    for (auto const& [n, r] : records.of_nodes)
+        if (members.is_member(n))
+            (r.zone.empty() || (disks.contains(n) && disks.at(n) == r.zone) ? without : with).push_back(n);
+    if (with.empty()) return;
+    for (auto const& n : without)
+        out.add("cluster",
+                "member " + members.name_of(n) + " has no zone, so all copies of a shard of " + named +
+                    " may be in one",
+                "set DUNLIN_ZONE on all nodes, or on none");
+}
+
 void add_catalog_problems(problem_list& out, node_body& node) {
     for (auto const& [name, records] : node.members.catalog().all()) {
         auto const named = "'" + printable(name) + "'";
         if (records.common.is_restoring && records.has_data())
             out.add("cluster", "the restore of " + named + " has not ended, so objects are missing",
                     "repeat `dunlin shards restore` if it does not run, or give them up with `dunlin shards refound`");
-        auto const has_zone = [](auto const& one) { return !one.second.zone.empty(); };
-        for (auto const& [n, r] : records.of_nodes)
-            if (r.zone.empty() && node.members.is_member(n) && std::ranges::any_of(records.of_nodes, has_zone))
-                out.add("cluster",
-                        "member " + node.members.name_of(n) + " has no zone, so all copies of a shard of " + named +
-                            " may be in one",
-                        "set DUNLIN_ZONE on all nodes, or on none");
+        add_zone_problems(out, node.members, named, records);
         auto const nodes = node.shard_cleaner.nodes_with_strays(name);
         if (!nodes.empty() || (records.common.is_misplaced && records.has_data()))
             out.add("cluster",
