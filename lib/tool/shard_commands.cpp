@@ -1,6 +1,7 @@
 // Shard commands: the commands about sharded spaces (commands.hpp). Those that use only the catalog work at any node.
 #include "../../crdt/json/json_text.hpp"
 #include "../../net/explain.hpp"
+#include "../../net/mesh/tool.hpp"
 #include "../call/awaited.hpp"
 #include "../node/node_status.hpp"
 #include "../shards/sharded_spaces.hpp"
